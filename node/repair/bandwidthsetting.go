@@ -43,7 +43,7 @@ type pacedWriter struct {
 	turn  *turn
 	ctx   context.Context // the context of the work on this chunk
 	moved int64           // bytes that count against the limit for each byte written
-	began time.Time       // when work on the next block began
+	began time.Time       // when the previous WriteBlock returned, or when the writer was created
 }
 
 // paced wraps w in a pacedWriter. `moved` is how many bytes count against the bandwidth limit for each byte
@@ -61,13 +61,15 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, w.moved*int64(len(block)), t.h.bandwidth); err != nil {
 		return err
 	}
-	t.since = t.since.Add(time.Since(written)) // time spent waiting for bandwidth does not count as work
+	t.since = t.since.Add(time.Since(written)) // t.yield rests in proportion to the time worked, which must exclude the wait for bandwidth
 	return t.yield(w.ctx)
 }
 
-// waitForBandwidth waits until the bandwidth limit allows for the transfer of a whole part. `moved` is the number
-// of bytes read and written for the part, and `began` is when the transfer started. It reserves one second's worth
-// of bytes at a time, so that chunks can be healed in between and a new limit takes effect immediately.
+// waitForBandwidth charges the transfer of a whole part against the bandwidth limit, and waits until the transfer
+// has taken as long as the limit requires. `moved` is the number of bytes read and written for the part, and
+// `began` is when the transfer started. waitForBandwidth reserves only one second's worth of bytes at a time, so
+// that the healing of chunks can get bandwidth between these reservations, and a new limit takes effect
+// immediately.
 func (h *Healer) waitForBandwidth(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
@@ -114,24 +116,24 @@ type Pacer struct {
 	passes atomic.Int32 // number of Healers that are healing a list of chunks now
 
 	mu        sync.Mutex
-	busy      time.Time // the time until which the bandwidth is reserved
-	bandwidth int64     // the bandwidth limit with which that time was computed
+	busy      time.Time // when the last reservation of bandwidth ends (see Pacer.rest)
+	bandwidth int64     // the bandwidth limit with which `busy` was computed
 
-	window   float64   // the window; Pacer.currentWindow raises it to the minimum that healing is guaranteed
+	window   float64   // may be below the guaranteed minimum; Pacer.currentWindow returns the window that applies
 	adjusted time.Time // when the window was last updated
-	peak     int       // the most concurrent turns since that update
+	peak     int       // the highest number of turns in progress at once since `adjusted`
 
 	demand   [critical + 1]int // turns that are waiting or in progress, by urgency
-	first    chan struct{}     // a lock that queues the waiting turns; the first in line holds it
+	first    chan struct{}     // used as a lock for which the waiting turns queue; the turn that is first in line holds it
 	changed  chan struct{}     // wakes the turn that is first in line
 	making   int               // turns in progress
 	memory   int64             // buffer memory of the turns in progress
 	ended    time.Time         // when the last turn ended
-	unrested time.Duration     // how long that turn had worked since it last paused for clients
+	unrested time.Duration     // how long that turn had worked between its last rest (see concurrency.go) and its end
 
 	waited [LimitHardware]time.Time // for each Limit, when work last had to wait because of it
 
-	view    *layout.View // the cluster view for which Pacer.sharers last ran; `holding` is its cached result
+	view    *layout.View // the argument of the last call of Pacer.sharers; `holding` caches the result of that call
 	holding int
 }
 
@@ -153,9 +155,10 @@ func (p *Pacer) Making() int {
 	return p.making
 }
 
-// rest reserves bandwidth for a transfer of `moved` bytes that started at the time `began`, and waits until the
-// reservation ends. The reservation comes after all earlier ones. If the limit changes during the wait, rest makes
-// a new reservation with the new limit.
+// rest enforces the bandwidth limit for a transfer of `moved` bytes that started at the time `began`. It reserves
+// a period of time as long as the transfer would take at the limit, and waits until that period ends. The period
+// starts at `began` or at the end of the previous reservation, whichever is later. If the limit changes during the
+// wait, rest makes a new reservation with the new limit.
 func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
 	limit := bandwidth()
 	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {

@@ -10,11 +10,12 @@ import (
 
 // This file limits how much repair work a node does concurrently. Before a Healer works on a chunk, it takes a
 // turn from the Pacer that all Healers of the node share. The main limit is the "window", the number of chunks
-// that the node may work on at a time. throttle.go adapts the window to the clients' latency. A window below 1 means
-// one chunk at a time, with pauses, called rests, in between.
+// that the node may work on at a time. throttle.go adapts the window to the clients' latency. A window below 1
+// means one chunk at a time, with pauses, called rests, in between.
 //
 // Each turn has an urgency. Moving chunks and re-encoding parts are the least urgent, because they restore no
-// redundancy. The window never falls below a minimum that depends on the most urgent turn.
+// redundancy. The window has a guaranteed minimum, which depends on the highest urgency among the turns that are
+// waiting or in progress.
 
 // workBurst is the minimum time that a chunk is worked on between two rests. Rests should not be more frequent,
 // because each one may cost a spinning drive a seek.
@@ -26,7 +27,7 @@ type turn struct {
 	urgency  urgency
 	memory   int64
 	borrowed bool      // memory was borrowed from HealerConfig.Budget
-	since    time.Time // when the work since the last rest began
+	since    time.Time // when the turn began or last rested, plus the time spent waiting for bandwidth since then
 }
 
 // chunkMemory estimates the buffer memory for rebuilding a chunk. It counts the buffers of the k source chunks,
@@ -36,9 +37,9 @@ func chunkMemory(l layout.Layout) int64 {
 	return 2*int64(l.Scheme.Data)*min(size, 4*layout.BlockSize) + min(size, 8*layout.BlockSize)
 }
 
-// takeTurn blocks until the node may work on one more chunk of a part with layout l. Callers are served in order
-// of arrival. A caller that only moves a chunk or re-encodes a part joins the queue only once reservedForHealing
-// returns false.
+// takeTurn blocks until the node may work on one more chunk of a part with layout l. Callers queue, and are served
+// in order of arrival. A caller that only moves a chunk or re-encodes a part gives way to healing: it does not
+// join the queue while Pacer.reservedForHealing returns true.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
 	for u <= moving && p.reservedForHealing() {
@@ -95,8 +96,8 @@ func (p *Pacer) reservedForHealing() bool {
 	return p.window < steppedWindow && p.minWindow() > minWindows[moving]
 }
 
-// try starts the turn and returns 0 if all limits allow it. If they do not, it returns the longest time to wait
-// before trying again. atOnce is the operator's limit on concurrent turns, or 0 if there is none.
+// try starts the turn and returns 0 if all limits allow it. If they do not, it returns a duration after which the
+// caller must try again at the latest. atOnce is the operator's limit on concurrent turns, or 0 if there is none.
 func (t *turn) try(atOnce int) time.Duration {
 	p := t.h.cfg.Pacer
 	p.mu.Lock()
@@ -137,8 +138,8 @@ func (t *turn) takeMemory() bool {
 }
 
 // restAfter returns how long the work on a chunk must rest after it has run for the duration `worked`. `chunks` is
-// the number of chunks in progress. If they all rest this long, the average number that are being worked on stays
-// within the window. The result is at most maxYield.
+// the number of chunks in progress. If the work on each of them rests this long, then on average no more than
+// `window` chunks are being worked on at a time. The result is at most maxYield.
 func restAfter(worked time.Duration, chunks int, window float64) time.Duration {
 	return min(time.Duration(max(float64(chunks)/window-1, 0)*float64(worked)), maxYield)
 }

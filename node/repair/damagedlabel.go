@@ -6,9 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Doubt reports a chunk whose label is damaged. The label is the metadata stored with a chunk that says which part
-// the chunk belongs to. Without the label, only a scan of all part records can find the part. Doubt requests such
-// a scan. When the scan reaches the part, the Healer reads the chunk in full and heals it.
+// Doubt tells the Healer about a chunk whose label is damaged. The label is the metadata stored with a chunk that
+// says which part the chunk belongs to. Without the label, only a scan of all part records can find the part.
+// Doubt requests such a scan. When the scan reaches the part, the Healer reads the chunk in full and heals it.
 func (h *Healer) Doubt(id layout.ChunkID) { h.notes.wantSweep(h.doubt(id)) }
 
 // doubt marks a chunk as possibly damaged, so that a healing pass reads the chunk in full when the pass reaches
@@ -21,7 +21,7 @@ func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 		_, found := h.cfg.Store.Size(id)
 		return !found
 	})
-	if h.doubted[id] || len(h.doubted) >= maxHealItems { // if too many chunks are marked, the next scrub reports this one again
+	if h.doubted[id] || len(h.doubted) >= maxHealItems { // a chunk that is not marked because of the limit is reported again by the next scrub
 		return false
 	}
 	h.doubted[id] = true

@@ -43,7 +43,8 @@ type GarbageLister interface {
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
 }
 
-// discardIndex is a GarbageLister that can look up single parts.
+// discardIndex is the optional method of a GarbageLister that looks up individual parts in the registry's index,
+// without reading the whole queue. `known` is false while the index is incomplete.
 type discardIndex interface {
 	DiscardedParts(parts []metadata.OwnedPart) (discarded []bool, known bool, err error)
 }
@@ -60,8 +61,9 @@ type DiscardFilter struct {
 }
 
 // NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. The order matters if the
-// index is incomplete, because the filter then reads the queue now. If the parts were read first, a garbage part
-// could be freed and leave the queue between the two reads, and would then count as live.
+// index is incomplete, because NewDiscardFilter then reads the garbage queue. If the parts were read first, a
+// garbage part could be freed and leave the queue between the two reads. The filter would then treat that part as
+// live.
 func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 	d := &DiscardFilter{records: records}
 	_, _ = d.Live(nil) // reads the queue if necessary; after an error, the next call tries again

@@ -15,5 +15,5 @@
 // A Healer also deletes its drive's copy of a chunk that has moved, after confirming that the new drive has the
 // chunk.
 //
-// DESIGN.md explains how the work on each drive is found.
+// DESIGN.md explains how a node finds the chunks on each of its drives that need work.
 package repair

@@ -8,10 +8,11 @@ import (
 
 // A drive that comes back, after a restart or after it was missing, may lack chunks that it had before. It is
 // therefore "unchecked" until a walk has compared it with the part records. A walk is the Walker's scan of all
-// part records, and only a walk that began after the drive's return counts.
+// part records, and only a walk that began after the drive came back counts.
 //
-// The walk adds the parts with missing chunks to the notes of the drive's Healer, which are its in-memory list of
-// work. A healing pass takes the notes and restores the chunks. Until then, Check reports them as missing.
+// The drive's Healer keeps an in-memory list of parts that need work, called its notes. The walk adds each part
+// with a missing chunk to the notes. A healing pass later removes the parts from the notes and restores their
+// chunks. Until they are restored, Healer.Check reports the chunks as missing.
 
 // Check says whether a drive is known to have all chunks that the part records place on it.
 type Check struct {
@@ -19,9 +20,9 @@ type Check struct {
 	Missing   int // number of missing chunks; a lower bound, because a walk stops counting at about 4,096
 }
 
-// checkState is the state from which Check is computed. It is guarded by notes.mu, so that a healing pass can take
-// the notes and read the field `serial` atomically. If that field has changed by the end of the pass, a walk has
-// found more missing chunks in the meantime.
+// checkState is the state from which Check is computed. It is guarded by notes.mu, so that a healing pass can
+// remove the parts from the notes and read the field `serial` in one atomic step. If that field has changed by the
+// end of the pass, a walk has found more missing chunks in the meantime.
 type checkState struct {
 	returns uint64 // how often the drive has come back, including the first start
 	checked uint64 // the value of the field `returns` when the last complete walk began
@@ -61,17 +62,17 @@ func (n *notes) returns() uint64 {
 }
 
 // setMissingAtLeast raises the number of missing chunks to the given value, unless it is higher already. A healing
-// pass calls it while it is still running, to report early the chunks that it could not heal.
+// pass calls it with the number of chunks that it could not heal, so that Check reports them before the pass ends.
 func (n *notes) setMissingAtLeast(chunks int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.check.missing = max(n.check.missing, chunks)
 }
 
-// healed is called at the end of a healing pass. `taken` holds the notes that the pass took, and `left` is the
-// number of chunks that it could not heal. If chunks are being reported as missing, their number becomes `left`.
-// Nothing changes if a walk has found missing chunks since the notes were taken, because the pass has not seen
-// those chunks.
+// healed updates the number of missing chunks at the end of a healing pass. `taken` is what the pass removed from
+// the notes when it began, and `left` is the number of chunks that it could not heal. If the number of missing
+// chunks is above zero, healed sets it to `left`. However, if a walk has found missing chunks since the pass
+// began, the number stays unchanged, because `left` does not include those chunks.
 func (n *notes) healed(taken noted, left int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -82,7 +83,8 @@ func (n *notes) healed(taken noted, left int) {
 
 // untilNextPass returns in `wait` the maximum time until the next healing pass. That is the configured interval if
 // no chunks are missing. While chunks are missing, the time starts at firstHealRetry and doubles with each call,
-// up to the interval. The caller must pass the result `retry` to the next call.
+// up to the interval. The result `retry` is the state of this back-off: the caller must pass it as `last` to the
+// next call.
 func (h *Healer) untilNextPass(last time.Duration) (wait, retry time.Duration) {
 	if h.Check().Missing == 0 {
 		return h.cfg.Interval, 0

@@ -22,7 +22,8 @@ import (
 // in registry time, a monotonic clock that the registry keeps.
 
 // Queue is the registry's garbage queue. An entry stands for one discarded part, or for the parts of a discarded
-// upload. StillNamed reports which entries a record still references.
+// upload. StillNamed reports, for each entry, whether a record outside the queue still references the entry's
+// chunks.
 type Queue interface {
 	Now() layout.RegistryTime
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -33,8 +34,8 @@ type Queue interface {
 
 // Stores gives access to the chunks on all drives of the cluster.
 type Stores interface {
-	// Holder returns the drive that holds chunk i of a layout, or false if this node does not know it. The ID is
-	// zero if the chunk's slot has no drive yet.
+	// Holder returns the drive that holds chunk i of a layout, or false if this node does not know which drive
+	// that is. The ID is zero if the chunk's slot has no drive yet.
 	Holder(l layout.Layout, i int) (layout.StoreID, bool)
 	// Drop deletes chunks on one drive, and reports for each whether it is permanently gone. An error means that
 	// the drive is unreachable.
@@ -60,8 +61,8 @@ type CollectorConfig struct {
 	// Interval is the time between the starts of two sweeps through the queue. If a sweep takes longer, the next
 	// starts immediately.
 	Interval time.Duration
-	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind (see
-	// behindIntervals). At other times, or if CommitsAtOnce is 0, the limit is 1.
+	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind
+	// schedule (see behindIntervals). At other times, or if CommitsAtOnce is 0, the limit is 1.
 	CommitsAtOnce int
 	// Tell, if not nil, records an event for operators. It must not block.
 	Tell   func(kind, reason string)
@@ -74,9 +75,9 @@ type Collector struct {
 	cfg  CollectorConfig
 	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
 
-	// gone has a bit mask of the deleted chunks of each part that is still in the queue. A part stays in the queue
-	// while one of its drives is unreachable, and the mask keeps later sweeps from deleting its other chunks
-	// again. Guarded by `turn`.
+	// gone maps the attempt ID of a part that is still in the queue to a bit mask of its deleted chunks. A part
+	// stays in the queue while one of its drives is unreachable. The mask keeps later sweeps from repeating the
+	// deletes on the part's other drives. Guarded by `turn`.
 	gone map[layout.AttemptID]uint32
 
 	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by `turn`
@@ -96,7 +97,7 @@ func NewCollector(cfg CollectorConfig) *Collector {
 // Limits on what a sweep holds in memory or does concurrently.
 const (
 	pageEntries   = 4096                     // queue entries per read
-	batchParts    = 2048                     // parts whose chunks are deleted before the registry is updated
+	batchParts    = 2048                     // parts per batch; a sweep deletes the chunks of a whole batch and then updates the registry
 	commitParts   = metadata.MaxFreedEntries // parts per registry command
 	callChunks    = 512                      // chunks per call of Stores.Drop
 	callsAtOnce   = 8                        // concurrent calls of Stores.Drop, each to a different drive
@@ -135,9 +136,9 @@ func (c *Collector) Run(ctx context.Context) error {
 }
 
 // step performs one sweep for Run, if this node should collect garbage. Earlier sweeps may have left entries in
-// the queue that they could not free. The sweep retries those entries, by starting at the head of the queue, if
-// their back-off has ended or an unreachable drive responds again. Until then it skips them, by starting at the
-// cursor.
+// the queue that they could not free. Normally the sweep starts after c.cursor, and so skips those entries. If
+// their back-off has ended, or an unreachable drive responds again, the sweep starts at the head of the queue, and
+// so retries them.
 func (c *Collector) step(ctx context.Context) (Swept, error) {
 	if err := c.turn.Acquire(ctx, 1); err != nil {
 		return Swept{}, err
@@ -178,9 +179,9 @@ func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bo
 	return s.Swept, err
 }
 
-// run moves the cursor through the queue a page at a time.
+// run frees the due entries after the cursor, one page at a time, and advances the cursor past each page.
 func (s *sweep) run(ctx context.Context) error {
-	now := s.cfg.Queue.Now() // fixed at the start, so that the sweep ends even if entries keep becoming due
+	now := s.cfg.Queue.Now() // read only once, so that the sweep ends even if entries keep becoming due
 	for {
 		page, err := s.cfg.Queue.Garbage(s.cursor, pageEntries)
 		if err != nil {
@@ -319,8 +320,9 @@ func (s *sweep) flush(ctx context.Context) error {
 	return commits.Wait()
 }
 
-// behindIntervals is how many sweep intervals an entry may be overdue before the collector counts as behind. A
-// collector that keeps up frees every entry within two intervals.
+// behindIntervals defines when the collector is behind schedule: when an entry is still in the queue this many
+// sweep intervals after its grace period ended. A collector that keeps up frees every entry within two intervals
+// after the end of its grace period.
 const behindIntervals = 3
 
 // commitsAtOnce returns how many calls of FreeGarbage may run concurrently for a batch. Client requests wait while

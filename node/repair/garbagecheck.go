@@ -15,9 +15,9 @@ import (
 // it is freed. Those results are not cached, because the registry's periodic audit of the index may later find
 // that the index was wrong.
 //
-// Without the index, the check reads every object, however few entries it covers. The Collector then checks as
-// much of the queue as it can at once, including entries whose grace period is not over, and caches the result. A
-// cached result stays valid: a new reference to an upload can only be copied from an existing one, so an
+// Without a complete index, a check scans all objects, even if it is for only a few entries. The Collector then
+// checks as much of the queue as it can at once, including entries whose grace period is not over, and caches the
+// result. A cached result stays valid: a new reference to an upload can only be copied from an existing one, so an
 // unreferenced entry stays unreferenced. The cost is one scan of the objects per grace period. If more than
 // checkEntries entries arrive in that time, it is one scan per checkEntries entries.
 
@@ -29,7 +29,7 @@ type indexedQueue interface {
 
 var _ indexedQueue = (*metadata.Raft)(nil)
 
-// checkEntries is how many entries of the queue are checked by one scan.
+// checkEntries is the maximum number of queue entries that are checked by one scan of the objects.
 const checkEntries = 1 << 17
 
 // entryID identifies an entry of the garbage queue. New entries have higher IDs.
@@ -50,9 +50,11 @@ type checked struct {
 	named   map[entryID]bool // the checked entries that a record still referenced
 }
 
-// stillNamed reports, for each entry of a page that is due to be freed, whether a record still references it. It
-// calls Queue.StillNamed even if all results are cached. The registry can forbid all freeing, for example after a
-// restore from a backup, and the caller learns of that from the error of this call.
+// stillNamed reports, for each entry of the page, whether a record still references it. The entries are those that
+// the caller is about to free.
+//
+// stillNamed calls Queue.StillNamed even if all results are cached. That call fails while the registry forbids all
+// freeing, for example after a restore from a backup, and its error is what stops the caller from deleting chunks.
 func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	if q, ok := q.(indexedQueue); ok {
 		if index, err := q.IndexStatus(); err != nil {

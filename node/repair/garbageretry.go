@@ -16,27 +16,30 @@ import (
 // hardly delay the collection of new garbage. They are retried immediately when an offline drive responds again.
 
 const (
-	// maxRetryIntervals is the back-off at which doubling stops, as a multiple of the time between sweeps.
+	// maxRetryIntervals limits the doubling back-off to this multiple of the time between sweeps.
 	maxRetryIntervals = 8
-	// retryPausePerPart is the minimum back-off for each waiting part. It is about 20 times the time needed to
-	// examine one part, so retries take about 5% of the time even if many parts are waiting.
+	// retryPausePerPart, multiplied by the number of parts that wait for an unreachable drive, is the minimum
+	// back-off. It is about 20 times the time needed to examine one part, so retries take about 5% of the time
+	// even if many parts are waiting.
 	retryPausePerPart = time.Millisecond
 )
 
 // stuck describes the entries that sweeps had to leave in the queue.
 type stuck struct {
-	waiting, refused int                     // parts with a chunk on an unreachable drive; entries that are still referenced
+	// `waiting` counts the parts with a chunk on an unreachable drive. `refused` counts the entries that a record
+	// still references.
+	waiting, refused int
 	unreachable      map[layout.StoreID]bool // drives that did not respond
-	pause            time.Duration           // the last back-off
-	retry            time.Time               // when to retry; zero if no entries are left
+	pause            time.Duration           // the last back-off, before retryPausePerPart was applied; the next one is twice as long
+	retry            time.Time               // when to retry the entries; zero if there are none
 }
 
-// backsOff reports whether entries are left and it is too early to retry them.
+// backsOff reports whether sweeps have left entries in the queue and it is too early to retry them.
 func (k *stuck) backsOff() bool { return time.Now().Before(k.retry) }
 
-// note adds the counts of the entries that the sweep s could not free, and starts a back-off if none is running.
-// fromHead says that s started at the head of the queue. Such a sweep has retried all entries that were left
-// before, so its counts replace the old ones. interval is the time between sweeps.
+// note adds the entries that the sweep s could not free to k's counts, and starts a back-off if none is running.
+// fromHead is true if s started at the head of the queue. Such a sweep has retried all entries that earlier sweeps
+// left in the queue, so its counts replace the old ones. interval is the time between sweeps.
 func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 	if fromHead {
 		*k = stuck{pause: k.pause}

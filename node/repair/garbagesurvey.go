@@ -114,9 +114,8 @@ func (c *Collector) estimate() (Survey, error) {
 	return v, err
 }
 
-// scale extrapolates the sample in v to a queue with the given number of entries. moreDue says that the first
-// entry after the sample is past its grace period. scale then assumes that the whole queue is past its grace
-// period.
+// scale extrapolates the sample in v to a queue with the given number of entries. moreDue is true if the first
+// entry after the sample is past its grace period. In that case, scale assumes that all entries in the queue are.
 func (v *Survey) scale(entries int, moreDue bool) {
 	factor := float64(entries) / float64(v.Entries)
 	v.Entries, v.Parts = entries, int(float64(v.Parts)*factor)
@@ -130,7 +129,7 @@ func (v *Survey) scale(entries int, moreDue bool) {
 
 func (a *Amount) scale(factor float64) {
 	a.Chunks = int(float64(a.Chunks) * factor)
-	a.Bytes = int64(min(float64(a.Bytes)*factor, 1<<55)) // the sum over a node's drives must not overflow
+	a.Bytes = int64(min(float64(a.Bytes)*factor, 1<<55)) // capped, so that adding up the amounts of a node's drives cannot overflow
 }
 
 func (c *Collector) surveyEntry(v *Survey, g metadata.Garbage, due bool) error {

@@ -66,7 +66,9 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 		}
 	}
 	if err != nil {
-		if l.IsDurable(s.index) { // remember the part for a retry; the registry itself lists only chunks that are not durable
+		// Later passes find a chunk through the registry's index only if it is not recorded as durable. If it is
+		// recorded as durable, add its part to the Healer's notes, so that the next pass retries it.
+		if l.IsDurable(s.index) {
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
 		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) {
@@ -81,8 +83,8 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 	return done, h.record(ctx, s)
 }
 
-// holdersRespond reports whether every drive of a part responds. If they all do, waiting will not bring a missing
-// chunk back.
+// holdersRespond reports whether every drive of a part responds. If they all do, a chunk that cannot be read is
+// really missing or damaged, and not just on a drive that is temporarily offline.
 func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 	for i := range l.Slots {
 		store, err := h.cfg.Holder(l, i)
@@ -127,14 +129,16 @@ func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, s
 }
 
 // rebuild computes chunk i from the other chunks of the part, and writes it. If the new chunk replaces a damaged
-// one, rebuild reads it back to verify it. Of the other rebuilt chunks, it reads back only those that h.readBack
-// selects, which is normally a small sample.
+// one, rebuild always reads it back to verify it. If the chunk was missing, rebuild reads it back only if
+// h.readBack selects it, which normally happens for a small sample of the chunks.
 func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc) error {
 	_, replaces := h.cfg.Store.Size(l.Chunk(i))
 	src := h.source(l)
 	err := h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, false), func(begin beginFunc) error {
 		return h.cfg.Engine.Rebuild(ctx, src, i, func() (erasure.BlockWriter, error) {
-			label, err := h.label(ctx, l, src.Others(i)) // read after the first blocks, when the drive's read-ahead may have cached the label
+			// The label is read after the first blocks of the source chunks, because the read-ahead of their
+			// drives may have cached it by then.
+			label, err := h.label(ctx, l, src.Others(i))
 			if err != nil {
 				return nil, err
 			}

@@ -20,10 +20,10 @@ import (
 // A Sweep is a pass that reads all records. If the node has a Walker, which scans the records once for all its
 // drives, most passes read only the parts that are known to need work (see routine.go).
 
-// PartRecords is the part of the registry that a Healer uses. Widen and Reencode both switch a part's record to
-// re-encoded chunks. Widen is for a narrow part, which was written with fewer shards than usual because drives
-// were offline. Reencode is for other cases, such as a scheme change. Knows reports whether the cluster version is
-// at least v.
+// PartRecords is the subset of the registry's methods that a Healer uses. Widen and Reencode both switch a part's
+// record to re-encoded chunks. Widen is for a narrow part, which is a part that was written with a smaller scheme
+// than usual because drives were offline. Reencode is for other cases, such as a scheme change. Knows reports
+// whether the cluster version is at least v.
 type PartRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -58,16 +58,16 @@ type HealerConfig struct {
 	Store   chunkstore.Replacer // the local drive, whose ID is Self
 	// View returns this node's current view of the groups and drives.
 	View func() *layout.View
-	// Changed returns a channel that is closed once View().Topology differs from the given value. That number
-	// changes when the groups or their slots change.
+	// Changed returns a channel that is closed once View().Topology differs from the given value. View().Topology
+	// is a number that changes whenever the groups or their slots change.
 	Changed func(topology uint64) <-chan struct{}
 	holders.Stores
 	// Topology returns the registry's topology from a linearizable read. Unlike View, it is never stale.
 	Topology func(ctx context.Context) (metadata.Topology, error)
 	// Attempt returns a new attempt ID, under which a part is re-encoded.
 	Attempt func() (layout.AttemptID, error)
-	// Relabel converts the label (the stored description) of a part's chunks into the label for its chunks in
-	// layout l.
+	// Relabel is used when a part is re-encoded. It converts the label of the part's old chunks into the label for
+	// its new chunks, whose layout is l. A label is the description of the part that is stored with each chunk.
 	Relabel func(label []byte, l layout.Layout) ([]byte, error)
 	// Now returns the registry time, a monotonic clock that the registry keeps. Grace is how long a slot's
 	// previous drive keeps its chunks after the slot is settled, so that reads in progress can finish.
@@ -82,26 +82,27 @@ type HealerConfig struct {
 	// Pacer is shared by all healers that are subject to the same limits, normally those of one node. If it is
 	// nil, the Healer gets its own.
 	Pacer *Pacer
-	// AtOnce is the maximum number of large chunks that a pass heals concurrently. Healing one chunk at a time
-	// would mostly wait for other nodes and for the drive. 0 means 8.
+	// AtOnce is the maximum number of large chunks that a pass heals concurrently. A pass that healed one chunk at
+	// a time would spend most of its time waiting for other nodes and for the drive. 0 means 8.
 	AtOnce int
-	// Budget provides the buffer memory for healing several chunks at once. The first chunk in progress needs no
-	// memory from it. MaxMemory limits the total for all Healers that share the Pacer. If Budget is nil, memory is
-	// not limited.
+	// Budget provides the buffer memory for healing several chunks at once. A chunk that starts while no other is
+	// in progress takes no memory from Budget. MaxMemory limits the total buffer memory of all Healers that share
+	// the Pacer. If Budget is nil, memory is not limited.
 	Budget    chunkstore.Budget
 	MaxMemory int64
 	// Prefetch, if not nil, tells a drive which chunks are about to be read. It may reorder the slice.
 	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
-	// Clients describes the recent client requests in the cluster, so that healing can slow down for them; see
-	// throttle.go. Healing is guaranteed a minimum speed, and aboveMinimum says whether it is running faster than
-	// that. If Clients is nil, Load is used instead.
+	// Clients describes the recent client requests in the cluster, so that healing can slow down if it delays
+	// them; see throttle.go. Healing is guaranteed a minimum speed. The Healer passes aboveMinimum as true if it
+	// is running faster than that, and so may be the cause of slow requests. If Clients is nil, Load is used
+	// instead.
 	Clients func(ctx context.Context, aboveMinimum bool) Clients
 	// Load returns the client load of the cluster, from 0 to 1; see ClientsAt. If Load is nil too, Served and
 	// Quiet are used instead.
 	Load func(context.Context) float64
-	// Served reports whether any node has clients, and Quiet reports whether this node has none. If either shows
-	// that there is a client, the Healer assumes full load. If both are nil, the Healer assumes that there are no
-	// clients.
+	// Served reports whether any node is serving client requests, and Quiet reports whether this node is serving
+	// none. If Served returns true or Quiet returns false, the Healer assumes a load of 1. If both are nil, the
+	// Healer assumes that there are no clients.
 	Served func(context.Context) bool
 	Quiet  func() bool
 	// Tell records an event for operators, given its kind and a description. It must not block.
@@ -118,9 +119,11 @@ type HealerConfig struct {
 // safe for concurrent use.
 type Healer struct {
 	cfg  HealerConfig
-	turn sync.Mutex       // held during a pass, so that only one runs at a time
-	work sync.RWMutex     // read-locked while a chunk is healed; write-locked while moved chunks are deleted
-	same [1024]sync.Mutex // healing a chunk locks the mutex that its attempt ID selects, so that it is not healed twice at once
+	turn sync.Mutex   // held during a pass, so that only one runs at a time
+	work sync.RWMutex // read-locked while a chunk is healed; write-locked while moved chunks are deleted
+	// One of these mutexes, selected by the part's attempt ID, is held while a chunk is healed. Two goroutines
+	// therefore never heal the same chunk at once.
+	same [1024]sync.Mutex
 
 	narrowRewriter rewriter // re-encodes narrow parts; guarded by `turn`
 	walker         *Walker  // if nil, every pass is a Sweep
@@ -179,7 +182,7 @@ func (h *Healer) Written() int64 { return h.written.Load() }
 
 // Run performs healing passes until ctx is done.
 func (h *Healer) Run(ctx context.Context) error {
-	pause := time.Duration(0) // minimum time until the next pass, even if a slot is moving here
+	pause := time.Duration(0) // minimum time until the next pass, which applies even if a slot is moving to this drive
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
 	wait, retry := h.cfg.Interval, time.Duration(0)
 	for {
@@ -203,8 +206,8 @@ func (h *Healer) Run(ctx context.Context) error {
 
 // pause returns the minimum time until the next pass. `last` is the previous pause, and `took` is the duration of
 // this pass. The result is 0 if the pass healed a chunk or settled a slot. If it did neither, the result is twice
-// the previous pause, capped at a minute, but at least the duration of the pass. Without this pause, a moving slot
-// whose chunks are unavailable would cause constant scanning.
+// the previous pause, capped at a minute, but at least the duration of the pass. Without this pause, passes would
+// run back to back while a slot is moving to the drive and its chunks are unavailable.
 func (h Healed) pause(last, took time.Duration) time.Duration {
 	if h.Settled+h.Rebuilt > 0 {
 		return 0
@@ -212,8 +215,9 @@ func (h Healed) pause(last, took time.Duration) time.Duration {
 	return max(took, min(2*last, time.Minute))
 }
 
-// Sweep performs one pass over all part records. It sleeps between pages to use about 5% of a core, or half a core
-// if there is known work, such as a slot that is moving to the drive. Work done before an error is not undone.
+// Sweep performs one pass over all part records. It sleeps between pages of records, so that it uses about 5% of a
+// core. If there is known work, such as a slot that is moving to the drive, it sleeps less and uses about half a
+// core. Work done before an error is not undone.
 func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 	h.turn.Lock()
 	defer h.turn.Unlock()
@@ -236,7 +240,8 @@ func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 	return p.healed, nil
 }
 
-// finished records the events for a complete pass, and adds it to the totals.
+// finished is called after a complete pass. It records the events for operators, and adds the result of the pass
+// to the totals.
 func (h *Healer) finished(healed Healed, made causes) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -246,7 +251,9 @@ func (h *Healer) finished(healed Healed, made causes) {
 	h.sum.Copied, h.sum.Settled, h.sum.LetGo = h.sum.Copied+healed.Copied, h.sum.Settled+healed.Settled, h.sum.LetGo+healed.LetGo
 }
 
-// tell records events for what a pass did, and for healing becoming blocked or unblocked since the last pass.
+// tell records events for operators about the chunks that a pass healed and the parts that it re-encoded. It also
+// records an event if healing has become blocked or unblocked since the previous pass. Healing is blocked if a
+// pass could not heal some chunks.
 func (h *Healer) tell(last, now Healed, made causes) {
 	if now.Rebuilt > 0 {
 		h.cfg.Tell(metadata.EventRebuilt, made.String())

@@ -21,15 +21,15 @@ import (
 type healItem struct {
 	part  metadata.OwnedPart
 	index int
-	group layout.GroupID // the group that has the part, after any splits
+	group layout.GroupID // the part's current placement group, after any splits
 	epoch uint32
 	good  int  // number of other chunks of the part that appear to be available
 	moved bool // the chunk's slot is still moving to this drive
 }
 
-// newHealItem describes chunk i of a part. It counts another chunk of the part in healItem.good if that chunk is
-// recorded as durable and its drive is alive. If that chunk's slot is moving, the drive that the slot came from
-// must be alive too.
+// newHealItem returns the healItem for chunk i of a part. Each other chunk of the part counts toward healItem.good
+// if it is recorded as durable and its drive is alive. If that chunk's slot is moving, the drive that the slot
+// came from must be alive too.
 func newHealItem(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) healItem {
 	l := p.Layout
 	s := healItem{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
@@ -72,8 +72,8 @@ func (h *Healer) examine(list []healItem, p metadata.OwnedPart, healed *Healed) 
 // have the least redundancy left. Parts with equal redundancy are healed in the order in which they were written,
 // which is usually also their order on the drives.
 //
-// `a` tracks the slots that are moving to this drive. If a chunk cannot be healed but a former holder may still
-// have it, healAll records there that the chunk's slot must not be settled.
+// `a` tracks the slots that are moving to this drive. If a chunk cannot be healed but a former holder of its slot
+// may still have it, healAll notes in `a` that this pass must not settle the slot.
 func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
@@ -135,12 +135,14 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 	return cmp.Or(workers.Wait(), ctx.Err())
 }
 
-// largeChunkWeight is the semaphore weight of a large chunk. The semaphore admits HealerConfig.AtOnce such chunks.
+// largeChunkWeight is the weight of a large chunk in the semaphore that limits how many chunks are healed at once.
+// That semaphore admits HealerConfig.AtOnce large chunks.
 const largeChunkWeight = 16
 
-// weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, from 1 to largeChunkWeight. More small
-// chunks than large ones can thus be healed at once. Chunks that are written concurrently share a sync of the
-// drive, so each sync still covers many megabytes, which matters on a spinning drive.
+// weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, but at least 1 and at most
+// largeChunkWeight. More small chunks than large ones can thus be healed at once. This helps because concurrent
+// writes share one sync of the drive. Even with small chunks, each sync then covers many megabytes, which matters
+// on a spinning drive, where syncs are slow.
 func weightOf(l layout.Layout) int64 {
 	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), largeChunkWeight)
 }

@@ -12,8 +12,8 @@ type Limit uint8
 const (
 	LimitNone        Limit = iota // there is no work
 	LimitPaused                   // an operator has paused healing
-	LimitBandwidth                // the configured bandwidth, or the operator's throttle
-	LimitConcurrency              // the operator's limit on chunks at a time
+	LimitBandwidth                // the bandwidth limit, from the configuration or set by an operator
+	LimitConcurrency              // an operator has limited how many chunks are healed at once
 	LimitClients                  // healing has slowed down in favour of client requests
 	LimitMemory                   // buffers for more chunks are not available
 	LimitHardware                 // no other limit applies, so drives, network or processors set the speed
@@ -23,11 +23,11 @@ func (l Limit) String() string {
 	return [...]string{"", "paused", "bandwidth", "concurrency", "clients", "memory", "hardware"}[l]
 }
 
-// limitLifetime is how long a Limit is reported after it was last recorded. Work that is waiting records its
-// reason again at least once per policyPoll.
+// limitLifetime is how long a Limit is still reported after the last call of Pacer.limited for it. Work that is
+// waiting repeats that call at least once per policyPoll, so a Limit does not expire during a wait.
 const limitLifetime = 2 * policyPoll
 
-// limited records that work is waiting because of l at the given time. The caller must hold p.mu.
+// limited records that, at the time `until`, work was still waiting because of l. The caller must hold p.mu.
 func (p *Pacer) limited(l Limit, until time.Time) { p.waited[l] = until }
 
 // Limit returns what limits the node's healing, moves and re-encoding now.

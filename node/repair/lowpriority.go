@@ -21,16 +21,16 @@ const (
 // number of drives that are busy with the work on one chunk or part. The factor ranges from 1 without clients to
 // yieldShare*stores at full load.
 //
-// The load enters the formula twice. A higher load makes it more likely that the work delays a client's request,
-// and it also raises the share of the time that the work must then leave to clients.
+// The load is squared because a higher load has two effects. The work is more likely to delay a client's request,
+// and when it does, it must leave a larger share of the time to clients.
 func Slowdown(load float64, stores int) float64 {
 	return 1 + load*load*float64(yieldShare*max(stores, 1)-1)
 }
 
 // canWait reports whether healing the chunk s is low-priority work. Two conditions must hold. First, the chunk is
 // recorded as durable, and its slot is moving to this drive, so the chunk only has to be copied. Second, every
-// group with a slot that is moving to this drive has its full fault tolerance. The second condition avoids slowing
-// down a queue in which urgent chunks of another group may be waiting.
+// group with a slot that is moving to this drive has its full fault tolerance. Without the second condition, a
+// slow copy could delay urgent chunks of another group that come later in the same healing pass.
 func (h *Healer) canWait(s healItem) bool {
 	view, moves := h.cfg.View(), false
 	for id := range h.unsettled() {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	chunksPerWord = 4       // 2 bytes per chunk: about 0.5% false positives
+	chunksPerWord = 4       // one 8-byte word per 4 chunks gives about 0.5% false positives
 	minMarkWords  = 1 << 13 // a minimum size, so that small drives have almost no false positives
 )
 

@@ -28,7 +28,7 @@ import (
 type stray struct {
 	part   metadata.OwnedPart
 	index  int
-	in     layout.GroupID // the group that has the part, after any splits
+	in     layout.GroupID // the part's current placement group, after any splits
 	holder layout.StoreID
 }
 
@@ -60,8 +60,9 @@ func (a *arrivals) examine(p metadata.OwnedPart) {
 }
 
 // deleteStrays deletes those collected strays that are safe to delete. A slot can move back to this drive at any
-// time, and the Healer would then count the chunks that it finds here as healed. They must not be deleted after
-// that. deleteStrays therefore blocks healing while it runs, and checks the slots with a linearizable read.
+// time. The Healer would then find the strays here and count them as healed, so deleting them afterwards would
+// lose chunks. deleteStrays therefore blocks healing while it deletes, and first checks with a linearizable read
+// that the slots have not moved back.
 func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 	confirmed := a.askHolders(ctx)
 	if len(confirmed) == 0 {
@@ -87,8 +88,9 @@ func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 	return nil
 }
 
-// mayDelete reports whether a stray's slot still has the holder that confirmed the chunk, and has been settled for
-// the grace period, so that readers no longer come to this drive.
+// mayDelete reports whether a stray may be deleted according to topology t. Its slot must still belong to the
+// drive that confirmed having the chunk. The slot must also have been settled for the grace period, so that no
+// reader still looks for the chunk on this drive.
 func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
 	group, same := s.group(t)
 	slot := s.slot().slot
@@ -164,7 +166,7 @@ func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 // reportStray does nothing if the part has become garbage. It also does nothing if the slot is already unsettled
 // and has a former holder that is not marked out or dead.
 func (a *arrivals) reportStray(ctx context.Context, s stray) error {
-	topology, err := a.cfg.Topology(ctx) // linearizable, so the local reads below are at least as recent
+	topology, err := a.cfg.Topology(ctx) // a linearizable read; the local reads in stillRecorded are then at least as recent
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // registry command then switches the record to the new chunks, and adds the old chunks to the garbage queue. If
 // two nodes both re-encode a part, the registry accepts only one result.
 
-// maxNarrow is the most narrow parts that a pass holds in memory.
+// maxNarrow limits how many narrow parts a healing pass holds in memory.
 const maxNarrow = 1 << 16
 
 // narrowParts collects the narrow parts that one healing pass finds.
@@ -32,7 +32,7 @@ func (w *narrowParts) examine(p metadata.OwnedPart, healed *Healed) {
 	group, known := view.GroupOf(l)
 	if known && l.NarrowIn(group.Purpose) && group.Slots[l.Slots[0]] == w.cfg.Self {
 		healed.Narrow++
-		if len(w.narrow) < maxNarrow { // the next pass finds the others
+		if len(w.narrow) < maxNarrow { // parts beyond this limit are left to the next pass
 			w.narrow = append(w.narrow, p)
 		}
 	}

@@ -11,9 +11,10 @@ import (
 // in which the Walker compares all part records with the chunks on the drive. A chunk on the drive is "unmarked"
 // if the walk found no record that places it there.
 //
-// The registry's index is the other source of work. It lists the parts with a chunk that is not recorded as
-// durable, and the parts that need re-encoding because they were written with too few shards. A routine healing
-// pass reads only the parts in the notes and in the index. A Sweep is a healing pass that reads all records.
+// A Healer also gets work from an index that the registry keeps. The index lists the parts with a chunk that is
+// not recorded as durable, and the parts that need re-encoding because they were written with too few shards. A
+// routine healing pass reads only the parts in the notes and in the index. A Sweep is a healing pass that reads
+// all records.
 
 // maxNotes is the maximum number of parts in a Healer's notes. If more parts need work, a Sweep has to find them.
 const maxNotes = 4096
@@ -25,17 +26,18 @@ type partID struct {
 }
 
 // findings is what a walk found for the Healer of one drive. The walk stops adding to a list once it has more than
-// maxNotes entries, so a list of that length may be incomplete.
+// maxNotes entries, so a list longer than maxNotes may be incomplete.
 type findings struct {
-	returns  uint64           // how often the drive had been reopened when the walk began; see drivecheck.go
+	returns  uint64           // the value of checkState.returns when the walk began; see drivecheck.go
 	chunks   int              // number of chunks that the records place on the drive
 	lost     []partID         // parts with a chunk that is recorded as durable, but missing
-	pending  []partID         // parts that need work for a reason that the index also lists
+	pending  []partID         // parts that have too few shards, or whose chunk on the drive is not recorded as durable
 	unmarked []layout.ChunkID // chunks on the drive that no record places there
 }
 
-// notes holds the work for a Healer that the registry's index does not list. The notes are only hints: a pass
-// reads each record again, and the next walk finds any work that was forgotten.
+// notes holds a Healer's work, in addition to the work that the registry's index lists. The notes are only hints:
+// a pass reads the record of each noted part before it acts, and if a note is lost, the next walk finds the work
+// again.
 type notes struct {
 	wake chan struct{}
 
@@ -48,11 +50,13 @@ type notes struct {
 type noted struct {
 	parts    map[partID]bool
 	unmarked []layout.ChunkID
-	sweep    bool // some work can only be found by a Sweep
-	fresh    bool // some notes have not been seen by any pass
+	sweep    bool // the next pass must be a Sweep, because some work is not in the notes
+	fresh    bool // new work has been noted since a pass last took the notes
 	unlisted int  // number of chunks that could not be healed, and were not noted because the notes were full
 
-	serial uint64 // the count of walks that had found missing chunks when a pass took these notes
+	// serial is the value of checkState.serial when a pass took these notes. If the two differ at the end of the
+	// pass, a walk has found missing chunks in the meantime.
+	serial uint64
 }
 
 func (n *noted) add(id partID, limit int) bool {
@@ -82,7 +86,7 @@ func (h *Healer) receive(f findings) {
 		n.sweep = !n.add(id, maxNotes) || n.sweep
 	}
 	for _, id := range f.pending {
-		n.add(id, maxNotes/2) // a part that does not fit is still found through the index
+		n.add(id, maxNotes/2) // a part that does not fit needs no Sweep, because the index lists it too
 	}
 	n.unmarked, n.sweep = f.unmarked, n.sweep || len(f.unmarked) > maxNotes
 	if len(f.lost)+len(f.unmarked) > 0 {
@@ -92,7 +96,7 @@ func (h *Healer) receive(f findings) {
 }
 
 // retry adds a part to the notes for the next pass. `lacks` is true if the part's chunk on this drive is missing
-// or damaged. If such a part does not fit in the notes, retry increments n.unlisted instead.
+// or damaged. If the notes are full, the part is not added, and n.unlisted is incremented if `lacks` is true.
 func (n *notes) retry(id partID, lacks bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -119,8 +123,9 @@ func (n *notes) state() (sweep, fresh bool) {
 	return n.sweep, n.fresh
 }
 
-// take removes the notes and returns them for a pass. `all` must be true for a Sweep. If it is false, n.sweep and
-// n.unlisted keep their values, because only a Sweep can find the work that they stand for.
+// take empties the notes and returns their content, for a pass to work on. `all` says whether that pass is a
+// Sweep. Any other pass leaves n.sweep and n.unlisted unchanged, because they refer to work that only a Sweep can
+// find.
 func (n *notes) take(all bool) noted {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -15,9 +15,10 @@ import (
 	"github.com/partstore/partstore/node/internal/schedule"
 )
 
-// Records is the part of the registry that Orphans uses. NamedHere reports, for each given part and attempt ID,
-// whether this node's copy of the part's record references that attempt. Collectable returns those of the given
-// attempts that no record references or ever can, based on a linearizable read.
+// Records is the part of the registry that Orphans uses. Each PartRef names a part and an attempt. NamedHere
+// reports, for each PartRef, whether the part's record references that attempt in this node's copy of the
+// registry. Collectable returns those of the given attempts that no record references now or can reference in the
+// future. It uses a linearizable read.
 type Records interface {
 	NamedHere(refs []metadata.PartRef) ([]bool, error)
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
@@ -35,9 +36,9 @@ type OrphansConfig struct {
 	Needs func(context.Context, chunkstore.Info) (bool, error)
 	// Freed is called with the size of each deleted chunk.
 	Freed func(bytes int64)
-	// Interval is the time between two passes over the drive. A pass that reads all labels collects possible
-	// orphans and asks the registry about them in batches. Interval also limits the time spent collecting one
-	// batch.
+	// Interval is the time between two passes over the drive. It has a second use in a pass without a Walker. Such
+	// a pass collects possible orphans and asks the registry about them in batches, and it stops collecting a
+	// batch after Interval.
 	Interval time.Duration
 	// Schedule remembers across restarts when the next pass is due.
 	Schedule schedule.Task
@@ -53,13 +54,13 @@ type OrphansState struct {
 	Pass    Pass             `json:"pass"`  // the counts so far
 }
 
-// Orphans deletes the orphans on one drive: the chunks that no part record references or ever can (safety rule 4).
-// Most are left by upload attempts that failed after writing chunks but before committing a record. An orphan is
-// kept if it is needed to recover a part after a registry restore.
+// Orphans deletes the orphans on one drive: the chunks that no part record references now or can reference in the
+// future (safety rule 4). Most are left by upload attempts that failed after writing chunks but before committing
+// a record. An orphan is kept if it is needed to recover a part after a registry restore.
 //
 // Normally a Walker finds the orphans, by comparing all part records with all drives of the node in one scan.
-// Without a Walker, Orphans reads the label of every chunk and looks up its record, and such a pass resumes after
-// a restart. Orphans is safe for concurrent use.
+// Without a Walker, Orphans reads the label of every chunk and looks up its record. Only this second kind of pass
+// resumes after a restart. Orphans is safe for concurrent use.
 type Orphans struct {
 	cfg  OrphansConfig
 	wake chan struct{}
@@ -96,8 +97,8 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 // Wake makes Run start its next pass immediately.
 func (o *Orphans) Wake() { tick.Wake(o.wake) }
 
-// firstRetry is the first delay before Run repeats a pass early, for example after an error. The delay doubles
-// each time.
+// firstRetry is the delay before Run repeats a pass that needs repeating, for example because it failed. The delay
+// doubles with each repetition, up to OrphansConfig.Interval.
 const firstRetry = time.Second
 
 const (
@@ -185,8 +186,9 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 		return pass, err
 	}
 	for page := range slices.Chunk(free, listPage) {
-		// An orphan stays an orphan. But since the scan, the registry may have forbidden all freeing of chunks.
-		// This call with no attempts fails if it has.
+		// The Walker has confirmed these orphans, and an orphan never becomes referenced again. However, this node
+		// may since have been forbidden to delete any chunks. Collectable returns an error in that case, so call
+		// it with no attempts to check.
 		if _, err := o.cfg.Records.Collectable(ctx, nil); err != nil {
 			return pass, err
 		}
@@ -219,7 +221,7 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 // sweepLabels finds orphans without a Walker, by looking up the record for the label of every chunk on the drive.
 func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	pass := o.now.Pass
-	after, _ := layout.ParseChunkID(o.now.After) // on error, the zero ID starts at the first chunk
+	after, _ := layout.ParseChunkID(o.now.After) // an empty or invalid ID yields the zero ID, so the pass starts at the first chunk
 	var suspects []chunkstore.Info
 	for lastAsked := time.Now(); ; {
 		began := time.Now()
@@ -243,7 +245,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 			return pass, nil
 		}
 		after = page[len(page)-1].ID
-		if len(suspects) == 0 { // save only if no suspects are waiting, because a restart would skip them
+		if len(suspects) == 0 { // a resumed pass would skip the suspects collected so far, so save only if there are none
 			o.saveProgress(OrphansState{After: after.String(), Pass: pass})
 		}
 		if tick.Sleep(ctx, restFactor*time.Since(began)) != nil {
@@ -327,7 +329,7 @@ func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) e
 		return nil
 	}
 	switch err := o.cfg.Store.Delete(ctx, chunk.ID); {
-	case errors.Is(err, chunkstore.ErrNotFound): // the Collector has already deleted it
+	case errors.Is(err, chunkstore.ErrNotFound): // garbage collection has already deleted the chunk
 	case err != nil:
 		return err
 	default:

@@ -60,7 +60,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		p.rows, p.worked = p.rows+len(page), p.worked+took
 		if max(len(p.toHeal), len(p.arrivals.strays)) >= maxHealItems {
 			err = p.work(ctx)
-		} else if len(page) == healPage { // do not sleep after a short page: parts written meanwhile could keep the pass from ending
+		} else if len(page) == healPage { // do not sleep after the last page, or new writes could keep the pass from ending
 			err = tick.Sleep(ctx, p.factor*took)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -71,7 +71,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 
 // examinePart collects the work that a part needs, unless the part is garbage. Checking for garbage costs a
 // lookup, and most parts need no work. examinePart therefore collects the work first, and makes the check only if
-// there was any. If the part is garbage, it undoes the additions.
+// there was any. If the part is garbage, it removes that work from the lists and restores the counts.
 func (p *pass) examinePart(part metadata.OwnedPart) error {
 	a, w := p.arrivals, p.narrowParts
 	healed, toHeal, strays, narrow := p.healed, len(p.toHeal), len(a.strays), len(w.narrow)
@@ -104,9 +104,11 @@ func (p *pass) finish(ctx context.Context) error {
 	if err := p.work(ctx); err != nil {
 		return err
 	}
-	if len(p.arrivals.waiting) > 0 { // a slot can settle with lost chunks, so report those first, or the drive would look healthy
+	// A slot can be settled although some of its chunks are lost. Report the unhealed chunks as missing first, or
+	// the drive would briefly look healthy.
+	if len(p.arrivals.waiting) > 0 {
 		p.notes.setMissingAtLeast(p.healed.Left)
 	}
 	p.arrivals.settle(ctx, &p.healed)
-	return p.narrowParts.reencodeAll(ctx, &p.healed) // least urgent, because a narrow part is not missing any of its chunks
+	return p.narrowParts.reencodeAll(ctx, &p.healed) // comes last because it is least urgent: a narrow part has no missing chunks
 }

@@ -15,13 +15,13 @@ import (
 // batch will read. Each source drive then reads those chunks into the page cache in on-disk order.
 
 const (
-	// MaxPrefetchChunks is the most chunks in a batch.
+	// MaxPrefetchChunks is the maximum number of chunks in a batch.
 	MaxPrefetchChunks = 512
-	// prefetchBytes is the total size of a batch. If several drives of a node are being healed, it is divided
-	// among them.
+	// prefetchBytes limits the total size of the chunks in a batch. If several drives of a node are being healed
+	// at once, each gets an equal share of this limit.
 	prefetchBytes = 32 << 20
-	// Chunks of maxPrefetchSize bytes or more are not prefetched, because reading them takes much longer than the
-	// seek.
+	// Chunks of maxPrefetchSize bytes or more are not prefetched, because the seek that it would save is short
+	// compared with the time to read them.
 	maxPrefetchSize = 8 << 20
 	prefetchTimeout = time.Second
 )
@@ -30,7 +30,7 @@ const (
 type prefetcher struct {
 	*Healer
 	list    []healItem
-	due     int           // the position in list at which the next batch is requested
+	due     int           // the next batch is requested when healing reaches this position in list
 	end     int           // the position in list at which the most recently requested batch ends
 	pending chan struct{} // closed when the most recent request has ended; nil before the first request
 }
@@ -49,8 +49,8 @@ func (p *prefetcher) reach(ctx context.Context, position int) {
 }
 
 // unthrottled reports whether healing runs at full speed: it has not slowed down for clients, and the bandwidth
-// limit is absent or high. Only then is prefetching allowed, because it keeps the source drives busy for a whole
-// batch.
+// limit is absent or high. Prefetching is allowed only at full speed, because a source drive reads a whole batch
+// without pausing.
 func (p *prefetcher) unthrottled() bool {
 	bandwidth, pacer := p.bandwidth(), p.cfg.Pacer
 	pacer.mu.Lock()

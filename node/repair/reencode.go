@@ -89,7 +89,7 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		if len(last) == 0 || time.Now().Before(due) {
 			continue
 		}
-		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass always runs, in case the index that areEmpty uses is wrong
+		if !due.IsZero() && r.areEmpty(ctx, last) { // `due` is zero for the first pass, which always runs in case areEmpty is wrong
 			due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 			continue
 		}
@@ -136,10 +136,10 @@ func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool 
 // balancePolls limits how many times awaitBalance polls.
 const balancePolls = 10
 
-// awaitBalance waits briefly until the topology stops changing. This matters when a scheme change is reverted. The
-// formerly old groups then accept parts again, and the controller first reassigns some of their slots to balance
-// the drives. A part that is re-encoded into such a group during that time would be refused by the registry, or
-// would have to be moved again.
+// awaitBalance waits until the topology stops changing, but for at most balancePolls polls. This matters when a
+// scheme change is reverted. The formerly old groups then accept parts again, and the controller first reassigns
+// some of their slots to balance the drives. A part that is re-encoded into such a group during that time would be
+// refused by the registry, or would have to be moved again.
 func (r *Reencoder) awaitBalance(ctx context.Context) {
 	for range balancePolls {
 		before := r.cfg.Healer.cfg.View().Topology
@@ -176,7 +176,8 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 		if err != nil {
 			return left, err
 		}
-		if len(page) < healPage { // stop at a short page, because newly written parts could keep the pass from ending
+		// a short page is the last one; reading on until an empty page might never end while new parts are written
+		if len(page) < healPage {
 			r.saveProgress(layout.UploadID{}, 0)
 			return left, nil
 		}
@@ -187,7 +188,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	}
 }
 
-// oldGroups returns the groups whose parts are to be re-encoded now.
+// oldGroups returns the old groups whose parts are to be re-encoded now.
 func (r *Reencoder) oldGroups() (old []layout.GroupID) {
 	h := r.cfg.Healer
 	for _, g := range h.cfg.View().Groups {

@@ -16,7 +16,7 @@ import (
 // drive.
 type causes struct {
 	moved     int // the chunk's slot was reassigned to this drive
-	unwritten int // the upload was acknowledged without the chunk
+	unwritten int // the upload was acknowledged although this chunk had not been stored
 	lost      int
 }
 

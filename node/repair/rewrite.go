@@ -53,8 +53,8 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 
 // store re-encodes a part and switches its record to the result. It returns the number of bytes read and written.
 //
-// If the outcome of an earlier switch is still unknown, store first proposes that switch again. It does nothing
-// more if the outcome stays unknown, or if that switch was for the same part.
+// If the outcome of an earlier switch is still unknown, store first proposes that switch again. It then returns
+// without re-encoding p if the outcome is still unknown, or if the earlier switch was itself for p.
 func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSource) (moved int64, err error) {
 	if x := w.unrecorded; x != nil {
 		if err := w.commit(ctx, *x); outcomeUnknown(err) || x.Attempt == p.Layout.Attempt {
@@ -65,8 +65,8 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSou
 	if err != nil {
 		return 0, err
 	}
-	// the ID must be created before this placement, because the registry uses the time in the ID to detect slots
-	// that moved afterwards
+	// The attempt ID must be created before the placement is chosen. The ID contains its creation time, and the
+	// registry detects an outdated placement by checking whether a slot has moved since that time.
 	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size)
 	if !ok {
 		return 0, errNoWritableGroup
@@ -106,7 +106,7 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from partSo
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = r.Close() }() // all data read has been verified, so the error is irrelevant
+	defer func() { _ = r.Close() }() // all data that was read has been verified, so an error from Close does not matter
 	source.Reader = r
 	chunks, err := body.Write(ctx, w.sink(target, label))
 	if err != nil {
@@ -119,8 +119,8 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from partSo
 	return chunks.Commit()
 }
 
-// sink returns the destination for the chunks of layout l. It requires every chunk, so it waits for a slow drive
-// that a client's upload would drop.
+// sink returns the destination for the chunks of layout l. Its quorum is all chunks, so the write waits for a slow
+// drive, whereas a client's upload would continue without that drive.
 func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	return erasure.Sink{
 		Scheme: l.Scheme, Quorum: len(l.Slots),
@@ -175,9 +175,9 @@ func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 }
 
 // Reinforce re-encodes one part immediately, on behalf of a client that waits until the part has more redundancy.
-// The part gets the scheme of new parts, with every chunk durable. Like a client's write, Reinforce ignores the
-// repair bandwidth limit and a pause of healing. It uses only these fields of cfg: Records, Engine, View, Stores,
-// Attempt, Relabel and Logger.
+// The part gets the scheme that new parts get, and all its chunks are made durable. Like a client's write,
+// Reinforce ignores the repair bandwidth limit, and runs even if healing is paused. It uses only these fields of
+// cfg: Records, Engine, View, Stores, Attempt, Relabel and Logger.
 func Reinforce(ctx context.Context, cfg HealerConfig, p metadata.OwnedPart) error {
 	w := rewriter{Healer: NewHealer(cfg), swap: cfg.Records.Reencode}
 	_, err := w.store(ctx, p, w.recorded(p.Layout))

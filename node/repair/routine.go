@@ -33,7 +33,7 @@ type routine struct {
 	released []layout.RegistryTime // for each slot that has moved away, the time from which its chunks may be deleted here
 
 	blockedUntil time.Time    // end of the back-off after a pass that made no progress
-	blockedIn    *layout.View // the view during that pass
+	blockedIn    *layout.View // the cluster view that the last routine pass used
 }
 
 // next performs the pass that is due, if any.
@@ -133,16 +133,16 @@ func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err
 	if err := p.finish(ctx); err != nil {
 		return p, err
 	}
-	// taken.unlisted counts unhealed chunks that did not fit in the notes, and that only a Sweep can find. If this
-	// pass healed some of the noted parts, or left none unhealed, the other chunks can probably be healed now too.
-	// Request a Sweep for them.
+	// taken.unlisted counts chunks that an earlier pass could not heal, and that did not fit in the notes. Only a
+	// Sweep can find them. If this pass healed some chunks, or left none unhealed, those chunks can probably be
+	// healed now too, so request a Sweep.
 	if taken.unlisted > 0 && (p.healed.Rebuilt > 0 || p.healed.Left == 0) {
 		h.notes.wantSweep(true)
 	}
 	last, _ := h.Last()
 	p.healed.Chunks, p.healed.Left = max(last.Chunks, p.healed.Chunks), p.healed.Left+taken.unlisted
 	h.finished(p.healed, p.arrivals.made)
-	if !taken.sweep { // if a Sweep is pending, only that Sweep can count all missing chunks
+	if !taken.sweep { // otherwise this pass has not seen all missing chunks, so the pending Sweep updates their count
 		h.notes.healed(taken, p.healed.Left)
 	}
 	return p, nil
@@ -160,7 +160,7 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 		for _, id := range chunks {
 			info, err := h.cfg.Store.Stat(ctx, id)
 			if err != nil {
-				continue // the chunk was deleted, or is damaged and left to the scrub
+				continue // the chunk was deleted, or it is damaged, which the scrub will deal with
 			}
 			if upload, number, err := h.walker.cfg.Owner(info.Label); err == nil {
 				parts[partID{upload, number}] = true
@@ -173,9 +173,10 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 	return parts, nil
 }
 
-// recordedSlots returns the slots under which the index lists this drive's work. The index uses the group ID in
-// the part record, and that ID does not change when the group is split. The result therefore also includes slots
-// of split groups, if this drive holds the same slot in one of the resulting groups.
+// recordedSlots returns the slots under which the registry's index lists this drive's work. The index uses the
+// group ID in the part record, and that ID does not change when the group is split. The result therefore also
+// includes a slot of a group that has been split, if this drive holds the slot with the same number in a group
+// that resulted from the split.
 func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	for _, recorded := range view.Groups {
 		from := len(slots)
@@ -190,8 +191,9 @@ func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	return slots
 }
 
-// readPending examines the parts that the index lists for a slot. It skips noted parts, which readNoted examines,
-// and parts that a group split has assigned to another drive.
+// readPending examines the parts that the registry's index lists for a slot. It skips the parts in `noted`, which
+// readNoted examines. It also skips parts whose chunk belongs on another drive, which can happen after the group
+// was split.
 func (p *pass) readPending(ctx context.Context, view *layout.View, id slotID, noted map[partID]bool) error {
 	return p.read(ctx, func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error) {
 		parts, indexed, err := p.walker.cfg.Records.PendingParts(id.group, id.slot, after, healPage)

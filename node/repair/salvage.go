@@ -39,7 +39,7 @@ type Salvage struct {
 	SalvageConfig
 
 	discards *DiscardFilter
-	read     time.Time // when the filter above was created; zero if there is none yet
+	read     time.Time // when `discards` was created; zero if it has not been yet
 
 	mu          sync.Mutex
 	lastFoundOn map[slotID]layout.StoreID // for each slot, the drive on which Salvage.find most recently found a chunk
@@ -73,12 +73,12 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	case here >= quorum:
 		return false, nil
 	case here >= int(p.Layout.Scheme.Data):
-		return true, nil // readable; keep the orphan until the recorded chunks are healed
+		return true, nil // the part is readable; keep the orphan until the chunks in the record are healed
 	}
 	l := orphan.Layout
 	l.Size = p.Layout.Size
 	if info.Size != l.Scheme.ChunkSize(l.Size) || orphan.Salt != p.Salt {
-		return false, nil // the orphan holds different data
+		return false, nil // the size or salt differs, so the orphan is not from the recorded part's data
 	}
 	switch first, here, unreachable := s.survey(ctx, l); {
 	case here+unreachable < int(l.Scheme.Data):
@@ -89,9 +89,9 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	return s.rescue(ctx, p, l, info.Label)
 }
 
-// rescue re-encodes part p from orphans. `from` is the layout that those orphans were written with. rescue returns
-// false only if their data does not match the part's record. Even after a success, it reports that the orphans are
-// still needed. They are released by a later call of Needs, which finds that the part is intact.
+// rescue re-encodes part p from orphans, and reports whether they are still needed. `from` is the layout that they
+// were written with. rescue returns false only if their data does not match the part's record. It returns true
+// even after a success: the orphans are deleted only once a later call of Needs finds that the part is intact.
 func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.Layout, label []byte) (needed bool, err error) {
 	policy, err := s.cfg.Records.RepairPolicy()
 	if err != nil || policy.Paused || !s.cfg.Records.Knows(metadata.Version3) {
@@ -143,8 +143,8 @@ func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found b
 	return p, err == nil && !discarded, err
 }
 
-// count returns how many chunks of a layout exist on the current or former holders of their slots. It stops once
-// it has found enough chunks, or once the part is certain to be unreadable.
+// count returns how many chunks of a layout exist on the current or former holders of their slots. It stops
+// counting when it reaches `enough`, or when so many chunks are absent that the part is certain to be unreadable.
 func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here int) {
 	for i := range l.Slots {
 		if here == enough || here+len(l.Slots)-i < int(l.Scheme.Data) {

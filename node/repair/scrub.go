@@ -41,10 +41,10 @@ type ScrubConfig struct {
 	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner  func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	Healer *Healer
-	// Period is the time between the starts of two passes. Time during which the node is down counts too. If
-	// Period is zero, DefaultScrubPeriod is used.
+	// Period is the wall-clock time between the starts of two passes, including any time during which the node is
+	// down. If Period is zero, DefaultScrubPeriod is used.
 	Period time.Duration
-	// Capacity returns the size of the drive, for the default period.
+	// Capacity returns the size of the drive in bytes, from which the default period is computed.
 	Capacity func() int64
 	// Now returns the wall-clock time. If it is nil, time.Now is used.
 	Now func() time.Time
@@ -70,7 +70,7 @@ type ScrubConfig struct {
 // are wall-clock times.
 type ScrubState struct {
 	Position layout.ChunkID `json:"-"`
-	After    string         `json:"after"` // Position as text; "" if Position is zero, as it is between passes and just after wrapping around
+	After    string         `json:"after"` // Position as text; "" if Position is zero, which it is between passes and just after Wrapped is set
 	// From is the random position at which the pass started, as text. After the drive's last chunk, the pass sets
 	// Wrapped, continues with the drive's first chunk, and ends at From.
 	From    string    `json:"from,omitempty"`
@@ -143,8 +143,8 @@ func (s *Scrub) Run(ctx context.Context) error {
 	return nil
 }
 
-// enter registers the function that interrupts the coming pass. If Hurry was called, it also resets the progress
-// to the start of a hurried pass.
+// enter registers the function that Hurry calls to interrupt the coming pass. If Hurry has already been called,
+// enter also discards the current pass's progress, and marks the coming pass as Hurried.
 func (s *Scrub) enter(interrupt func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -197,8 +197,8 @@ func (s *Scrub) begin(total int) {
 	})
 }
 
-// skip steps over the first n chunks of the drive, or all of them if there are fewer. It returns the last of those
-// chunks and their number.
+// skip steps over the first n chunks of the drive, or all of them if there are fewer. It returns the ID of the
+// last chunk that it skipped, and how many it skipped.
 func (s *Scrub) skip(n int) (at layout.ChunkID, skipped int) {
 	for skipped < n {
 		page := s.cfg.Store.Index(at, min(n-skipped, listPage))
@@ -212,7 +212,7 @@ func (s *Scrub) skip(n int) (at layout.ChunkID, skipped int) {
 
 // from returns the position at which the current pass started.
 func from(s ScrubState) layout.ChunkID {
-	id, _ := layout.ParseChunkID(s.From) // on error, the zero ID means the first chunk
+	id, _ := layout.ParseChunkID(s.From) // an empty or invalid ID yields the zero ID, the position before the first chunk
 	return id
 }
 
@@ -243,8 +243,8 @@ func (s *Scrub) save() {
 }
 
 // scrub verifies one chunk and has it healed if it is corrupt. It returns an error only if the drive is
-// unavailable or ctx has ended. It passes over a chunk that has disappeared, cannot be read for another reason, or
-// cannot be healed now. The Healer's own passes and the next scrub pass deal with such chunks.
+// unavailable or ctx has ended. It returns nil for a chunk that has disappeared, cannot be read for another
+// reason, or cannot be healed now. The Healer's own passes and the next scrub pass deal with such chunks.
 func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	err := Verify(ctx, s.cfg.Store, info.ID, info.Size)
 	if ctx.Err() != nil {

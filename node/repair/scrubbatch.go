@@ -68,7 +68,8 @@ func (s *Scrub) readBatch(ctx context.Context, batch []chunkstore.Info) error {
 // each one may cost a seek.
 const scrubBurst = 100 * time.Millisecond
 
-// rest pauses the scrub in proportion to the client load, once it has read for scrubBurst.
+// rest adds `worked` to the time spent reading since the last pause. Once that time reaches scrubBurst, it pauses
+// the scrub in proportion to the client load.
 func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
 	if s.worked += worked; s.worked < scrubBurst || s.cfg.Load == nil {
 		return ctx.Err()

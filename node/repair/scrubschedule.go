@@ -16,8 +16,9 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// A pass is divided into steps, which are spread evenly over the period. There is one step a day, but at least
-	// minScrubSteps in total. The disk can spin down between steps.
+	// A pass is divided into steps, each of which reads an equal share of the chunks. The steps are spread evenly
+	// over the period, so that the disk can spin down between them. A pass has one step for each day of the
+	// period, but at least minScrubSteps.
 	minScrubSteps = 7
 	// The scrub is overdue if the last complete pass began more than overduePeriods periods ago. If the scrub
 	// keeps to its schedule, that pass began less than two periods ago.
@@ -35,10 +36,10 @@ const (
 
 var errClockSetBack = errors.New("the saved progress is dated in the future, so the scrub starts over")
 
-// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, but from 7 to 60
-// days. For a drive of up to 40 TB, the scrub then reads at most 250 TB a year, which is well below the 550 TB a
-// year that such drives are rated for. A larger volume is assumed to be an array, whose reads are spread over many
-// drives.
+// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, but at least 7 and
+// at most 60 days. For a drive of up to 40 TB, the scrub then reads at most 250 TB a year, which is well below the
+// 550 TB a year that such drives are rated for. A larger volume is assumed to be an array, whose reads are spread
+// over many drives.
 func DefaultScrubPeriod(capacity int64) time.Duration {
 	return day * time.Duration(min(max(math.Ceil(1.5*float64(capacity/1e11)/10), 7), 60))
 }
@@ -54,8 +55,9 @@ func (s *Scrub) Period() time.Duration {
 // underWay reports whether a pass has begun and not ended.
 func (s ScrubState) underWay() bool { return s.After != "" || s.Wrapped || s.BatchRead > 0 }
 
-// due returns when the next chunk should be read. The steps are timed from when the pass was due to start, or from
-// when it actually began if that was earlier. A pass that began late therefore catches up.
+// due returns when the next chunk should be read. The steps of a pass (see minScrubSteps) are timed from when the
+// pass was due to start, or from when it actually began if that was earlier. In a pass that began late, the first
+// steps are therefore already due, and the pass catches up.
 func (s ScrubState) due(period time.Duration) time.Time {
 	start := s.Verified.Add(period)
 	if !s.underWay() {

@@ -28,8 +28,8 @@ type slotID struct {
 const arrivalCheck = 250 * time.Millisecond
 
 // await blocks until the next healing pass is due, which is normally after the duration `wait`. It returns earlier
-// if a slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. Such an
-// early return happens only after the duration `pause`.
+// if a slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. It does
+// not return early until at least the duration `pause` has passed.
 func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	due, done := context.WithTimeout(ctx, wait)
 	defer done()
@@ -49,7 +49,8 @@ func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 }
 
 // unsettled returns the slots that are moving to this drive. Each slot is mapped to the epoch of its move. The
-// epoch is a counter of the group that increases with each reassignment, so it tells this move from a later one.
+// epoch is a counter of the group that increases with each reassignment, so it distinguishes this move from a
+// later move of the same slot.
 func (h *Healer) unsettled() map[slotID]uint32 {
 	var slots map[slotID]uint32
 	for _, g := range h.cfg.View().Groups {
@@ -69,7 +70,8 @@ func (h *Healer) unsettled() map[slotID]uint32 {
 // settle, and the strays: the chunks on this drive that now belong on other drives.
 type arrivals struct {
 	*Healer
-	waiting map[slotID]uint32 // slots that were unsettled when the pass began, and may still be settled by it
+	// slots that this pass may still settle, with their epochs; initially all that are moving to this drive
+	waiting map[slotID]uint32
 	strays  []stray
 	made    causes
 }
@@ -93,9 +95,9 @@ func (a *arrivals) needsFormers(ctx context.Context, s healItem) bool {
 	})
 }
 
-// onlyCopyIsDead reports whether a part was stored without redundancy, and its only copy is lost with a dead
-// drive. That requires a group with one data shard that uses only its first slot. All former holders of that slot
-// must be offline and marked dead by an operator.
+// onlyCopyIsDead reports whether a part was stored without redundancy, and its only copy was on a drive that is
+// now dead. That is the case if the part's group has one data shard, all slots but the first are empty, and all
+// former holders of the first slot are offline and have been marked dead by an operator.
 //
 // If such a drive returns after all, its Healer reports its chunks to the registry, and the slot becomes unsettled
 // again (see reportStray).
@@ -141,7 +143,7 @@ func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from
 		return err
 	}
 	defer r.Close()
-	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, when the drive's read-ahead may have cached the chunk's metadata
+	info, err := from.Stat(ctx, l.Chunk(i)) // called after Open, whose read-ahead may have cached the metadata that Stat reads
 	if err != nil {
 		return err
 	}

@@ -6,16 +6,17 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait behind all of that.
-// While healing has slowed down for clients, it therefore requests only stepBlocks blocks of a chunk at a time,
-// which limits the read-ahead. Healing counts as slowed down if its window, the number of chunks that it may work
-// on at a time (see throttle.go), is below steppedWindow.
+// A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait until that
+// read-ahead is done. When healing has slowed down for clients, it therefore requests only stepBlocks blocks of a
+// chunk at a time, which limits the read-ahead. Healing counts as slowed down if its window, the number of chunks
+// that it may work on at a time (see throttle.go), is below steppedWindow.
 const (
 	steppedWindow = 8
 	stepBlocks    = 8
 )
 
-// openRange opens count blocks of a chunk, or all that follow if count is negative.
+// openRange opens `count` blocks of a chunk, starting at block `first`. If count is negative, the range extends to
+// the end of the chunk.
 type openRange func(first, count int64) (chunkstore.Reader, error)
 
 // open opens a range of a chunk with the given function: in a single request, or in steps while healing has slowed
@@ -23,7 +24,8 @@ type openRange func(first, count int64) (chunkstore.Reader, error)
 func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, error) {
 	p := h.cfg.Pacer
 	p.mu.Lock()
-	stepped := p.making > 0 && p.currentWindow() < steppedWindow // if no healing is in progress, the caller is Reinforce, which is not throttled
+	// p.making counts the chunks being healed. It is 0 only if the caller is Reinforce, which is not throttled.
+	stepped := p.making > 0 && p.currentWindow() < steppedWindow
 	p.mu.Unlock()
 	if !stepped || count >= 0 && count <= stepBlocks {
 		return open(first, count)
@@ -54,7 +56,7 @@ func (r *steppedReader) step() error {
 		return err
 	}
 	if r.Reader != nil {
-		_ = r.Reader.Close() // all its blocks have been verified, so the error is irrelevant
+		_ = r.Reader.Close() // all blocks of the step have been verified, so an error from Close does not matter
 	}
 	r.Reader, r.stepEnd = next, r.next+count
 	return nil

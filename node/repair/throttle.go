@@ -23,14 +23,14 @@ const (
 
 	// Healing does not slow down for a trickle of requests. Requests count as a trickle if Clients.UsualLoad is
 	// below trickleLoad, and Clients.Load is below busyLoad. The second test is needed for a client that waits for
-	// each response. Such a client sends few requests once healing has slowed it down, so its UsualLoad is low.
-	// But it nearly always has a request in progress, so its Load is high.
+	// each response before it sends the next request. Such a client sends few requests once healing has slowed it
+	// down, so its UsualLoad is low. But it nearly always has a request in progress, so its Load is high.
 	trickleLoad, busyLoad = 0.1, 0.8
 )
 
 // Clients describes the client requests of about the last second. Use Add to combine the values of several nodes.
 type Clients struct {
-	Requests float64 `json:"requests"` // a large request counts once per MiB
+	Requests float64 `json:"requests"` // number of requests; a large request counts once per MiB
 	Late     float64 `json:"late"`     // requests that took clearly longer than they do without healing
 	// Load is the average number of requests in progress. UsualLoad is what that number would be if the same
 	// requests had taken as long as they do without healing.
@@ -43,8 +43,8 @@ func (c Clients) Add(o Clients) Clients {
 	return Clients{c.Requests + o.Requests, c.Late + o.Late, c.Load + o.Load, c.UsualLoad + o.UsualLoad}
 }
 
-// ClientsAt estimates a Clients value from the load alone, which ranges from 0 to 1. From a load of 0.4, all
-// requests count as late. A lower load counts as a trickle.
+// ClientsAt estimates a Clients value from the load alone, which ranges from 0 to 1. If the load is 0.4 or more,
+// all requests count as late. A lower load counts as a trickle (see trickleLoad).
 func ClientsAt(load float64) Clients {
 	if load < busyLoad/2 {
 		return Clients{Load: load}
@@ -57,9 +57,9 @@ func (c Clients) trickle() bool { return c.UsualLoad < trickleLoad && c.Load < b
 // exceeds reports whether more than the given share of the requests, rounded to whole requests, were late.
 func (c Clients) exceeds(share float64) bool { return c.Late > share*c.Requests+0.5 }
 
-// nextWindow returns the new window after one second. `peak` is the most chunks that were in progress at once
-// during that second. If the window must shrink, nextWindow first lowers it to that peak, because a window that is
-// still above the peak would not relieve the clients.
+// nextWindow returns the new window after one second. `peak` is the highest number of chunks that were in progress
+// at once during that second. If the window must shrink, nextWindow starts from the smaller of the window and the
+// peak. A new window that is still above the peak would not reduce the work, and so would not help the clients.
 func nextWindow(window float64, peak int, c Clients) float64 {
 	used := min(window, float64(max(peak, 1)))
 	switch {
@@ -84,7 +84,7 @@ const (
 	critical                  // the part cannot survive a further failure
 )
 
-// minWindows is the guaranteed window for work of each urgency, however slow client requests are.
+// minWindows holds, for each urgency, the window that such work gets no matter how much it slows down clients.
 var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 1}
 
 // urgencyOf returns the urgency of healing a part. `spare` is how many further failures the part can survive.

@@ -49,7 +49,8 @@ func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int
 	if err := errors.Join(readWhole(r, id, want, func([]byte) error { return nil }), r.Close()); err != nil {
 		return err
 	}
-	_, err = s.Stat(ctx, id) // Stat verifies the label; do that last, because the label follows the blocks on the drive
+	// Stat verifies the label. It comes last to avoid a seek, because the label is stored after the blocks.
+	_, err = s.Stat(ctx, id)
 	return err
 }
 

@@ -11,8 +11,8 @@ import (
 
 const (
 	walkPage = 4096 // records or chunks that a walk reads between two sleeps
-	// maxAttemptsPerCall is the most attempt IDs in one call of Records.Collectable, which asks the registry
-	// whether their chunks may be deleted. The limit is high because each call may scan all parts.
+	// maxAttemptsPerCall limits the number of attempt IDs in one call of Records.Collectable, which asks the
+	// registry whether their chunks may be deleted. The limit is high because each call may scan all parts.
 	maxAttemptsPerCall = 1 << 20
 )
 
@@ -20,8 +20,8 @@ const (
 // local drive, and reports the missing ones to the drive's Healer. It then lists the chunks on each drive. A chunk
 // that is not marked is an orphan, has moved to another drive, or belongs to an upload in progress.
 //
-// A drive's orphan scan can make an orphan request. The walk then also asks the registry which of that drive's
-// unmarked chunks may be deleted. See "Walk" in DESIGN.md.
+// The worker that deletes a drive's orphans (Orphans) can ask for them with an orphanRequest. The walk then also
+// asks the registry which of that drive's unmarked chunks may be deleted. See "Walk" in DESIGN.md.
 type walk struct {
 	*Walker
 	heals    bool // whether the findings are passed to the healers
@@ -86,10 +86,12 @@ func (k *walk) run(ctx context.Context) error {
 	return err
 }
 
-// rest sleeps after a piece of work that started at the time `began`, and adds the duration of that work to
-// k.worked. The sleep is normally restFactor times as long as the work. It is only as long as the work if an
-// orphan request is urgent, or if a drive has come back and has not been checked yet. `rows` is the number of
-// records or chunks just read. For the sleep, the work counts as at most maxRowTime for each of them.
+// rest sleeps after a piece of work that started at the time `began` and read `rows` records or chunks. It adds
+// the duration of that work to k.worked.
+//
+// The sleep is normally restFactor times as long as the work. It equals the duration of the work if an orphan
+// request is urgent, or if a drive has come back and has not been checked yet. In both cases, the duration is
+// first capped at `rows` times maxRowTime.
 func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 	took := time.Since(began)
 	k.worked += took
@@ -133,7 +135,7 @@ func (k *walk) readRecords(ctx context.Context) error {
 		if k.rows += n; n < len(page) {
 			continue
 		}
-		if len(page) < walkPage { // small registries need no large page
+		if len(page) < walkPage { // the first page is small to save memory; it was full, so switch to a large one
 			page = make([]metadata.OwnedPart, walkPage)
 		}
 		if err := k.rest(ctx, began, n); err != nil {
@@ -165,7 +167,7 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 		}
 		c.marks.add(p.Layout.Chunk(i))
 		c.found.chunks++
-		if k.heals && !group.Unsettled(slot) { // for a slot that is still moving here, the Healer scans all records itself
+		if k.heals && !group.Unsettled(slot) { // if the slot is still moving to the drive, its Healer finds the missing chunks with its own scan
 			if err := k.checkChunk(c, p, i, group.Purpose); err != nil {
 				return err
 			}
@@ -261,7 +263,7 @@ func (k *walk) findCollectable(ctx context.Context) error {
 	return k.ask(ctx, attempts, parts)
 }
 
-// requestChunks is one drive's share of a call of Collectable.
+// requestChunks holds the chunks of one drive that are included in a call of Collectable.
 type requestChunks struct {
 	request *orphanRequest
 	chunks  []layout.ChunkID

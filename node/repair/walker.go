@@ -46,7 +46,7 @@ type Walker struct {
 	wake chan struct{}
 
 	mu       sync.Mutex
-	drives   []*drive                  // copied on write
+	drives   []*drive                  // copy-on-write: the slice is replaced, never modified
 	requests map[*drive]*orphanRequest // requests that wait for the next walk
 	last     Walked
 }
@@ -75,8 +75,9 @@ type orphanRequest struct {
 }
 
 const (
-	// idleFactor limits the rate of routine scans: the time between the starts of two scans is at least idleFactor
-	// times the working time of the first.
+	// idleFactor limits the rate of routine walks and routine healing passes. The time between the starts of two
+	// of them is at least idleFactor times the working time of the first. For healing passes, this applies only
+	// after a pass that made no progress.
 	idleFactor = 200
 	// maxRowTime caps the working time that is counted for each record or chunk. Without the cap, a stall of the
 	// machine during a short scan would count as work, and would delay the next scan by idleFactor times the
@@ -88,8 +89,8 @@ const (
 	walkRetry = 10 * time.Second
 )
 
-// counted returns the working time to use for limiting the rate of scans. That is the measured time `worked`, but
-// at most maxRowTime for each record or chunk that was read.
+// counted returns the working time that rate limits such as idleFactor are based on. That is the measured time
+// `worked`, capped at maxRowTime for each of the `rows` records or chunks that were read.
 func counted(worked time.Duration, rows int) time.Duration {
 	return min(worked, time.Duration(rows)*maxRowTime)
 }
@@ -99,8 +100,9 @@ func NewWalker(cfg WalkerConfig) *Walker {
 	return &Walker{cfg: cfg, wake: make(chan struct{}, 1), requests: map[*drive]*orphanRequest{}}
 }
 
-// Add includes a drive in the walks, and makes h and o rely on the walks instead of their own periodic scans.
-// chunks returns how many chunks the drive has. Call Add before h and o run.
+// Add includes a drive in the walks. The drive's Healer h and its Orphans o then rely on the walks instead of
+// their own periodic scans. The function `chunks` returns how many chunks the drive has. Call Add before h and o
+// run.
 func (w *Walker) Add(h *Healer, o *Orphans, chunks func() int) {
 	d := &drive{healer: h, chunks: chunks}
 	h.walker, o.walker, o.drive = w, w, d
@@ -140,7 +142,7 @@ func (w *Walker) Last() Walked {
 // The rate limit of idleFactor does not apply to walks for unchecked drives and for urgent requests.
 func (w *Walker) Run(ctx context.Context) error {
 	healAt := time.Now()
-	var pacedAt, checkAt time.Time // the earliest times for a rate-limited walk, and for a walk for an unchecked drive
+	var pacedAt, checkAt time.Time // the earliest start times of the next walk; see await
 	for w.await(ctx, healAt, pacedAt, checkAt) == nil {
 		checks := w.unchecked()
 		if checks && w.catchUp(ctx) != nil {
@@ -181,8 +183,8 @@ func (w *Walker) catchUp(ctx context.Context) error {
 }
 
 // await blocks until the next walk is due. healAt is when the next routine walk for missing chunks is due. pacedAt
-// is the earliest time that the rate limit allows, and checkAt is the earliest time for a walk for an unchecked
-// drive.
+// is the earliest start that the rate limit (idleFactor) allows. A walk for an unchecked drive ignores that limit
+// and waits only until checkAt, which is in the future only after a failed walk.
 func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) error {
 	if healAt.Before(pacedAt) {
 		healAt = pacedAt
