@@ -18,13 +18,13 @@ const Patience = 2 * time.Second
 // capacity for the first waiter.
 const stuckAfter = 100 * time.Millisecond
 
-// growthPause is how long the lease in Pool.growing keeps its right to use the last quarter if it asks for nothing
-// more. After that, another lease may take over the right.
+// growthPause is how long the lease in Pool.growing keeps its exclusive right to grow into the pool's last
+// quarter, counted from when it last used that right. After that, another lease may take over the right.
 const growthPause = time.Second
 
-// ownCutDivisor delays the disconnection of a client's slow requests for the benefit of a waiter of the same
-// client. Those requests may be slow only because they share the client's network link. They are disconnected only
-// after the queue has stalled for the pool's timeout divided by ownCutDivisor.
+// ownCutDivisor applies when the first waiter's own client has slow requests that hold capacity. Those requests
+// may be slow only because they share the client's network link. The pool therefore disconnects them only after
+// the queue has stalled for Pool.timeout/ownCutDivisor, instead of after stuckAfter.
 const ownCutDivisor = 3
 
 // Lease is the amount of a Pool that one request holds. A nil Lease is unlimited: every request for more succeeds
@@ -37,8 +37,8 @@ type Lease struct {
 	ended  bool  // set by Release; guarded by pool.mu
 }
 
-// Lease returns an empty Lease with the Use General. It belongs to the client that the function With attached to
-// ctx.
+// Lease returns an empty Lease whose Use is General. It belongs to the client that was attached to ctx by calling
+// With.
 func (p *Pool) Lease(ctx context.Context) *Lease { return p.LeaseFor(ctx, General) }
 
 // LeaseFor is like Lease, but for a particular Use, such as Reading or Writing. The pool counts a client's leases
@@ -49,7 +49,8 @@ func (p *Pool) LeaseFor(ctx context.Context, use Use) *Lease {
 }
 
 // Try adds n to the lease without waiting, and reports whether it did. It fails if the pool cannot grant n to this
-// client now. It also fails if there is a waiter whose client holds no more than this client.
+// client now. It also fails if the queue has a waiter whose client holds no more than this client, because that
+// waiter must be served first.
 func (l *Lease) Try(n int64) bool {
 	if l == nil {
 		return true

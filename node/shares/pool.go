@@ -25,7 +25,8 @@ type Client struct {
 
 // Use is the purpose of a lease. The pool counts what a client holds separately for each Use, and gives the client
 // a separate queue for each Use. A download therefore does not wait behind the same client's uploads. Likewise,
-// General memory, such as that for parsing a request's form, does not count against the upload that follows.
+// memory that a request holds as General, for example to parse its form, does not count toward the client's total
+// when the request then needs memory for Writing.
 type Use uint8
 
 // The values of Use.
@@ -36,7 +37,7 @@ const (
 	uses
 )
 
-// account is the combination of a client and a Use. Shares and queues are kept per account.
+// account is the combination of a client and a Use. The pool tracks held amounts and waiters per account.
 type account struct {
 	Client
 	use Use
@@ -82,9 +83,9 @@ func WithoutLine(ctx context.Context) context.Context {
 // Leases. A request that cannot get its amount immediately becomes a waiter in a queue. A Pool is safe for
 // concurrent use.
 //
-// Any client may take from the pool as long as a quarter of it stays free. The last quarter is only for clients
-// that hold nothing yet, or that would afterwards hold at most a quarter of what is free now. This keeps capacity
-// available for the next client.
+// Any client may take from the pool as long as a quarter of it stays free. A client may take from this last
+// quarter only if it holds nothing yet, or if what it holds plus what it asks for is at most a quarter of the free
+// amount. This keeps capacity available for the next client.
 //
 // Among the waiters, the one whose client holds the least is served first. If that waiter's request does not fit
 // yet, smaller requests behind it wait too, so that a large request does not starve. If the queue stalls, the pool
@@ -104,12 +105,12 @@ type Pool struct {
 	addresses      map[account]int64
 	waiting        map[account][]*waiter // the waiters of each account, in the order in which they are served
 	growing        *Lease                // the one growing lease that may use the last quarter, or nil
-	grown          time.Time             // when that lease last grew
+	grown          time.Time             // when that lease last used this right
 	general        int64                 // total held by leases with Use General
 	moved          [uses]time.Time       // for each Use, when a waiter was last served
-	totals         QueueStats            // the queue's statistics, except for Longest, which Stats computes
-	arrivals       int64                 // number of waiters so far, used to order them by arrival
-	lines          map[*Lease]bool       // non-empty leases that have a Line; true once Cut has been called
+	totals         QueueStats            // the queue's statistics; the field Longest is unset, because Stats computes it
+	arrivals       int64                 // number of waiters ever queued, from which each gets its sequence number
+	lines          map[*Lease]bool       // the non-empty leases that have a Line; the value is true once the Line has been cut
 	checkScheduled bool                  // a timer will call checkQueue
 	closed         bool                  // set by CloseQueue; requests then fail instead of waiting
 }
@@ -159,8 +160,8 @@ func (p *Pool) allows(c account, n int64) bool {
 }
 
 // admits is like Pool.allows, but has two more conditions for a lease that is growing. An eighth of the pool must
-// stay free, and the total of all General leases plus n must not exceed half of the pool. The conditions keep
-// capacity in reserve, so that the one lease that nextGrowing exempts from them can finish.
+// stay free, and the total of all General leases plus n must not exceed half of the pool. nextGrowing lets one
+// lease at a time ignore these conditions, and they keep capacity in reserve so that this lease can finish.
 func (p *Pool) admits(l *Lease, n int64) bool {
 	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8 && p.general+n <= p.total/2)
 }
@@ -285,7 +286,8 @@ func (p *Pool) scheduleCheck() {
 	}
 	p.checkScheduled = true
 	due := stuckAfter - time.Since(next.since)
-	if due <= 0 { // the waiter is already overdue, so wait a full interval instead of checking in a loop
+	// the waiter has already waited for stuckAfter; check again after a full interval, to avoid a busy loop
+	if due <= 0 {
 		due = stuckAfter
 	}
 	time.AfterFunc(due, p.checkQueue)

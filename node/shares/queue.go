@@ -63,7 +63,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 	if n = min(n, p.total); p.admits(l, n) && l.try(n) {
 		return nil
 	}
-	if l.held > 0 && l.held+n > p.total-p.total/4 { // the lease would exceed three quarters of the pool, which waiting cannot make possible
+	if l.held > 0 && l.held+n > p.total-p.total/4 { // a lease can never grow beyond three quarters of the pool, so waiting is pointless
 		return p.refuse(n)
 	}
 	w := p.enqueue(l, n)
@@ -86,7 +86,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 		return nil
 	}
 	p.dequeue(w)
-	defer p.serve() // the waiters behind this one may be servable now that it has left
+	defer p.serve() // with this waiter gone, the requests behind it may be granted
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -25,9 +25,9 @@ func (s *Spare) Borrow(n int64) bool {
 // Return gives n back.
 func (s *Spare) Return(n int64) { s.lease.Return(n) }
 
-// Short reports whether borrowers should return what they have. That is the case if requests are waiting. It is
-// also the case if less than 9/32 of the pool is free, because the pool starts to make requests wait when only a
-// quarter is free.
+// Short reports whether borrowers should return what they have. That is the case if requests are waiting, or if
+// less than 9/32 of the pool is free. The pool starts to make requests wait when only a quarter (8/32) is free, so
+// the threshold is slightly higher, to get the capacity back before that.
 func (s *Spare) Short() bool {
 	p := s.lease.pool
 	p.mu.Lock()
