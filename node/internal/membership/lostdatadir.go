@@ -22,7 +22,7 @@ import (
 //
 // A generation is a number that identifies a node's copy of the registry. The saved identity has a generation that
 // is one higher than the owner's last generation. The node therefore continues as if it had discarded a damaged
-// registry (see rejoin.go): it joins as a non-voter and resyncs.
+// registry (see discardregistry.go): it joins as a non-voter and resyncs.
 //
 // The identity is saved with a single atomic write of node.json, so a crash leaves either no identity or a
 // complete one.

@@ -18,7 +18,7 @@ import (
 
 // This file handles a damaged copy of the registry. There are three outcomes:
 //
-//   - If there are other voters, the node discards its copy and resyncs from them (see rejoin.go).
+//   - If there are other voters, the node discards its copy and resyncs from them (see discardregistry.go).
 //   - If the node is the only voter, it rebuilds the registry from intact files, mirrors and backups, provided
 //     that the rebuild provably loses nothing.
 //   - If the node is the only voter and a rebuild might lose data, the node leaves the files untouched, and waits

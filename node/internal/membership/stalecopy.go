@@ -7,7 +7,7 @@ import "context"
 //
 // awaitResync asks the cluster to add the node again with a higher generation, the number that identifies a node's
 // copy. Once the cluster has agreed, the cluster no longer relies on the stale copy. awaitResync then returns the
-// error `why`, which makes the node discard the copy and resync (see rejoin.go). It returns nil if ctx ends first.
+// error `why`, which makes the node discard the copy and resync (see discardregistry.go). It returns nil if ctx ends first.
 //
 // The copy is left untouched until the cluster agrees, because an operator may need the copy to recover the
 // cluster.

@@ -36,7 +36,7 @@ func (a *Agent) testRegistry() metadata.Config {
 	}
 }
 
-// This test crashes after each step of replacing a damaged registry (see rejoin.go), and checks that the next
+// This test crashes after each step of replacing a damaged registry (see discardregistry.go), and checks that the next
 // start completes the replacement. The old files must be intact in a quarantine directory, and the new registry
 // must be empty and have the next generation.
 func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
