@@ -81,8 +81,8 @@ func (c MembersChange) roles() []topology.MemberRole {
 type Members struct {
 	// Version increases with every change of the desired roles or of the Raft configuration.
 	Version uint64
-	// Settled is false while the leader still has to change the configuration to match the desired roles. That
-	// includes the time in which it waits for members to respond.
+	// Settled is false while the leader still has to change the configuration to match the desired roles. It is
+	// also false while the number of voters is even.
 	Settled bool
 	Members []RaftMember // in the order they joined
 	// Removed lists the nodes that were removed and may not rejoin, sorted by ID.
@@ -202,10 +202,10 @@ func (r *Raft) hasServers(nodes []layout.NodeID) bool {
 	return len(nodes) > 0
 }
 
-// AddMember adds a node as a non-voter, unless it is already a member with the given generation. The generation
-// numbers the node's successive copies of the registry, and each generation is a separate Raft server. The new
-// member receives a copy of the registry, and the leader promotes it when a voter is needed. AddMember may be
-// called on any node.
+// AddMember adds a node as a non-voter, unless it is already a member with the given generation. A node's
+// generation rises each time it replaces its copy of the registry, and each generation is a separate Raft server.
+// The new member receives a copy of the registry, and the leader promotes it when a voter is needed. AddMember may
+// be called on any node.
 //
 // An earlier generation of the same node is removed first. If a later generation is a member, or the earlier one
 // is still running, AddMember returns ErrInvalid. If an operator has removed the node, it returns ErrRemoved.

@@ -71,7 +71,8 @@ func ForgetDeleted(dir string) (bool, error) {
 
 // ForgetEmptied is like ForgetDeleted, but clears the trace files in two further cases. The directory may contain
 // files that are not a node's. It may also be on a separate file system, such as a tmpfs, as long as that file
-// system is mounted now.
+// system is mounted now. In that case the trace files are cleared even if the node had peers, so the caller must
+// check that its settings name no seeds.
 //
 // ForgetEmptied keeps the trace files if they list drives that were added with "partctl drive add". No setting
 // lists those drives, so a recovery of the node could not find them without the trace files.

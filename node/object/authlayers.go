@@ -6,7 +6,7 @@ import (
 )
 
 // Layer is one source of permissions, such as the bucket policy or ownership of the bucket. This file combines the
-// results of the layers into one decision. The values appear in the access log and the admin API.
+// results of the layers into one decision. The names of the layers appear in the access log and the admin API.
 //
 // Three layers are policies of the caller. An identity policy is attached to the caller's user, group or role. A
 // key scope is a policy that limits one access key. A session policy limits temporary credentials.

@@ -23,8 +23,9 @@ func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error)
 	return s.Read(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)})
 }
 
-// Read looks up an object and opens it for reading. t.Judge holds the request's permission checks, and must be the
-// Judge that authorized the request. No data is read until Reader.Range is called.
+// Read looks up an object and opens it for reading. For a client's request, pass the Judge that authorized it in
+// t.Judge: the lookup then runs those permission checks that depend on the object. No data is read until
+// Reader.Range is called.
 func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	info, parts, err := s.StatParts(ctx, t)
 	if err != nil {

@@ -20,8 +20,8 @@ const (
 // its bucket would have to be compared.
 var ErrTooCostly = errors.New("pattern matching limit exceeded")
 
-// Effort is what is left of that. Below zero nothing matches any more and the
-// answer is not to be trusted: whoever asks for one looks at Err before he acts.
+// Effort is what is left of that. Below zero nothing matches any more and the answer is not to be trusted: the
+// caller must check Err before it uses the result.
 type Effort struct{ left int }
 
 // NewEffort returns what one request may take.

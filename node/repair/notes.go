@@ -28,7 +28,7 @@ type partID struct {
 // findings is what a walk found for the Healer of one drive. The walk stops adding to a list once it has more than
 // maxNotes entries, so a list longer than maxNotes may be incomplete.
 type findings struct {
-	returns  uint64           // the value of checkState.returns when the walk began; see drivecheck.go
+	returns  uint64           // how often the drive had come back online when the walk began
 	chunks   int              // number of chunks that the records place on the drive
 	lost     []partID         // parts with a chunk that is recorded as durable, but missing
 	pending  []partID         // parts that have too few shards, or whose chunk on the drive is not recorded as durable

@@ -24,7 +24,8 @@ type openRange func(first, count int64) (chunkstore.Reader, error)
 func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, error) {
 	p := h.cfg.Pacer
 	p.mu.Lock()
-	// p.making counts the chunks being healed. It is 0 only if the caller is Reinforce, which is not throttled.
+	// p.making counts the chunks being healed. If it is 0, this read is for a client that waits for a part to be
+	// re-encoded (Reinforce), and is not throttled.
 	stepped := p.making > 0 && p.currentWindow() < steppedWindow
 	p.mu.Unlock()
 	if !stepped || count >= 0 && count <= stepBlocks {

@@ -69,7 +69,7 @@ type orphanRequest struct {
 	urgent bool
 	done   chan struct{} // closed once the fields below are set
 
-	pass Pass             // only Chunks and Unnamed are set
+	pass Pass             // only the numbers of all chunks and of unreferenced chunks are set
 	free []layout.ChunkID // the chunks that the registry allows to be deleted
 	err  error
 }
@@ -171,8 +171,8 @@ func (w *Walker) Run(ctx context.Context) error {
 	return nil
 }
 
-// catchUp waits until the local copy of the registry is up to date, because a stale copy does not know the newest
-// chunks. It fails only if ctx is done.
+// catchUp waits until the local copy of the registry is up to date, because a copy that lags behind does not know
+// the newest chunks. It fails only if ctx is done.
 func (w *Walker) catchUp(ctx context.Context) error {
 	for w.cfg.CatchUp != nil && w.cfg.CatchUp(ctx) != nil {
 		if err := tick.Sleep(ctx, catchUpRetry); err != nil {

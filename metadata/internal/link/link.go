@@ -28,8 +28,8 @@ type Config struct {
 	Layer  Layer
 	Logger hclog.Logger
 
-	// Interval controls two delays. It is the longest pause before a failed heartbeat is retried. Half of it is
-	// the shortest time after which a heartbeat without a response is repeated on another connection.
+	// Interval controls two delays. It is the longest pause before a failed heartbeat is retried. A heartbeat that
+	// gets no response is sent again on another connection, but no sooner than Interval/2.
 	Interval time.Duration
 
 	// Meet is called for each connection to or from another server, before any Raft message is exchanged. If it

@@ -38,9 +38,9 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if o.Appendable {
 		return o.Parts, true, nil
 	}
-	// Do not extend an object in a bucket that is being migrated, or an object that has any ObjectSync field other
-	// than Changed set, such as one that replication wrote. Migration and replication notice a client's change
-	// only if it replaces the object, so they would miss an append.
+	// Do not extend an object in a bucket that is being migrated, or an object that a migration or replication
+	// wrote. Such an object has sync state (ObjectSync) beyond its change number. Migration and replication notice
+	// a client's change only if it replaces the object, so they would miss an append.
 	var b Bucket
 	if _, err := txn.GetRow(rows, txn.BucketKey(o.Bucket), b.Code); err != nil || b.Migrating || o.ObjectSync != (ObjectSync{Changed: o.Changed}) {
 		return 0, false, err

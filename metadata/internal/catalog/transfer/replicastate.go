@@ -19,8 +19,9 @@ import (
 // another cluster. The state is stored from cluster version 8 on. See "Replicas" in DESIGN.md.
 type ReplicaState struct {
 	// Checkpoint is the last checkpoint that the source has reported. A checkpoint marks a point in the source's
-	// history, and consists of a random ID (Link) and an increasing Number. A source that has gone back to an
-	// earlier state lacks the checkpoint, which lets the replica detect such a source.
+	// history, and consists of a random ID (Link), which successive checkpoints share, and an increasing Number. A
+	// source that has gone back to an earlier state lacks the checkpoint, which lets the replica detect such a
+	// source.
 	//
 	// Once Checkpoint is set, the replica accepts only writes that carry its Link. A bucket that was not empty
 	// when it became a replica starts with a Link that no source has, so it rejects every source until an operator
@@ -28,8 +29,8 @@ type ReplicaState struct {
 	Checkpoint
 
 	// Copy is a random ID that changes each time the source begins a new comparison of all its objects with the
-	// replica; see ReplicaReport.NewCopy. The source compares two values of Writes only if it read both with the
-	// same Copy.
+	// replica; see ReplicaReport.NewCopy. Two readings of the replica's write counter (Writes) are comparable only
+	// if Copy did not change between them.
 	Copy layout.RequestID
 	// counts the writes received from the source; a count lower than the source last saw shows that the replica
 	// has lost writes
