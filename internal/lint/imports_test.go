@@ -96,6 +96,7 @@ var owner = map[string][]string{
 	"github.com/hajimehoshi/bitmapfont/v3":    {"node/qingstor/picture"},
 	"github.com/cespare/xxhash/v2":            {"internal/checksum"},
 	"github.com/zeebo/xxh3":                   {"internal/checksum"},
+	"github.com/secure-io/sio-go":             {"internal/miniocrypt", "internal/miniovolume"},
 	"github.com/minio/crc64nvme":              {"internal/checksum"},
 	"github.com/klauspost/cpuid/v2":           {"internal/digest"},
 	"github.com/hanwen/go-fuse/v2":            {"tests/slowdisk"},
