@@ -30,6 +30,7 @@ type archive struct {
 	accounts map[string]serviceAccount
 	groupsOf map[string][]string // each user
 	unknown  []string            // files
+	leftOut  map[string]string   // the reason, by "KIND/NAME"; only in the export of a volume
 
 	userPolicies, groupPolicies, externalPolicies map[string]mapping
 }
@@ -98,6 +99,7 @@ func readArchive(data []byte) (*archive, error) {
 	readers := map[string]func(*zip.File) error{
 		"policies.json": into(&a.policies), "users.json": into(&a.users), "groups.json": into(&a.groups), "svcaccts.json": into(&a.accounts),
 		"user_mappings.json": into(&a.userPolicies), "group_mappings.json": into(&a.groupPolicies), "stsuser_mappings.json": into(&a.externalPolicies),
+		"left_out.json": into(&a.leftOut),
 	}
 	for _, f := range z.File {
 		switch read := readers[path.Base(f.Name)]; {

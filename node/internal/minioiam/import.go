@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -122,6 +123,13 @@ func (m *importer) plan() {
 	}
 	for _, name := range union(missing(m.userPolicies, m.users), missing(m.externalPolicies, m.users), missing(m.groupPolicies, m.groups)) {
 		m.add("mapping", name, func(*step) error { return errExternal })
+	}
+	for item, reason := range sorted(m.leftOut) {
+		kind, name, _ := strings.Cut(item, "/")
+		if !slices.Contains([]string{"policy", "group", "user", "key", "mapping"}, kind) {
+			kind = "file"
+		}
+		m.add(kind, name, func(*step) error { return errors.New(reason) })
 	}
 	for _, name := range m.unknown {
 		m.add("file", name, func(*step) error { return errors.New("this release does not know the file") })
