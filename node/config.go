@@ -199,6 +199,11 @@ type Config struct {
 	// most this long. Default: the probe never fails.
 	MinIOLiveDelay time.Duration
 
+	// MinIOVolume is the absolute path of the volume of a stopped MinIO server. Before it serves clients, the node
+	// imports the volume's users and starts to migrate its buckets. It changes MinIO's files only when an operator
+	// frees them. See CheckMinIOVolume. Default: none.
+	MinIOVolume string
+
 	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
 	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string

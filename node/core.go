@@ -27,6 +27,7 @@ import (
 	"github.com/partstore/partstore/node/internal/operator"
 	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/internal/status"
+	"github.com/partstore/partstore/node/internal/takeover"
 	"github.com/partstore/partstore/node/internal/upgrade"
 	"github.com/partstore/partstore/node/internal/view"
 	"github.com/partstore/partstore/node/migrate"
@@ -63,6 +64,7 @@ type core struct {
 	keys          *keycheck.Scanner
 
 	manager    *manage.Operator
+	takeover   *takeover.Takeover // nil unless the node runs on a MinIO volume
 	configured *configured.Applier
 	status     *status.Cluster
 	planner    *plan.Planner
@@ -192,6 +194,7 @@ func (c *core) createManagement() {
 		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients,
 		OtherKeyUsers: func(ctx context.Context) []admin.NodeRef { return c.status.OtherKeyUsers(ctx) },
 	}
+	c.createTakeover()
 	c.configured = configured.NewApplier(configured.Config{
 		Registry: c.registry, Manager: c.manager, IAM: c.iam, Targets: c.targets, Provisioner: provisioner, Logger: c.log,
 		Buckets: cfg.Buckets, Webhooks: cfg.Webhooks, RemovedWebhooks: cfg.RemovedWebhooks, WebhookCreated: cfg.WebhookCreated, Provision: cfg.Provision,

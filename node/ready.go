@@ -15,6 +15,7 @@ import (
 //   - It has registered itself in the registry (the metadata store) since it started, and can read the registry.
 //   - It knows the placement groups, which say on which drives new data is stored.
 //   - It has created the buckets, webhooks, users and other resources that its settings declare.
+//   - If it runs on a MinIO volume, it has indexed the buckets.
 //   - Its clock is close to those of the other nodes.
 //   - At least one of its drives is writable, or refuses writes only because it is full.
 func (n *Node) Ready(ctx context.Context) error {
@@ -55,6 +56,11 @@ func (c *core) ready(ctx context.Context) error {
 	}
 	if !c.servers.ServesClients() {
 		return errors.New("the configured buckets or the provisioning document are not applied yet")
+	}
+	if c.takeover != nil {
+		if err := c.takeover.Ready(); err != nil {
+			return err
+		}
 	}
 	if err := c.clock.Check(ctx, c.clocks()); err != nil {
 		return err

@@ -68,18 +68,27 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 		idle := &object.IdleUploads{Lifecycle: c.lifecycle, Registry: c.registry, MaxIdle: c.cfg.MaxUploadIdle, Receiving: c.anyReceiving}
 		w.spawn("idle uploads", idle.Run)
 	}
-	w.spawn("migration", c.onceServing(c.migrator.Run))
 	w.spawn("change feed", c.onceServing(c.runFeeds))
 	if c.cfg.DefaultEncryption {
 		w.spawn("replication check", c.warnOfPlainReplication)
 	}
 	w.spawn("notification rules", c.removeStoredURLs)
+	if c.takeover != nil {
+		w.spawn("MinIO volume", func(ctx context.Context) error { return c.runTakeover(ctx, w) })
+		return nil
+	}
+	w.spawn("migration", c.onceServing(c.migrator.Run))
+	c.startServing(w)
+	return nil
+}
+
+// startServing enables the client APIs, as soon as the resources that the node's settings declare exist.
+func (c *core) startServing(w *workers) {
 	if c.configured.Empty() {
 		c.serveClients()
 	} else {
 		w.spawn("buckets", func(ctx context.Context) error { return c.configured.Run(ctx, c.serveClients) })
 	}
-	return nil
 }
 
 // startLeaderWork starts the workers that manage the cluster. They run on every node, but act only while the node

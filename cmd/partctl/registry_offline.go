@@ -50,7 +50,7 @@ func (t *takeover) asks(cmd *cobra.Command) {
 
 // open takes up the directory.
 func (t *takeover) open(name string) (*datadir.Directory, error) {
-	t.dir = cmp.Or(t.dir, t.env.getenv(dataDirEnv))
+	t.dir = datadir.Locate(cmp.Or(t.dir, t.env.getenv(dataDirEnv)))
 	if t.dir == "" {
 		return nil, fmt.Errorf("%w: --data-dir is required", errUsage)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 const (
@@ -232,6 +233,7 @@ func assemble(values []value) (serveConfig, error) {
 			errs = append(errs, fmt.Errorf("%s: %w", v.key, err))
 		}
 	}
+	c.node.DataDir = datadir.Locate(c.node.DataDir)
 	return c, errors.Join(errs...)
 }
 

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/support"
 )
 
@@ -47,6 +50,10 @@ stops it immediately.`,
 
 // serve runs the node until the command's context ends.
 func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
+	if datadir.HasMinIOFiles(c.node.DataDir) {
+		return fmt.Errorf(`%s still holds MinIO's files, which only "partd server %[1]s" can serve. Run that until "partctl migrate free" `+
+			"has deleted them; see docs/guides/replace-minio.md", filepath.Dir(c.node.DataDir))
+	}
 	cfg := c.withLogger(cmd)
 	c.warnOfMinIOKeys(cfg.Logger, environ)
 	c.warnOfMinIOConsole(cfg.Logger, environ)

@@ -30,7 +30,11 @@ func newServer(environ []string) *cobra.Command {
 
 MinIO's defaults apply: short secrets, any CORS origin, ignored ACL headers, and
 the root key minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
-Empty folders in DIR become buckets. See docs/guides/replace-minio.md.`,
+Empty folders in DIR become buckets.
+
+If DIR is the volume of a stopped single-drive MinIO, the node serves its objects
+and users, and copies them to DIR/.partstore. MinIO's files stay unchanged until
+you run "partctl migrate free". See docs/guides/replace-minio.md.`,
 		Example: `  partd server data --console-address :9001
   partd minio server data`,
 		DisableFlagParsing: true,
@@ -80,6 +84,9 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	}
 	c, err := build(values)
 	if err == nil {
+		err = useVolume(&c.node, server, environ)
+	}
+	if err == nil {
 		err = server.Prepare()
 	}
 	if err != nil {
@@ -127,6 +134,19 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		})
 		return n, nil
 	})
+}
+
+// useVolume configures the node for a MinIO volume, and checks that it can start there. It writes nothing.
+func useVolume(cfg *node.Config, server *miniocompat.Server, environ []string) error {
+	if server.Volume == "" {
+		return nil
+	}
+	cfg.MinIOVolume = server.Volume
+	cfg.MinIOKMSSecretKey = cmp.Or(cfg.MinIOKMSSecretKey, server.KMSKey)
+	cfg.MinIORootUser, cfg.MinIORootPassword = cmp.Or(cfg.MinIORootUser, cfg.AccessKeyID), cmp.Or(cfg.MinIORootPassword, cfg.SecretAccessKey)
+	warnings, err := cfg.CheckMinIOVolume(environ)
+	server.Warnings = append(server.Warnings, warnings...)
+	return err
 }
 
 // openBesideOthers opens a node and records its admin address. With anyAdminPort, it takes a free

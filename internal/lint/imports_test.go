@@ -20,7 +20,7 @@ var layers = []struct{ name, prefixes string }{
 	{"services", "node/ internal/nodebackup"},
 	{"client APIs", "node/s3 node/qingstor"},
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},
-	{"node components", "node/internal/servers node/internal/configured node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},
+	{"node components", "node/internal/servers node/internal/configured node/internal/takeover node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/miniocompat"},
 	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest"},

@@ -40,6 +40,7 @@ func (s *Server) applyKMSKey(secretsDir string) error {
 		if err != nil || len(ring) != 1 {
 			return fmt.Errorf(`%s must be NAME:KEY, where KEY is 32 bytes in base64, such as the output of "openssl rand -base64 32"`, kmsKeyVariable)
 		}
+		s.KMSKey = strings.TrimSpace(text)
 		s.set("primary_sealing_key", key, kmsKeyVariable)
 		if s.Settings["primary_sealing_key"] == key {
 			s.kmsKeyID = ring.First()

@@ -21,14 +21,17 @@ const pendingDir = ".new-buckets"
 
 // findFolders adds the empty folders of the data directory to the buckets setting.
 func (s *Server) findFolders() error {
-	entries, err := os.ReadDir(s.dir())
+	if s.folderRoot == "" {
+		return nil
+	}
+	entries, err := os.ReadDir(s.folderRoot)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the data directory: %w", err)
 	}
-	hasNode := !datadir.LacksIdentity(s.dir())
+	hasNode := s.folderRoot == s.dir() && !datadir.LacksIdentity(s.dir())
 	for _, e := range entries {
 		name := e.Name()
-		switch path := filepath.Join(s.dir(), name); {
+		switch path := filepath.Join(s.folderRoot, name); {
 		case !e.IsDir(), name[0] == '.', vfs.IsSystemEntry(name), hasNode && datadir.IsOwnFolder(name), s.isConfigured(path):
 		case !object.IsBucketName(name):
 			s.warn("folder %q is ignored because its name is not a valid bucket name", path)
@@ -112,13 +115,13 @@ func (s *Server) Prepare() error {
 	}
 	defer func() { _ = vfs.LockedFile{File: lock}.Close() }() // nothing was written to it
 	for _, name := range s.folders {
-		path := filepath.Join(s.dir(), name)
+		path := filepath.Join(s.folderRoot, name)
 		err := os.MkdirAll(filepath.Join(s.dir(), pendingDir, name), 0o700)
 		if err == nil {
 			err = removeEmptyTree(path)
 		}
 		if errors.Is(err, syscall.EBUSY) {
-			s.warn("%q is a mount point, but its bucket's objects are not stored there; to keep them, mount the volume at %s", path, s.dir())
+			s.warn("%q is a mount point, but its bucket's objects are not stored there; to keep them, mount the volume at %s", path, s.folderRoot)
 		} else if err != nil {
 			s.warn("cannot remove the empty folder %q, so every start creates its bucket if that is missing: %v", path, err)
 		}

@@ -46,6 +46,11 @@ type Server struct {
 	RemovedWebhooks []string // names of those that only an earlier start had
 	Account         *Account // nil: the user does not change
 
+	// Volume is the absolute path of DIR if that is or was a MinIO volume. The data directory is then inside it.
+	Volume string
+	KMSKey string // MINIO_KMS_SECRET_KEY, with its name
+
+	folderRoot    string    // the directory whose empty folders become buckets, or ""
 	env           variables // those that have not been read yet
 	folders       []string  // that become buckets, and are removed
 	borrowed      []string  // that become buckets, and that the node goes on to use itself
@@ -66,6 +71,9 @@ func NewServer(args Arguments, environ []string, native Settings, secretsDir str
 	}
 	if err := s.applyArguments(args); err != nil {
 		return nil, errors.Join(err, s.reviewMissingFile(missingFile))
+	}
+	if err := s.findVolume(); err != nil {
+		return nil, err
 	}
 	s.Alone = s.isAlone()
 	err = errors.Join(s.applyVariables(), s.applyRootKey(secretsDir), s.reviewMissingFile(missingFile), s.applyCertificates(args.certsDir),

@@ -589,7 +589,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonMigrating, health: HealthOK, severity: SeverityInfo,
-		means: "a bucket has a [migration](migration.md) that is not finished",
+		means: "a bucket has a [migration](migration.md) that is not finished, or the files of a [MinIO volume](minio-server.md#a-minio-volume) are not freed yet",
 		risk:  "what is not copied yet depends on the source. The bucket's lifecycle rules and replication wait",
 		do:    "`partctl migrate status` shows the progress. When everything is copied, run `partctl migrate finish --bucket BUCKET`",
 		found: func(s *Status) string { return s.migrating(false) },

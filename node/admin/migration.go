@@ -268,11 +268,17 @@ func (s *Status) migrating(failing bool) string {
 	if more := len(all) - maxNamedMigrations; more > 0 {
 		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
 	}
+	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing {
+		all = append(all, DescribeTakeover(s.Takeover.State))
+	}
 	return strings.Join(all, "; ")
 }
 
 // migrationStatusCommands show the details of the failing migrations.
 func migrationStatusCommands(s *Status) (all [][]string) {
+	if s.Takeover.NeedsAttention {
+		all = append(all, []string{"partctl", "migrate", "volume"})
+	}
 	for _, m := range s.Migrations {
 		if m.failing() && len(all) < maxNamedMigrations {
 			all = append(all, []string{"partctl", "migrate", "status", "--bucket", m.Bucket})

@@ -101,6 +101,8 @@ type Status struct {
 
 	// Migrations are the migrations that are not finished.
 	Migrations []OpenMigration `json:"migrations,omitempty"`
+	// Takeover is set while the node that reports runs on a MinIO volume whose files are not freed.
+	Takeover OpenTakeover `json:"minio_volume,omitzero"`
 
 	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
 	InactiveSettings  InactiveSettings  `json:"inactive_settings,omitzero"`

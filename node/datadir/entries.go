@@ -22,7 +22,8 @@ func IsOwnFolder(name string) bool {
 // IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
 func IsOwnEntry(name string) bool {
 	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
-	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name)
+	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
+		name == TakeoverNote || name == TakeoverList || name == freedNote
 }
 
 // ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix

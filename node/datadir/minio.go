@@ -6,6 +6,49 @@ import (
 	"path/filepath"
 )
 
+// VolumeDataDir is the folder in a MinIO volume that holds the data directory of the node that took the volume over.
+const VolumeDataDir = ".partstore"
+
+// The files in the data directory of such a node, besides TakeoverNote.
+const (
+	TakeoverList = ".takeover-list"  // the objects whose files are being deleted
+	freedNote    = ".takeover-freed" // exists once MinIO's files are deleted
+)
+
+const minioSystemDir = ".minio.sys"
+
+func isPresent(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// Locate returns the data directory that dir stands for: its folder VolumeDataDir if it has one, or else dir.
+func Locate(dir string) string {
+	if inner := filepath.Join(dir, VolumeDataDir); dir != "" && LacksIdentity(dir) && isPresent(inner) {
+		return inner
+	}
+	return dir
+}
+
+// InVolume is like Locate, but also returns VolumeDataDir for a MinIO volume that does not have that folder yet.
+func InVolume(dir string) string {
+	if dir != "" && LacksIdentity(dir) && isPresent(filepath.Join(dir, minioSystemDir)) {
+		return filepath.Join(dir, VolumeDataDir)
+	}
+	return Locate(dir)
+}
+
+// HasMinIOFiles reports whether the data directory dir is in a MinIO volume whose files have not been freed.
+func HasMinIOFiles(dir string) bool {
+	return filepath.Base(dir) == VolumeDataDir && isPresent(filepath.Join(filepath.Dir(dir), minioSystemDir)) && !VolumeFreed(dir)
+}
+
+// VolumeFreed reports whether MarkVolumeFreed was called for the data directory dir.
+func VolumeFreed(dir string) bool { return isPresent(filepath.Join(dir, freedNote)) }
+
+// MarkVolumeFreed records that MinIO's files around the data directory dir have been deleted.
+func MarkVolumeFreed(dir string) error { return SaveNote(dir, freedNote, "freed\n") }
+
 // CheckMinIO returns an error if a new node would be created on directories that hold the data of MinIO, another
 // object store. That node would start empty, and return 404 for objects that the operator expects to exist. dir is
 // the data directory, and storeDirs are the directories of the drives. CheckMinIO always accepts a data directory
@@ -15,9 +58,10 @@ func CheckMinIO(dir string, storeDirs []string) error {
 		return nil
 	}
 	for _, d := range append([]string{dir}, storeDirs...) {
-		if _, err := os.Stat(filepath.Join(d, ".minio.sys")); err == nil {
-			return fmt.Errorf("%s holds MinIO data (.minio.sys), which Partstore cannot read. "+
-				"Use a new, empty directory or volume, keep MinIO running, and copy its data with \"partctl migrate start --all\"; see docs/guides/migrate-from-minio.md", d)
+		if _, err := os.Stat(filepath.Join(d, minioSystemDir)); err == nil {
+			return fmt.Errorf("%s holds MinIO data (.minio.sys), so a node cannot use it directly. "+
+				"To serve and copy that data, stop MinIO and run \"partd server %[1]s\"; see docs/guides/replace-minio.md. "+
+				"To fill a cluster, use a new, empty directory, and see docs/guides/migrate-from-minio.md", d)
 		}
 	}
 	return nil

@@ -13,9 +13,10 @@ const (
 	KMSKeyNote   = ".kms-key"
 	ExpiryNote   = ".upload-expiry"
 	WebhooksNote = ".webhooks"
+	TakeoverNote = ".takeover" // the progress of a node that was started on a MinIO volume
 )
 
-var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote}
+var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote}
 
 // LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
 // cannot read.

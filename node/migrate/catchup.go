@@ -22,7 +22,7 @@ func (c *comparer) catchUp(ctx context.Context, k source.KeyVersions, verdicts [
 		if history, err = c.from.History(ctx, history[0].Key); err != nil {
 			return nil, err
 		}
-		if verdicts, err = c.registry.ClassifyVersions(ctx, c.row, history); err != nil {
+		if verdicts, err = c.classify(ctx, history); err != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -36,6 +37,10 @@ type Options struct {
 	Delete   bool // also remove those that the source has deleted, and take its older ones
 	Undelete bool // also index those that a client may have deleted without a trace
 	Limit    int  // of the differences that are named
+
+	// AccountedBefore says that an earlier comparison has accounted for every version from before this time. If the
+	// bucket lacks such a version, a client has deleted it. If it lacks a later one, that is a difference.
+	AccountedBefore time.Time
 
 	progress func() // optional; called for each page
 }
@@ -121,7 +126,7 @@ func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Option
 	}
 	from.Urgent = true // a comparison reads no data
 	// After a migration has ended once, a catch-up names all that Undelete would bring back.
-	doubt := o.Undelete || row.State == metadata.MigrationFinished || o.CatchUp && row.Reopening.Reopened
+	doubt := o.Undelete || row.State == metadata.MigrationFinished || o.CatchUp && row.Reopening.Reopened || !o.AccountedBefore.IsZero()
 	c := &comparer{Migrator: m, Options: o, registry: r, row: row, from: from, doubt: doubt}
 	err = c.run(ctx)
 	// If the source has as many versions as were indexed, the absent ones were indexed too.
@@ -154,13 +159,23 @@ func (c *comparer) run(ctx context.Context) error {
 	return nil
 }
 
+func (c *comparer) classify(ctx context.Context, versions []metadata.SourceVersion) ([]metadata.Verdict, error) {
+	verdicts, err := c.registry.ClassifyVersions(ctx, c.row, versions)
+	for i, verdict := range verdicts {
+		if verdict == metadata.VerdictUnknown && versions[i].Modified.Before(c.AccountedBefore) {
+			verdicts[i] = metadata.VerdictSettled
+		}
+	}
+	return verdicts, err
+}
+
 // page compares a page of the listing. Later rounds only feed the seenSet.
 func (c *comparer) page(ctx context.Context, keys []source.KeyVersions, first bool) error {
 	var versions []metadata.SourceVersion
 	for _, k := range keys {
 		versions = append(versions, k.Versions...)
 	}
-	verdicts, err := c.registry.ClassifyVersions(ctx, c.row, versions)
+	verdicts, err := c.classify(ctx, versions)
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,8 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// Operator serves these operations on one node. All exported fields are required, except that Ring
-// and ConsoleURL may be empty.
+// Operator serves these operations on one node. All exported fields are required, except that Ring,
+// Takeover and ConsoleURL may be empty.
 type Operator struct {
 	Self       layout.NodeID
 	NodeName   string
@@ -59,6 +59,8 @@ type Operator struct {
 
 	// ServesClients reports whether the node has applied its configured buckets and opened its client APIs.
 	ServesClients func() bool
+
+	Takeover Takeover // nil unless the node runs on a MinIO volume
 
 	verifying atomic.Int32 // comparisons that are running
 }

@@ -20,7 +20,7 @@ func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err e
 		return nil, err
 	}
 	rows, err := o.Registry.Migrations()
-	return describeAll(rows, o.describeMigration), err
+	return o.doubtChangedVolume(describeAll(rows, o.describeMigration)), err
 }
 
 // Migration implements admin.MigrationService.
@@ -33,6 +33,7 @@ func (o *Operator) Migration(ctx context.Context, bucket string, failures int) (
 	if failures == 0 {
 		return m, nil
 	}
+	m = o.doubtChangedVolume([]admin.Migration{m})[0]
 	unverified, err := o.Registry.UnverifiedCopies(ctx, bucket, failures)
 	for _, v := range unverified {
 		m.Unverified = append(m.Unverified, admin.SourceVersion{Key: v.Key, VersionID: string(v.Version())})

@@ -14,6 +14,7 @@ func (o *Operator) AddToStatus(s *admin.Status) {
 	feeds, _ := o.FeedStatus(context.Background()) // other findings report an unusable registry
 	s.Feeds = feeds.Health()
 	s.Migrations = o.openMigrations()
+	s.Takeover = o.openTakeover()
 	s.UnexpiredVersions = o.unexpiredVersions()
 	s.InactiveSettings = o.inactiveSettings()
 }

@@ -60,6 +60,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.ShowPublicEndpoint(), o.GrantPublicEndpoint(), o.RemovePublicEndpoint(),
 		o.ShowWebsiteEndpoint(), o.PublishWebsiteEndpoint(), o.UnpublishWebsiteEndpoint(),
 		o.SourceBucketsEndpoint(), o.PlanMigrationEndpoint(), o.CatchUpEndpoint(), o.EndMigrationEndpoint(),
+		o.ShowTakeoverEndpoint(), o.FreeVolumeEndpoint(), o.ResyncVolumeEndpoint(),
 		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
 	}
 }

@@ -1,0 +1,64 @@
+package manage
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Takeover copies the MinIO volume that a node runs on. Package takeover implements it.
+type Takeover interface {
+	Status() admin.Takeover
+	Free(discardUncopied bool) error
+	Resync() error
+}
+
+// ShowTakeoverEndpoint returns the state of the MinIO volume.
+func (o *Operator) ShowTakeoverEndpoint() admin.Binding {
+	return admin.ShowTakeover.Handle(func(context.Context, admin.None) (admin.Takeover, error) {
+		return o.onTakeover(func(Takeover) error { return nil })
+	})
+}
+
+// FreeVolumeEndpoint starts to verify the copy of the MinIO volume, and to delete MinIO's files.
+func (o *Operator) FreeVolumeEndpoint() admin.Binding {
+	return admin.FreeVolume.Handle(func(_ context.Context, q admin.FreeRequest) (admin.Takeover, error) {
+		return o.onTakeover(func(t Takeover) error { return t.Free(q.DiscardUncopied) })
+	})
+}
+
+// ResyncVolumeEndpoint starts to take over what MinIO has changed in the volume.
+func (o *Operator) ResyncVolumeEndpoint() admin.Binding {
+	return admin.ResyncVolume.Handle(func(context.Context, admin.None) (admin.Takeover, error) { return o.onTakeover(Takeover.Resync) })
+}
+
+func (o *Operator) onTakeover(do func(Takeover) error) (admin.Takeover, error) {
+	if o.Takeover == nil {
+		return admin.Takeover{}, fmt.Errorf(`%w: this node was not started on a MinIO volume with "partd server"`, admin.ErrNotFound)
+	}
+	if err := do(o.Takeover); err != nil {
+		return admin.Takeover{}, err
+	}
+	return o.Takeover.Status(), nil
+}
+
+func (o *Operator) openTakeover() admin.OpenTakeover {
+	t, err := o.onTakeover(func(Takeover) error { return nil })
+	if err != nil || t.State == admin.TakeoverFreed {
+		return admin.OpenTakeover{}
+	}
+	return admin.OpenTakeover{State: t.State, NeedsAttention: t.NeedsAttention()}
+}
+
+// doubtChangedVolume adds a problem to the migrations from a volume that MinIO may have changed since.
+func (o *Operator) doubtChangedVolume(all []admin.Migration) []admin.Migration {
+	if state := o.openTakeover().State; state == admin.TakeoverChecking || state == admin.TakeoverChanged {
+		for i, m := range all {
+			if m.Target == admin.TakeoverTarget && m.Problem == "" {
+				all[i].Problem = admin.DescribeTakeover(state)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package takeover
+
+// isLocked cannot tell on this system.
+func isLocked(string) bool { return false }

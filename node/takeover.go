@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/node/internal/takeover"
+)
+
+func (c Config) takeoverConfig() takeover.Config {
+	return takeover.Config{
+		Dir: c.MinIOVolume, DataDir: c.DataDir, Logger: c.Logger,
+		Keys: miniovolume.Keys{KMSSecretKey: c.MinIOKMSSecretKey, RootUser: c.MinIORootUser, RootPassword: c.MinIORootPassword},
+	}
+}
+
+// CheckMinIOVolume returns an error if the node must not start on MinIOVolume, for example because the volume cannot
+// be read or has too little free space. It writes nothing, so call it before Open. environ has MinIO's variables.
+func (c Config) CheckMinIOVolume(environ []string) (warnings []string, err error) {
+	if c.MinIOVolume == "" {
+		return nil, nil
+	}
+	var drives []string
+	for _, dir := range c.driveDirs() {
+		drives = append(drives, nearestExistingDir(dir))
+	}
+	if !c.NoChunksInDataDir {
+		drives = append(drives, nearestExistingDir(c.DataDir))
+	}
+	if warnings, err = takeover.Check(c.takeoverConfig(), drives, environ); err != nil {
+		return nil, fmt.Errorf("cannot start on the MinIO volume %s, which is unchanged: %w", c.MinIOVolume, err)
+	}
+	return warnings, nil
+}
+
+// createTakeover connects a node on a MinIO volume to the component that copies the volume.
+func (c *core) createTakeover() {
+	if c.cfg.MinIOVolume == "" {
+		return
+	}
+	cfg := c.cfg.takeoverConfig()
+	cfg.Manager, cfg.Logger = c.manager, c.log
+	c.takeover = takeover.New(cfg)
+	c.manager.Takeover = c.takeover
+	c.manager.ServesClients = func() bool { return true } // the takeover starts its migrations before clients are served
+}
+
+// runTakeover creates the users and buckets of the MinIO volume. Only then does it start the workers that create the
+// configured buckets and serve clients, so that no bucket of the volume is missing or created empty.
+func (c *core) runTakeover(ctx context.Context, w *workers) error {
+	if err := c.takeover.Start(ctx); err != nil {
+		return err
+	}
+	w.spawn("migration", c.migrator.Run)
+	c.startServing(w)
+	return c.takeover.Run(ctx)
+}
