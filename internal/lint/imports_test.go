@@ -23,7 +23,7 @@ var layers = []struct{ name, prefixes string }{
 	{"node components", "node/internal/servers node/internal/configured node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/miniocompat"},
-	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest"},
+	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest internal/miniovolume/volumetest"},
 }
 
 // independent lists pairs of groups in one layer that must not import each other.
@@ -98,6 +98,8 @@ var owner = map[string][]string{
 	"github.com/zeebo/xxh3":                   {"internal/checksum"},
 	"github.com/secure-io/sio-go":             {"internal/miniocrypt", "internal/miniovolume"},
 	"github.com/minio/crc64nvme":              {"internal/checksum"},
+	"github.com/minio/highwayhash":            {"internal/miniovolume", "internal/miniovolume/volumetest"},
+	"github.com/minio/sio":                    {"internal/miniovolume", "internal/miniovolume/volumetest"},
 	"github.com/klauspost/cpuid/v2":           {"internal/digest"},
 	"github.com/hanwen/go-fuse/v2":            {"tests/slowdisk"},
 	"github.com/anishathalye/porcupine":       {"internal/history"},

@@ -3,6 +3,7 @@ package miniovolume
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 )
 
 // Errors of Open.
@@ -15,7 +16,7 @@ var (
 // Errors of reading.
 var (
 	ErrNoBucket = errors.New("no such bucket in the MinIO volume")
-	ErrNotFound = errors.New("no such object in the MinIO volume")
+	ErrNotFound = fmt.Errorf("no such object in the MinIO volume: %w", fs.ErrNotExist)
 	ErrRange    = errors.New("the range is outside the object")
 )
 
@@ -50,3 +51,20 @@ func (e *UnreadableError) Error() string {
 }
 
 func (e *UnreadableError) Unwrap() error { return e.Err }
+
+// failure returns an UnreadableError that does not name its object yet.
+func failure(reason Reason, format string, args ...any) error {
+	return &UnreadableError{Reason: reason, Err: fmt.Errorf(format, args...)}
+}
+
+// nameFailure names the object that err is about. An error without a reason is taken for damage,
+// unless it comes from the operating system.
+func nameFailure(bucket, key, versionID string, err error) *UnreadableError {
+	named := &UnreadableError{Bucket: bucket, Key: key, VersionID: versionID, Reason: ReasonDamaged, Err: err}
+	if known, ok := errors.AsType[*UnreadableError](err); ok {
+		named.Reason, named.Err = known.Reason, known.Err
+	} else if _, ok := errors.AsType[*fs.PathError](err); ok {
+		named.Reason = ReasonIO
+	}
+	return named
+}

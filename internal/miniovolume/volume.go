@@ -1,34 +1,104 @@
 package miniovolume
 
 import (
+	"encoding/json"
 	"errors"
-	"io"
-	"iter"
+	"fmt"
 	"os"
 	"path/filepath"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/partstore/partstore/internal/cache"
 )
 
-type storedVersion struct{}
+const (
+	formatFile    = SystemBucket + "/format.json"
+	maxFormatSize = 1 << 20
+)
 
 // Volume is an open MinIO volume. It is safe for concurrent use.
 type Volume struct {
 	dir    string
+	root   *os.Root
 	keys   Keys
+	kms    *staticKey // nil without a key
 	format Format
 	id     string
+
+	listings cache.Map[string, listing]
+	listing  singleflight.Group
 }
 
 // IsVolume reports whether MinIO has formatted dir.
 func IsVolume(dir string) bool {
-	_, err := os.Lstat(filepath.Join(dir, SystemBucket, "format.json"))
+	_, err := os.Lstat(filepath.Join(dir, filepath.FromSlash(formatFile)))
 	return err == nil
 }
 
-// Open opens the volume in dir.
-func Open(dir string, keys Keys) (*Volume, error) { return &Volume{dir: dir, keys: keys}, nil }
+// Open opens the volume in dir. It returns ErrNotVolume, ErrSeveralDrives, or ErrKey if it finds that
+// the volume needs a KMS key other than the one in keys. The root credentials are not checked, because
+// only ReadConfig needs them.
+func Open(dir string, keys Keys) (*Volume, error) {
+	v := &Volume{dir: dir, keys: keys}
+	if err := v.open(); err != nil {
+		if v.root != nil {
+			_ = v.root.Close()
+		}
+		return nil, fmt.Errorf("open %q: %w", dir, err)
+	}
+	return v, nil
+}
+
+func (v *Volume) open() (err error) {
+	var data []byte
+	if v.root, err = os.OpenRoot(v.dir); err == nil {
+		data, err = v.readFile(formatFile, maxFormatSize)
+	}
+	if isAbsent(err) {
+		return fmt.Errorf("%w: it has no %s", ErrNotVolume, formatFile)
+	} else if err != nil {
+		return nameFailure(SystemBucket, "format.json", "", err)
+	}
+	if v.format, v.id, err = parseFormat(data); err != nil {
+		return err
+	}
+	if v.kms, err = parseStaticKey(v.keys.KMSSecretKey); err != nil {
+		return err
+	}
+	return v.checkKey()
+}
+
+// parseFormat returns the layout and the deployment ID in format.json.
+func parseFormat(data []byte) (Format, string, error) {
+	var f struct {
+		Version, Format, ID string
+		FS                  struct{ Version string }
+		XL                  struct {
+			Version string
+			Sets    [][]string
+		}
+	}
+	if err := json.Unmarshal(data, &f); err != nil {
+		return "", "", fmt.Errorf("%s is damaged: %w", formatFile, err)
+	}
+	drives := 0
+	for _, set := range f.XL.Sets {
+		drives += len(set)
+	}
+	switch {
+	case f.Format == "xl" || drives > 1:
+		return "", "", fmt.Errorf("%w: only a single-drive volume can be read; start MinIO, and copy its data with `partctl migrate`", ErrSeveralDrives)
+	case f.Version == "1" && f.Format == string(FormatXL) && f.XL.Version == "3" && drives == 1:
+		return FormatXL, f.ID, nil
+	case f.Version == "1" && f.Format == string(FormatFS) && (f.FS.Version == "1" || f.FS.Version == "2"):
+		return FormatFS, f.ID, nil
+	}
+	return "", "", fmt.Errorf("%s has the unknown format %.40q, version %.10q/%.10q: %w", formatFile, f.Format, f.Version, f.XL.Version+f.FS.Version, errors.ErrUnsupported)
+}
 
 // Close releases the volume's directory.
-func (v *Volume) Close() error { return nil }
+func (v *Volume) Close() error { return v.root.Close() }
 
 // Dir returns the directory of the volume.
 func (v *Volume) Dir() string { return v.dir }
@@ -38,29 +108,3 @@ func (v *Volume) Format() Format { return v.format }
 
 // ID returns MinIO's deployment ID.
 func (v *Volume) ID() string { return v.id }
-
-// Buckets returns all buckets in name order.
-func (v *Volume) Buckets() ([]Bucket, error) { return nil, errors.ErrUnsupported }
-
-// Bucket returns one bucket, or ErrNoBucket.
-func (v *Volume) Bucket(name string) (Bucket, error) { return Bucket{}, errors.ErrUnsupported }
-
-// Walk yields the objects whose keys start with prefix and are at least from, in byte order.
-func (v *Volume) Walk(bucket, prefix, from string) iter.Seq2[Object, error] { return nil }
-
-// Object returns the versions of a key, or ErrNoBucket or ErrNotFound.
-func (v *Volume) Object(bucket, key string) (Object, error) { return Object{}, errors.ErrUnsupported }
-
-// Read returns length bytes of a version, starting at offset.
-func (v *Volume) Read(version Version, offset, length int64) (io.ReadCloser, error) {
-	return nil, errors.ErrUnsupported
-}
-
-// ReadSystem returns one of MinIO's own objects as it is stored, or ErrNotFound.
-func (v *Volume) ReadSystem(key string) ([]byte, error) { return nil, errors.ErrUnsupported }
-
-// ListSystem yields the keys of MinIO's own objects that start with prefix, in byte order.
-func (v *Volume) ListSystem(prefix string) iter.Seq2[string, error] { return nil }
-
-// ReadConfig is ReadSystem, and decrypts the object if it is encrypted with the KMS key or the root credentials.
-func (v *Volume) ReadConfig(key string) ([]byte, error) { return nil, errors.ErrUnsupported }

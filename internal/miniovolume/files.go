@@ -1,0 +1,106 @@
+package miniovolume
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// All names in this file are relative to the volume, and separated by slashes.
+
+// isAbsent reports whether err says that a file does not exist, or cannot exist.
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ENAMETOOLONG)
+}
+
+// stat describes a file or folder. It refuses a name that passes through a symbolic link, which could
+// publish any file of the host, or make a walk endless.
+func (v *Volume) stat(name string) (info fs.FileInfo, err error) {
+	if !isLocal(name) {
+		return nil, ErrNotFound
+	}
+	full := v.dir
+	for element := range strings.SplitSeq(name, "/") {
+		full = filepath.Join(full, element)
+		if info, err = os.Lstat(full); isAbsent(err) {
+			return nil, ErrNotFound
+		} else if err != nil {
+			return nil, err
+		}
+		if info.Mode()&fs.ModeSymlink != 0 {
+			return nil, failure(ReasonUnsupported, "%q is a symbolic link; replace it with a copy of its target", full)
+		}
+	}
+	return info, nil
+}
+
+// isLocal reports whether name has only elements that stay where they are when a path is cleaned.
+func isLocal(name string) bool {
+	for element := range strings.SplitSeq(name, "/") {
+		if element == "" || element == "." || element == ".." || strings.ContainsAny(element, "\x00"+string(filepath.Separator)) {
+			return false
+		}
+	}
+	return true
+}
+
+// statFile is stat for a regular file. A folder counts as ErrNotFound.
+func (v *Volume) statFile(name string) (fs.FileInfo, error) {
+	info, err := v.stat(name)
+	switch {
+	case err != nil:
+		return nil, err
+	case info.IsDir():
+		return nil, ErrNotFound
+	case !info.Mode().IsRegular():
+		return nil, failure(ReasonUnsupported, "%q is not a regular file", name)
+	}
+	return info, nil
+}
+
+// openFile opens a regular file for reading, and returns its size.
+func (v *Volume) openFile(name string) (*os.File, int64, error) {
+	info, err := v.statFile(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	f, err := v.root.Open(name)
+	return f, info.Size(), err
+}
+
+// readFile returns a file of at most limit bytes.
+func (v *Volume) readFile(name string, limit int64) ([]byte, error) {
+	f, size, err := v.openFile(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	if size > limit {
+		return nil, failure(ReasonUnsupported, "%q has %d bytes, and the limit is %d", name, size, limit)
+	}
+	return readAt(f, 0, size)
+}
+
+var errTruncated = errors.New("the file is truncated")
+
+// readAt returns exactly length bytes.
+func readAt(r io.ReaderAt, offset, length int64) ([]byte, error) {
+	data := make([]byte, length)
+	return data, fill(r, data, offset)
+}
+
+// fill fills data, or returns an error other than io.EOF.
+func fill(r io.ReaderAt, data []byte, offset int64) error {
+	n, err := r.ReadAt(data, offset)
+	switch {
+	case n == len(data):
+		return nil
+	case errors.Is(err, io.EOF):
+		return errTruncated
+	}
+	return err
+}
