@@ -199,6 +199,12 @@ type Config struct {
 	// most this long. Default: the probe never fails.
 	MinIOLiveDelay time.Duration
 
+	// MinIOKMSSecretKey, MinIORootUser and MinIORootPassword decrypt a MinIO volume that the node reads through a
+	// target with a file:// URL. They are the values that MinIO had in MINIO_KMS_SECRET_KEY (NAME:BASE64),
+	// MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. They give no access to the node. Without the KMS key, the volume's
+	// SSE-S3 objects cannot be read.
+	MinIOKMSSecretKey, MinIORootUser, MinIORootPassword string
+
 	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
 	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string

@@ -146,7 +146,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.registry, Ring: c.ring, RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
 		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(cfg.Now()) },
 	}
-	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring}
+	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume}
 	c.onClose(closeData, func() error { c.targets.Close(); return nil })
 	c.notifications = notify.New(notify.Config{
 		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,

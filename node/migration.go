@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
@@ -30,6 +31,13 @@ func (c *core) migrationSource(ctx context.Context, name, bucket string) (source
 		return source.Bucket{}, err
 	}
 	return source.New(client, c.dir.Cluster().String(), bucket), nil
+}
+
+// openMinIOVolume opens the data directory of a stopped MinIO server with the keys in the node's configuration.
+func (c *core) openMinIOVolume(dir string) (*miniovolume.Volume, error) {
+	return miniovolume.Open(dir, miniovolume.Keys{
+		KMSSecretKey: c.cfg.MinIOKMSSecretKey, RootUser: c.cfg.MinIORootUser, RootPassword: c.cfg.MinIORootPassword,
+	})
 }
 
 // sendMigrationHint asks the Raft leader to copy the object that h names ahead of the other objects. Only the

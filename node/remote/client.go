@@ -56,7 +56,7 @@ type Client struct {
 	virtualHost bool
 	token       string
 	signer      signature.Signer
-	transport   *http.Transport
+	transport   http.RoundTripper
 	pacer       *pacer
 	stall       time.Duration
 	header      http.Header // of every request
@@ -123,6 +123,12 @@ func NewStore(c Config) (*Client, error) {
 	}, nil
 }
 
+// NewLocal returns a client for a store inside this process, which transport serves. The file URL
+// names the store in messages. bandwidth is as in Config.
+func NewLocal(file url.URL, transport http.RoundTripper, bandwidth int64) *Client {
+	return &Client{endpoint: file, signer: signature.Signer{Region: defaultRegion}, transport: transport, pacer: newPacer(bandwidth), stall: defaultStall}
+}
+
 // WithHeader returns a client that adds a header to every request. It shares the connections and the
 // bandwidth limit of c.
 func (c *Client) WithHeader(name, value string) *Client {
@@ -149,7 +155,11 @@ func (c *Client) WithBucket(name string) (*Client, error) {
 }
 
 // Close closes idle connections. Running requests continue.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() {
+	if network, ok := c.transport.(*http.Transport); ok {
+		network.CloseIdleConnections()
+	}
+}
 
 // Secure reports whether requests use TLS.
 func (c *Client) Secure() bool { return c.endpoint.Scheme == "https" }

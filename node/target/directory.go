@@ -1,5 +1,6 @@
 // Package target manages the servers that the operator allows nodes to contact, and connects to them:
 // webhooks, NATS and Kafka for notifications, and S3 buckets for replication and migration.
+// An S3 target can also be a MinIO volume on the node's own disk, which only migrations read.
 //
 // Bucket owners can only name a target. A node contacts no address other than those in the target's
 // URL: it follows no redirect, uses no proxy, and refuses brokers that a server merely advertises.
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/remote"
 	"github.com/partstore/partstore/node/sealing"
@@ -63,6 +65,8 @@ type sender interface {
 type Directory struct {
 	Registry Registry
 	Ring     sealing.Ring // encrypts the credentials in the registry
+	// OpenVolume opens the MinIO volume of a target whose URL is file:///PATH. If it is nil, such targets are refused.
+	OpenVolume func(dir string) (*miniovolume.Volume, error)
 
 	mu      sync.Mutex
 	clients map[string]*client // by target name
@@ -241,6 +245,10 @@ func (d *Directory) newClient(t metadata.Target) (*client, error) {
 	case metadata.TargetKafka:
 		c.sender, err = newKafka(t, secrets, roots)
 	case metadata.TargetS3:
+		if isVolume(t.URL) {
+			c.s3, err = d.volumeClient(t)
+			break
+		}
 		c.s3, err = remote.NewStore(remote.Config{
 			Endpoint: t.URL, Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Secret: secrets.Secret,
 			SessionToken: secrets.Token, VirtualHost: t.VirtualHost, RootCAs: roots, Bandwidth: t.Bandwidth,

@@ -18,6 +18,9 @@ func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetTy
 	if t, err = d.Draft(metadata.Target{Name: name, Type: kind}, s); err != nil {
 		return t, err
 	}
+	if err := d.admitVolume(ctx, t); err != nil {
+		return t, err
+	}
 	if kind == metadata.TargetS3 && t.Bucket == "" {
 		if r, ok := d.Registry.(interface{ Knows(metadata.Version) bool }); !ok || !r.Knows(metadata.Version8) {
 			return t, invalid("an s3 target needs a bucket until the upgrade is finished; see partctl upgrade status")
@@ -51,7 +54,10 @@ func (d *Directory) Update(ctx context.Context, name string, s Settings) (metada
 			return fmt.Errorf("%w; if the key is lost, give the URL and the secret again", err)
 		}
 		was := c
-		if err = s.apply(t, &c); err == nil && (c != was || s.Secret != nil) {
+		if err = s.apply(t, &c); err == nil && s.URL != nil {
+			err = d.admitVolume(ctx, *t)
+		}
+		if err == nil && (c != was || s.Secret != nil) {
 			t.Sealed, err = d.seal(name, c)
 		}
 		return err

@@ -153,6 +153,10 @@ func (s Settings) applyURL(t *metadata.Target, c *credentials) (err error) {
 		t.URL, in, err = splitWebhookURL(*s.URL)
 		c.Query = in.Query
 	case metadata.TargetS3:
+		if isVolume(*s.URL) {
+			t.URL, err = cleanVolumeURL(*s.URL)
+			break
+		}
 		t.URL, in, err = splitWebhookURL(*s.URL)
 		if err == nil && (in != credentials{} || strings.Count(t.URL, "/") > 2) {
 			err = invalid("the URL of an s3 target must have the form https://HOST[:PORT]; set the bucket and the access key separately")
@@ -215,6 +219,8 @@ func checkForType(t *metadata.Target, c *credentials) error {
 		}
 	case metadata.TargetS3:
 		switch {
+		case isVolume(t.URL):
+			return checkVolume(t, c)
 		case t.Bucket != "" && !validBucket.MatchString(t.Bucket):
 			return invalid("an s3 target needs a bucket name of ASCII letters, digits, dots, underscores and hyphens")
 		case t.AccessKeyID == "" || c.Secret == "":

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/walk"
@@ -121,6 +122,8 @@ func (b Bucket) Has(ctx context.Context, v metadata.SourceVersion) (bool, error)
 		return false, nil
 	case slices.Contains([]string{"MethodNotAllowed", "InvalidRange", "InvalidObjectState", "InvalidRequest"}, remote.Code(err)):
 		return true, nil // a delete marker, or an object that is empty, archived or encrypted with SSE-C
+	case remote.Code(err) == miniovolume.CodeUnreadable:
+		return true, nil
 	}
 	return false, err
 }
