@@ -204,6 +204,12 @@ type Config struct {
 	// frees them. See CheckMinIOVolume. Default: none.
 	MinIOVolume string
 
+	// MinIOKMSSecretKey, MinIORootUser and MinIORootPassword decrypt a MinIO volume that the node reads through a
+	// target with a file:// URL. They are the values that MinIO had in MINIO_KMS_SECRET_KEY (NAME:BASE64),
+	// MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. They give no access to the node. Without the KMS key, the volume's
+	// SSE-S3 objects cannot be read.
+	MinIOKMSSecretKey, MinIORootUser, MinIORootPassword string
+
 	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
 	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string
