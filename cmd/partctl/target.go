@@ -39,6 +39,10 @@ itself: nodes connect to no other address.
 Without --bucket, an S3 target stands for the whole store, which
 "partctl migrate start --all" needs. Replication cannot use it.
 
+On a cluster of one node, an S3 target with --url file:///PATH and no credentials
+is the volume of a stopped MinIO on that node. Only migrations can use it. For
+several nodes, see "partctl migrate serve-volume".
+
 For an S3 store that needs the bucket in the host name, add --virtual-host and
 leave the bucket out of --url. Temporary credentials need --session-token-file.
 

@@ -43,9 +43,6 @@ type storedSetting struct {
 }
 
 func storedSettings(b Bucket) map[string]storedSetting {
-	if len(b.ObjectLock) > 0 && len(b.Versioning) == 0 { // object lock implies versioning
-		b.Versioning = []byte(`<VersioningConfiguration xmlns="` + s3Namespace + `"><Status>Enabled</Status></VersioningConfiguration>`)
-	}
 	return map[string]storedSetting{
 		"policy":       {document: b.Policy, absentCode: "NoSuchBucketPolicy"},
 		"object-lock":  {document: b.ObjectLock, absentCode: "ObjectLockConfigurationNotFoundError"},

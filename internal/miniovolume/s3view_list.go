@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/xml"
+	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +22,11 @@ const (
 	maxPageKeys = 10_000
 	// unknownETag is listed for an unreadable version whose real ETag is not known.
 	unknownETag = "unreadable"
+	// maxListedSize is that of 10,000 parts of 5 GiB.
+	maxListedSize = 10_000 * (5 << 30)
 )
+
+var listableETag = regexp.MustCompile(`^[!#-~]{1,255}$`)
 
 // visibleVersions returns the versions of o as the S3 view shows them. A key whose versions are unknown
 // gets one unreadable version, so that a migration indexes the key and reports it as failed.
@@ -30,8 +36,14 @@ func visibleVersions(o Object) []Version {
 	}
 	versions := slices.Clone(o.Versions)
 	for i, v := range versions {
-		if v.Unreadable != nil {
-			versions[i].ETag, versions[i].Size = cmp.Or(v.ETag, unknownETag), max(v.Size, 0)
+		if v.DeleteMarker || listableETag.MatchString(v.ETag) && v.Size >= 0 && v.Size <= maxListedSize {
+			continue
+		}
+		// A migration would refuse the whole listing for such an entry.
+		versions[i].ETag, versions[i].Size = unknownETag, 0
+		if v.Unreadable == nil {
+			versions[i].Unreadable = &UnreadableError{Bucket: v.Bucket, Key: v.Key, VersionID: v.ID, Reason: ReasonDamaged,
+				Err: fmt.Errorf("the ETag %.50q or the size %d is invalid", v.ETag, v.Size)}
 		}
 	}
 	return versions

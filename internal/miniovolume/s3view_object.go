@@ -74,11 +74,12 @@ func (s *s3View) find(bucket, key, id string) (Version, error) {
 	case o.Unreadable != nil:
 		return Version{}, o.Unreadable
 	}
-	i := slices.IndexFunc(o.Versions, func(v Version) bool { return id == "" || v.ID == id })
+	versions := visibleVersions(o)
+	i := slices.IndexFunc(versions, func(v Version) bool { return id == "" || v.ID == id })
 	if i < 0 {
 		return Version{}, notFound("NoSuchVersion", "The specified version does not exist.")
 	}
-	switch v := o.Versions[i]; {
+	switch v := versions[i]; {
 	case v.DeleteMarker:
 		e := toS3Error(ErrNotFound)
 		if id != "" {

@@ -45,6 +45,16 @@ func (m *Migrator) Describe(ctx context.Context, stub metadata.Object) (metadata
 	return facts.Description, err
 }
 
+// Preview supplies the result of object.Service.PreviewStub.
+func (m *Migrator) Preview(ctx context.Context, stub metadata.Object) (object.StubPreview, error) {
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return object.StubPreview{}, err
+	}
+	facts, err := from.Preview(ctx, stub)
+	return object.StubPreview{Checksum: facts.Checksum, Parts: source.PartCount(stub), Encrypted: facts.Encrypted}, err
+}
+
 // Open implements object.Source. The last bytes of a whole single-part object follow only when its
 // ETag or a second read has confirmed all.
 func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error) {

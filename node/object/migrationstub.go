@@ -103,6 +103,32 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 	return now, err
 }
 
+// StubPreview holds properties that the registry stores only once a stub has been copied.
+type StubPreview struct {
+	Checksum  metadata.Checksum
+	Parts     int  // the number of parts that a composite checksum covers
+	Encrypted bool // the copy will use SSE-S3
+}
+
+// previewSource is a Source that supports PreviewStub.
+type previewSource interface {
+	Preview(ctx context.Context, stub metadata.Object) (StubPreview, error)
+}
+
+// PreviewStub asks the source for the properties that o will have once it is copied. It returns the zero value if
+// o is not a stub, or if the source does not tell. These properties are optional in a response, so a failure of the
+// source is no error.
+func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPreview {
+	if source := s.source.Load(); o.Stub != metadata.NoStub && source != nil {
+		if previewer, ok := (*source).(previewSource); ok {
+			if preview, err := previewer.Preview(ctx, o); err == nil {
+				return preview
+			}
+		}
+	}
+	return StubPreview{}
+}
+
 // lookup reads a version from the registry, and fetches its metadata if it is a stub. It checks no permissions.
 func (s *Service) lookup(ctx context.Context, t Target) (metadata.Object, error) {
 	return s.described(ctx, func() (metadata.Object, error) { return s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID) })

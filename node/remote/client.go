@@ -164,6 +164,9 @@ func (c *Client) Close() {
 // Secure reports whether requests use TLS.
 func (c *Client) Secure() bool { return c.endpoint.Scheme == "https" }
 
+// Local reports whether the client is from NewLocal.
+func (c *Client) Local() bool { return c.endpoint.Scheme == "file" }
+
 // Bucket returns the name of the bucket.
 func (c *Client) Bucket() string { return c.bucket }
 

@@ -25,7 +25,7 @@ func (c *call) getObject(ctx context.Context) error {
 	if err := c.unlock(o, ownKey); err != nil {
 		return err
 	}
-	wanted, done, err := c.describe(o.Info(), o)
+	wanted, done, err := c.describe(ctx, o.Info(), o)
 	if done || err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (c *call) headObject(ctx context.Context) error {
 	if _, err := c.keyOf(info, ownKey); err != nil {
 		return err
 	}
-	wanted, done, err := c.describe(info, o)
+	wanted, done, err := c.describe(ctx, info, o)
 	if done || err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (c *call) headObject(ctx context.Context) error {
 
 // describe evaluates the conditions on an object, and writes the headers for the object and for the requested
 // piece. done means that it has sent a 304 response.
-func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, done bool, err error) {
+func (c *call) describe(ctx context.Context, info metadata.Object, o *object.Reader) (wanted piece, done bool, err error) {
 	overrides, err := c.readOverrides()
 	if err != nil {
 		return wanted, false, err
@@ -90,8 +90,15 @@ func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, d
 		c.tellVersion(info)
 		return wanted, true, c.empty(http.StatusNotModified)
 	}
+	preview := c.Objects.PreviewStub(ctx, info)
+	if len(preview.Checksum.Sum) > 0 {
+		info.Checksum, info.Parts = preview.Checksum, preview.Parts
+	}
 	if wanted, err = c.wantedPiece(info, o); err != nil {
 		return wanted, false, err
+	}
+	if preview.Encrypted {
+		header.Set(encryption, object.KeyAlgorithm)
 	}
 	writeAttributes(header, info)
 	maps.Copy(header, overrides)

@@ -40,6 +40,17 @@ func (b Bucket) Describe(ctx context.Context, stub metadata.Object) (f Facts, er
 	return f, err
 }
 
+// Preview returns only the checksum and the encryption of a stub. It returns no facts unless the source
+// is inside this process, where the request is cheap enough to accompany each read of a client.
+func (b Bucket) Preview(ctx context.Context, stub metadata.Object) (f Facts, err error) {
+	if !b.client.Local() {
+		return f, nil
+	}
+	h, err := b.headers(ctx, stub)
+	f.Checksum, f.Encrypted = checksumOf(h, stub), encrypted(h)
+	return f, err
+}
+
 // headers falls back to GET, because the response to HEAD has no error message, and because some
 // stores ignore the version ID of a HEAD.
 func (b Bucket) headers(ctx context.Context, stub metadata.Object) (http.Header, error) {
