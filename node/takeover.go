@@ -40,19 +40,22 @@ func (c *core) createTakeover() {
 		return
 	}
 	cfg := c.cfg.takeoverConfig()
-	cfg.Manager, cfg.Logger = c.manager, c.log
+	cfg.Manager, cfg.Notifications, cfg.Logger = c.manager, c.notifications, c.log
 	c.takeover = takeover.New(cfg)
 	c.manager.Takeover = c.takeover
 	c.manager.ServesClients = func() bool { return true } // the takeover starts its migrations before clients are served
 }
 
-// runTakeover creates the users and buckets of the MinIO volume. Only then does it start the workers that create the
-// configured buckets and serve clients, so that no bucket of the volume is missing or created empty.
+// runTakeover creates the users and buckets of the MinIO volume. Only then does it create the configured buckets and
+// serve clients, so that no bucket of the volume is missing or created empty.
 func (c *core) runTakeover(ctx context.Context, w *workers) error {
 	if err := c.takeover.Start(ctx); err != nil {
 		return err
 	}
 	w.spawn("migration", c.migrator.Run)
-	c.startServing(w)
-	return c.takeover.Run(ctx)
+	return c.configured.Run(ctx, func() {
+		_ = c.takeover.CopySettings(ctx) // Run tries again, and reports the error
+		c.serveClients()
+		w.spawn("MinIO volume", c.takeover.Run)
+	})
 }

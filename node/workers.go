@@ -78,17 +78,12 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 		return nil
 	}
 	w.spawn("migration", c.onceServing(c.migrator.Run))
-	c.startServing(w)
-	return nil
-}
-
-// startServing enables the client APIs, as soon as the resources that the node's settings declare exist.
-func (c *core) startServing(w *workers) {
 	if c.configured.Empty() {
 		c.serveClients()
 	} else {
 		w.spawn("buckets", func(ctx context.Context) error { return c.configured.Run(ctx, c.serveClients) })
 	}
+	return nil
 }
 
 // startLeaderWork starts the workers that manage the cluster. They run on every node, but act only while the node

@@ -1,170 +1,173 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"log"
+	"net"
+	"net/http"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/admin"
 )
 
-func newMigrateVolume(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "volume",
-		Short: "Show the copy of the MinIO volume that the node runs on",
-		Long: `Show how far "partd server" has copied the MinIO volume that it was started on,
-what it could not take over, and the next step.
+const (
+	volumeAccessKeyID = "minio-volume"
+	minVolumeSecret   = 16
+)
 
-The exit status is 3 if the copy needs your attention. With --wait, it is also
-3 if the copy is not complete in time.`,
-		Example: `  partctl migrate volume
-  partctl migrate volume --wait 12h`,
-		Args: noArgs,
+// volumeServer has the flags of "migrate serve-volume".
+type volumeServer struct {
+	listen, secretFile, certFile, keyFile string
+}
+
+func newMigrateServeVolume(e *env) *cobra.Command {
+	var s volumeServer
+	cmd := &cobra.Command{
+		Use:   "serve-volume DIR",
+		Short: "Serve the volume of a stopped MinIO as a migration source",
+		Long: `Serve the data directory of a stopped single-drive MinIO as a read-only S3 store,
+and print the command that adds it as a target. Run this on the machine that has
+the volume, until the migration is finished. It changes nothing in DIR, and does
+not contact the cluster.
+
+Requests must be signed with the access key ID "minio-volume" and the secret in
+--secret-file. If that file does not exist, it is created with a random secret.
+
+If MinIO had a static KMS key, set the same environment variable here:
+MINIO_KMS_SECRET_KEY, MINIO_KMS_SECRET_KEY_FILE or MINIO_KMS_MASTER_KEY.
+Objects are sent decrypted, so use --tls-cert on a network that you do not trust.`,
+		Example: "  partctl migrate serve-volume /srv/minio --listen 10.0.0.5:9010 --secret-file volume-secret",
+		Args:    exactly("DIR"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch err := cmp.Or(e.checkOutput(), refuseEmpty(cmd, "tls-cert"), refuseEmpty(cmd, "tls-key")); {
+			case err != nil:
+				return err
+			case s.listen == "" || s.secretFile == "":
+				return fmt.Errorf("%w: --listen and --secret-file are required", errUsage)
+			case (s.certFile == "") != (s.keyFile == ""):
+				return fmt.Errorf("%w: give both --tls-cert and --tls-key", errUsage)
+			}
+			return s.run(cmd, e, args[0])
+		},
 	}
-	wait := cmd.Flags().Duration("wait", 0, "how long to wait until the node has nothing left to do (default: do not wait)")
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		if *wait < 0 {
-			return fmt.Errorf("%w: give --wait a positive duration, such as 1h", errUsage)
-		}
-		deadline := time.Now().Add(*wait)
-		t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool { return !takeoverIsBusy(t) || !time.Now().Before(deadline) })
-		if err != nil {
-			return err
-		}
-		return degradedIf(t.NeedsAttention() || *wait > 0 && takeoverIsBusy(t), e.printTakeover(ctx, c, t))
-	})
+	cmd.Flags().StringVar(&s.listen, "listen", "", "`host:port` to listen on, which every node must be able to reach (required)")
+	cmd.Flags().StringVar(&s.secretFile, "secret-file", "", "`file` with the secret access key; created if it does not exist (required)")
+	cmd.Flags().StringVar(&s.certFile, "tls-cert", "", "PEM `file` with a TLS certificate (default: plain HTTP)")
+	cmd.Flags().StringVar(&s.keyFile, "tls-key", "", "PEM `file` with the private key of --tls-cert")
+	for _, name := range []string{"listen", "secret-file", "tls-cert", "tls-key"} {
+		refuseRepeats(cmd, name)
+	}
 	return cmd
 }
 
-func newMigrateFree(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "free",
-		Short: "Verify the copy of the MinIO volume, then delete MinIO's files",
-		Long: `Read every object of the MinIO volume that the node runs on, and compare it with
-its copy. If each one is equal, or was overwritten or deleted here, delete
-MinIO's files. MinIO then no longer starts on the volume. Files that are not
-MinIO's are kept and listed.
-
-The node continues if you press Ctrl-C, and after a restart. The exit status is
-3 if it has not deleted the files.`,
-		Example: "  partctl migrate free --yes",
-		Args:    noArgs,
+// run serves until the command is interrupted.
+func (s volumeServer) run(cmd *cobra.Command, e *env, dir string) error {
+	key, err := minioKMSKey(cmd, e.getenv)
+	if err != nil {
+		return err
 	}
-	var q admin.FreeRequest
-	cmd.Flags().BoolVar(&q.DiscardUncopied, "discard-uncopied", false, "also delete the objects and users that have no verified copy, which loses them permanently")
-	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		will := "This verifies the copy, and then permanently deletes MinIO's files. You cannot go back to MinIO afterwards."
-		if q.DiscardUncopied {
-			will += "\nObjects and users that were not copied are lost."
-		}
-		if err := e.askFirst(ctx, *yes, will); err != nil {
-			return err
-		}
-		if _, err := admin.FreeVolume.Call(ctx, c, q); err != nil {
-			return err
-		}
-		t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool {
-			return t.Problem != "" || t.State != admin.TakeoverVerifying && t.State != admin.TakeoverFreeing
-		})
+	volume, err := miniovolume.Open(dir, miniovolume.Keys{KMSSecretKey: key})
+	if err != nil {
+		return err
+	}
+	defer volume.Close()
+	listener, address, err := s.openListener(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	secret, err := s.secret(cmd)
+	if err != nil {
+		return err
+	}
+	if err := s.announce(e, dir, address); err != nil {
+		return err
+	}
+	server := &http.Server{
+		Handler: volume.Handler(volumeAccessKeyID, secret), ErrorLog: log.New(terminal.NewWriter(e.err), "", log.LstdFlags),
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
+	}
+	defer context.AfterFunc(cmd.Context(), func() { _ = server.Close() })()
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// minioKMSKey returns the static key from the environment variables that MinIO reads, or "".
+func minioKMSKey(cmd *cobra.Command, getenv func(string) string) (string, error) {
+	key := cmp.Or(getenv("MINIO_KMS_SECRET_KEY"), getenv("MINIO_KMS_MASTER_KEY"))
+	if file := getenv("MINIO_KMS_SECRET_KEY_FILE"); key == "" && file != "" {
+		return readSecret(cmd, file)
+	}
+	return key, nil
+}
+
+// openListener also returns the URL at which clients reach the listener.
+func (s volumeServer) openListener(ctx context.Context) (net.Listener, string, error) {
+	var config *tls.Config
+	if s.certFile != "" {
+		certificate, err := tls.LoadX509KeyPair(s.certFile, s.keyFile)
 		if err != nil {
-			return err
+			return nil, "", fmt.Errorf("cannot load --tls-cert and --tls-key: %w", err)
 		}
-		return degradedIf(t.State != admin.TakeoverFreed, e.printTakeover(ctx, c, t))
-	})
-	return cmd
-}
-
-func newMigrateResync(e *env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "resync",
-		Short: "Take over what MinIO has changed in the volume since the first start",
-		Long: `Copy the objects, buckets and users that MinIO has added to the volume that the
-node runs on, and the objects that it has overwritten. Stop MinIO first.
-
-What clients have written or deleted here is kept. MinIO's deletes, and its
-changes to settings, tags, locks and existing users, are not repeated here.
-The exit status is 3 if the changes could not be taken over.`,
-		Example: "  partctl migrate resync",
-		Args:    noArgs,
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			if _, err := admin.ResyncVolume.Call(ctx, c, admin.None{}); err != nil {
-				return err
-			}
-			t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool { return t.Problem != "" || t.State != admin.TakeoverResyncing })
-			if err != nil {
-				return err
-			}
-			return degradedIf(t.NeedsAttention() || t.Refusal != "", e.printTakeover(ctx, c, t))
-		}),
+		config = &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12}
 	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", s.listen)
+	if err != nil {
+		return nil, "", err
+	}
+	host, _, _ := net.SplitHostPort(s.listen) // Listen has accepted it
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "THIS_HOST"
+	}
+	if config != nil {
+		return tls.NewListener(listener, config), "https://" + net.JoinHostPort(host, port), nil
+	}
+	return listener, "http://" + net.JoinHostPort(host, port), nil
 }
 
-func takeoverIsBusy(t admin.Takeover) bool {
-	return t.State != admin.TakeoverCopied && t.State != admin.TakeoverIncomplete && t.State != admin.TakeoverChanged && t.State != admin.TakeoverFreed
-}
-
-func awaitTakeover(ctx context.Context, c *admin.Client, done func(admin.Takeover) bool) (admin.Takeover, error) {
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		t, err := admin.ShowTakeover.Call(ctx, c, admin.None{})
-		if err != nil || done(t) {
-			return t, err
+// secret keeps a generated secret in a file, so that the target still works after a restart.
+func (s volumeServer) secret(cmd *cobra.Command) (string, error) {
+	if _, err := os.Lstat(s.secretFile); errors.Is(err, fs.ErrNotExist) && s.secretFile != "-" {
+		f, err := os.OpenFile(s.secretFile, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return "", err
 		}
-		if err := tick.Sleep(ctx, pause); err != nil {
-			return t, err
+		_, err = fmt.Fprintln(f, rand.Text())
+		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+			return "", err
 		}
 	}
+	secret, err := readSecret(cmd, s.secretFile)
+	if err == nil && len(secret) < minVolumeSecret {
+		err = fmt.Errorf("%s: the secret must have at least %d bytes; to generate one, name a file that does not exist", inputName(s.secretFile), minVolumeSecret)
+	}
+	return secret, err
 }
 
-// printTakeover also shows the migrations of the incomplete buckets, which name the objects that have failed.
-func (e *env) printTakeover(ctx context.Context, c *admin.Client, t admin.Takeover) error {
-	var incomplete []admin.Migration
-	for _, bucket := range t.Incomplete {
-		if m, err := c.Migration(ctx, bucket, admin.DefaultMigrationFailures); err == nil {
-			incomplete = append(incomplete, m)
-		} else if !errors.Is(err, admin.ErrNotFound) {
-			return err
+func (s volumeServer) announce(e *env, dir, address string) error {
+	return e.print(struct {
+		URL         string `json:"url"`
+		AccessKeyID string `json:"access_key_id"`
+	}{address, volumeAccessKeyID}, func(w io.Writer) {
+		add := []string{"partctl", "target", "add", "old", "--type", "s3", "--url", address, "--access-key-id", volumeAccessKeyID, "--secret-file", s.secretFile}
+		fmt.Fprintf(w, "Serving %s read-only. Keep this running until the migration is finished.\nCopy the secret file to a node, and run there:\n  %s\n",
+			terminal.Word(dir), terminal.Command(add))
+		if s.certFile == "" {
+			fmt.Fprintln(w, "Objects cross the network unencrypted. To prevent that, use --tls-cert and --tls-key.")
 		}
-	}
-	return e.print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "MinIO volume %s: %s\n", terminal.Word(t.Dir), t.State)
-		if t.State != admin.TakeoverFreed {
-			fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
-				t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
-		}
-		if t.Verified.Versions > 0 {
-			fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
-		}
-		for _, list := range []struct {
-			title string
-			items []string
-		}{
-			{"Warnings", t.Warnings}, {"Changed by MinIO", t.Changes}, {"Incomplete buckets", t.Incomplete},
-			{"Without a verified copy", t.Uncopied}, {"Files that were kept", t.Kept},
-		} {
-			if len(list.items) > 0 {
-				fmt.Fprintln(w, list.title+":")
-			}
-			for _, item := range list.items {
-				fmt.Fprintln(w, " ", item)
-			}
-		}
-		for _, m := range incomplete {
-			fmt.Fprintln(w)
-			describeMigration(w, m)
-		}
-		if t.Problem != "" {
-			fmt.Fprintln(w, "Problem (the node keeps trying):", t.Problem)
-		}
-		if t.Refusal != "" {
-			fmt.Fprintln(w, "The last request failed:", t.Refusal)
-		}
-		fmt.Fprintf(w, "Status: %s.\n", admin.DescribeTakeover(t.State))
 	})
 }

@@ -19,6 +19,9 @@ const (
 
 func (s *Server) applyEncryption(secretsDir string) error {
 	const auto = "MINIO_KMS_AUTO_ENCRYPTION"
+	if s.Volume != "" { // older releases of MinIO took their key in this form; here it only decrypts their files
+		s.KMSKey = s.env.take("MINIO_KMS_MASTER_KEY")
+	}
 	on, err := s.takeSwitch(auto)
 	if on {
 		s.set("default_encryption", "true", auto)

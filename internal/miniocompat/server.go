@@ -48,7 +48,7 @@ type Server struct {
 
 	// Volume is the absolute path of DIR if that is or was a MinIO volume. The data directory is then inside it.
 	Volume string
-	KMSKey string // MINIO_KMS_SECRET_KEY, with its name
+	KMSKey string // the key of the volume's encrypted files, with its name
 
 	folderRoot    string    // the directory whose empty folders become buckets, or ""
 	env           variables // those that have not been read yet

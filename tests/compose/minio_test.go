@@ -46,7 +46,7 @@ func TestTheGuideReplacesMinIO(t *testing.T) {
 	if !*smoke {
 		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}
-	block := manual.Read(t, "guides/replace-minio.md#use-the-standard-image").Blocks[0].Text
+	block := manual.Read(t, "reference/minio-server.md#use-the-standard-image").Blocks[0].Text
 	compose := composeProject(t, strings.NewReplacer(":9000:9000", "::9000", ":9001:9001", "::9001").Replace(block))
 	var endpoint string
 	up := func(args ...string) {
@@ -105,7 +105,7 @@ func TestTheGuideReplacesMinIO(t *testing.T) {
 		t.Errorf("the recreated container serves %q", got)
 	}
 	want := fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s", signer.AccessKeyID, signer.Secret)
-	showKeys := strings.Fields(strings.TrimPrefix(manual.Read(t, "guides/replace-minio.md#show-the-keys").Commands()[0].Script, "docker compose exec "))
+	showKeys := strings.Fields(strings.TrimPrefix(manual.Read(t, "reference/minio-server.md#show-the-keys").Commands()[0].Script, "docker compose exec "))
 	if got := compose(append([]string{"exec", "-T"}, showKeys...)...); got != want {
 		t.Errorf("partd config keys prints %q", got)
 	}

@@ -231,7 +231,7 @@ func (t *Takeover) endFree(ctx context.Context, root *os.Root) error {
 		return nil
 	})
 	if err == nil {
-		err = t.cfg.Manager.RemoveTarget(ctx, admin.TakeoverTarget)
+		err = t.registry.DeleteTarget(ctx, admin.TakeoverTarget)
 	}
 	if err != nil && !errors.Is(err, metadata.ErrTargetNotFound) {
 		return err

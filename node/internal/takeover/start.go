@@ -3,7 +3,6 @@ package takeover
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -96,7 +95,7 @@ func (t *Takeover) startNewBuckets(ctx context.Context) error {
 		err := t.startBucket(ctx, b)
 		switch {
 		case err == nil:
-			started[b.Name] = bucketState{Settings: digestSettings(b), Quota: quotaOf(b)}
+			started[b.Name] = bucketState{Settings: digestSettings(b), Pending: quotaOf(b) > 0 || len(notificationRules(b)) > 0}
 			continue
 		case len(known) > 0 && !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil:
 			// The bucket appeared after the first start. It must not take the node's other buckets out of service.
@@ -122,7 +121,7 @@ func (t *Takeover) startBucket(ctx context.Context, b miniovolume.Bucket) error 
 		return fmt.Errorf("it has a migration from target %q", m.Target)
 	}
 	for _, setting := range m.NotCopied {
-		if setting != "quota" || quotaOf(b) == 0 {
+		if !isCopiedLater(b, setting) {
 			err = errors.Join(err, t.warn("bucket %q: this setting is not copied: %s", b.Name, setting))
 		}
 	}
@@ -145,35 +144,4 @@ func (t *Takeover) startMigration(ctx context.Context, bucket string) (admin.Mig
 		m.Warnings = append(m.Warnings, "it was started without its policy, lifecycle rules, tags and default encryption; set them yourself. The cause: "+err.Error())
 	}
 	return m, errAgain
-}
-
-// quotaOf returns the hard quota of a bucket in bytes, or 0.
-func quotaOf(b miniovolume.Bucket) int64 {
-	var q struct {
-		Size  int64  `json:"size"`
-		Quota int64  `json:"quota"` // older releases have only this size
-		Type  string `json:"quotatype"`
-	}
-	if json.Unmarshal(b.Quota, &q) != nil || q.Type == "fifo" {
-		return 0
-	}
-	return max(0, cmp.Or(q.Size, q.Quota))
-}
-
-// applyQuotas sets the quota of each bucket whose index is complete. A quota could stop the index itself.
-func (t *Takeover) applyQuotas(ctx context.Context) error {
-	rows, err := t.migrations()
-	changed := map[string]bucketState{}
-	for name, b := range t.snapshot().Buckets {
-		if b.Quota == 0 || rows[name].Indexed.IsZero() {
-			continue
-		}
-		if _, failed := t.cfg.Manager.SetQuota(ctx, admin.QuotaChange{QuotaSubject: admin.QuotaSubject{Bucket: name}, Bytes: &b.Quota}); failed != nil {
-			err = errors.Join(err, fmt.Errorf("set the quota of bucket %q: %w", name, failed))
-			continue
-		}
-		b.Quota = 0
-		changed[name] = b
-	}
-	return errors.Join(err, t.updateBuckets(changed))
 }

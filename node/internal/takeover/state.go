@@ -57,7 +57,7 @@ type bucketState struct {
 	Settings string `json:"settings"`           // a digest
 	Contents string `json:"contents,omitempty"` // a digest of all versions; "" until it is computed
 	Versions int64  `json:"versions"`           // the number of versions and delete markers in Contents
-	Quota    int64  `json:"quota,omitempty"`    // in bytes; 0 once it is set here
+	Pending  bool   `json:"pending,omitempty"`  // its quota and notification rules are still to be copied
 
 	// Complete says that a comparison has accounted for every version in Contents: it was copied, or a client has
 	// overwritten or deleted it here. The registry forgets those changes when a migration ends.

@@ -23,6 +23,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/notify"
 )
 
 // Config describes a volume and the node that takes it over.
@@ -32,8 +33,9 @@ type Config struct {
 	Keys    miniovolume.Keys
 	Logger  *slog.Logger
 
-	// Manager gives access to the node's registry and services. Check does not need it.
-	Manager *manage.Operator
+	// Manager gives access to the node's registry and services. Check needs neither field.
+	Manager       *manage.Operator
+	Notifications *notify.Service
 }
 
 // Takeover carries out the takeover of one volume.
@@ -57,7 +59,7 @@ type Takeover struct {
 	verified admin.Volume // progress of the verification
 }
 
-// New returns a Takeover. Call Start, and then Run.
+// New returns a Takeover. Call Start, CopySettings and Run, in that order.
 func New(cfg Config) *Takeover {
 	return &Takeover{
 		cfg: cfg, log: cfg.Logger.With("component", "takeover"), registry: cfg.Manager.Registry,
@@ -130,7 +132,7 @@ func (t *Takeover) step(ctx context.Context) error {
 	case requestFree, requestDiscard:
 		return t.endRequest(ctx, t.free(ctx, s.Request == requestDiscard))
 	}
-	if err := t.applyQuotas(ctx); err != nil || len(t.snapshot().Changes) > 0 {
+	if err := t.CopySettings(ctx); err != nil || len(t.snapshot().Changes) > 0 {
 		return err
 	}
 	if err := t.recordContents(ctx); err != nil {
