@@ -30,7 +30,7 @@ func TestAccessCommands(t *testing.T) {
 		"scoped keys": testScopedKeys, "imported keys": testImportedKeys, "users, groups and policies": testUsersGroupsAndPolicies,
 		"policy files": testPolicyFiles, "explain agrees with requests": testExplainAgrees, "explain output": testExplainOutput,
 		"providers and roles": testProvidersAndRoles, "targets": testTargets,
-		"import from MinIO": testUserImport, "keys of a disabled user": testKeysOfADisabledUser,
+		"import from MinIO": testUserImport, "import from a MinIO volume": testUserImportFromVolume, "keys of a disabled user": testKeysOfADisabledUser,
 	} {
 		t.Run(name, func(t *testing.T) { test(realNode{t, cluster}) })
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -14,23 +15,32 @@ import (
 func newUserImport(e *env) *cobra.Command {
 	var r admin.UserImport
 	cmd := &cobra.Command{
-		Use:   "import ARCHIVE",
+		Use:   "import ARCHIVE|DIRECTORY",
 		Short: "Import users, groups, policies and access keys from MinIO",
 		Long: `Import the zip file that "mc admin cluster iam export" writes, so that
 applications keep their keys. Policies are rewritten to mean what they meant in
 MinIO; where that is impossible, they allow less, and a note says so.
 
+You can also give the directory of a stopped single-drive MinIO on this machine.
+It is only read. Set MINIO_ROOT_USER, MINIO_ROOT_PASSWORD and
+MINIO_KMS_SECRET_KEY, or their _FILE variants, as they were set for MinIO.
+
 Nothing that exists is changed, so you can repeat the command. An item that
 cannot be imported is skipped with all that depends on it, and the exit status
 is 3.`,
-		Example: "  partctl user import old-iam-info.zip --dry-run\n  partctl user import old-iam-info.zip --root-user minioadmin",
-		Args:    exactly("ARCHIVE"),
+		Example: "  partctl user import old-iam-info.zip --dry-run\n  partctl user import old-iam-info.zip --root-user minioadmin\n  partctl user import /mnt/minio --dry-run",
+		Args:    exactly("ARCHIVE|DIRECTORY"),
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
 		if err := refuseEmpty(cmd, "root-user"); err != nil {
 			return err
 		}
-		if r.Archive, err = readBytes(cmd, args[0], admin.MaxIdentityArchive); err != nil {
+		if info, statErr := os.Stat(args[0]); args[0] != stdinPath && statErr == nil && info.IsDir() {
+			err = readVolumeIdentities(e.getenv, args[0], &r)
+		} else {
+			r.Archive, err = readBytes(cmd, args[0], admin.MaxIdentityArchive)
+		}
+		if err != nil {
 			return err
 		}
 		result, err := admin.ImportUsers.Call(ctx, c, r)
@@ -42,7 +52,7 @@ is 3.`,
 		}
 		return errDegraded
 	})
-	cmd.Flags().StringVar(&r.RootUser, "root-user", "", "`name` of MinIO's root user, whose access keys go to usr-root (default: the ID of the node's root key)")
+	cmd.Flags().StringVar(&r.RootUser, "root-user", "", "`name` of MinIO's root user, whose access keys go to usr-root (default: MINIO_ROOT_USER for a directory, or else the ID of the node's root key)")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what can and cannot be imported, and write nothing")
 	return cmd
 }
