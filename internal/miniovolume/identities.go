@@ -135,7 +135,7 @@ type identityFiles struct {
 func identityKind[T any](v *Volume, s *identitySet, to entries[T], prefix, suffix string, parse func(string, []byte) (T, error)) identityFiles {
 	return identityFiles{iamPrefix + prefix, suffix, func(name, key string) error {
 		text, err := v.ReadConfig(key)
-		if unreadable := (*UnreadableError)(nil); errors.As(err, &unreadable) && unreadable.Reason == ReasonIO {
+		if failedFor(err, ReasonIO) {
 			return err // a retry may succeed, so do not give up the identity
 		}
 		var entry T

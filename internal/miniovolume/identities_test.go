@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/miniocrypt"
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
 )
 
@@ -199,6 +200,21 @@ func TestDamagedOrLostIdentityMetadata(t *testing.T) {
 			}
 			iamWantLeftOut(t, v, want)
 		}
+	}
+}
+
+func TestIdentitiesEncryptedWithTheRootCredentials(t *testing.T) {
+	encrypted, err := miniocrypt.Encrypt("boss:"+iamRootPassword, []byte(iamCredentials("ann", "")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := iamVolume(t, volumetest.Options{FS: true}, map[string]string{
+		"../config.json": "-", "format.json": string(encrypted), "users/ann/identity.json": string(encrypted),
+	})
+	iamWantLeftOut(t, v, "")
+	v.keys.RootPassword = "mistyped"
+	if _, err := v.ExportIdentities(); !failedFor(err, ReasonKey) {
+		t.Errorf("with another password: %v", err)
 	}
 }
 

@@ -63,7 +63,13 @@ func parseServerConfig(text []byte) (c serverConfig, err error) {
 func (v *Volume) serverConfig() (c serverConfig, err error) {
 	text, err := v.ReadConfig(serverConfigKey)
 	if errors.Is(err, ErrNotFound) {
-		return nil, nil
+		// A wrong key must not make every identity look damaged, so try it on another file.
+		if _, err = v.ReadConfig(iamPrefix + "format.json"); !failedFor(err, ReasonKey, ReasonKES, ReasonIO) {
+			return nil, nil
+		}
+	}
+	if failedFor(err, ReasonKey, ReasonKES, ReasonIO) {
+		return nil, fmt.Errorf("cannot read MinIO's configuration: %w", err)
 	}
 	if err == nil {
 		c, err = parseServerConfig(text)
@@ -73,6 +79,11 @@ func (v *Volume) serverConfig() (c serverConfig, err error) {
 			"or move it out of the volume to accept MinIO's defaults", err, SystemBucket, serverConfigKey)
 	}
 	return c, nil
+}
+
+func failedFor(err error, reasons ...Reason) bool {
+	var failure *UnreadableError
+	return errors.As(err, &failure) && slices.Contains(reasons, failure.Reason)
 }
 
 func resetInMinIO(subsystem string) string {
