@@ -222,7 +222,7 @@ func (m *importer) attached(s *step, policies mapping) (names []string, _ error)
 func (m *importer) group(s *step) error {
 	g, policies := m.groups[s.Name], m.groupPolicies[s.Name]
 	if g.Status.disabled() {
-		s.note("it is disabled, so its members are imported as disabled; MinIO refuses all their requests too")
+		s.note("it is disabled, so its members are imported as disabled; recent releases of MinIO refuse all their requests too")
 	}
 	names, err := m.attached(s, policies)
 	if err != nil {
