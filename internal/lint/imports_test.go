@@ -96,7 +96,7 @@ var owner = map[string][]string{
 	"github.com/hajimehoshi/bitmapfont/v3":    {"node/qingstor/picture"},
 	"github.com/cespare/xxhash/v2":            {"internal/checksum"},
 	"github.com/zeebo/xxh3":                   {"internal/checksum"},
-	"github.com/secure-io/sio-go":             {"internal/miniocrypt", "internal/miniovolume"},
+	"github.com/secure-io/sio-go":             {"internal/miniocrypt", "internal/miniovolume", "internal/miniovolume/volumetest"},
 	"github.com/minio/crc64nvme":              {"internal/checksum"},
 	"github.com/minio/highwayhash":            {"internal/miniovolume", "internal/miniovolume/volumetest"},
 	"github.com/minio/sio":                    {"internal/miniovolume", "internal/miniovolume/volumetest"},

@@ -89,7 +89,7 @@ func (v *Volume) explainMissingMetadata(folder string) error {
 		}
 		files, _ := v.firstEntries(folder+"/"+entry.Name(), 1)
 		if len(files) > 0 && files[0].Type().IsRegular() && strings.HasPrefix(files[0].Name(), "part.") {
-			return fmt.Errorf("the folder %q has data, but no xl.meta", folder)
+			return fmt.Errorf("its xl.meta is missing; restore it, or delete the leftover data in %q", folder+"/"+entry.Name())
 		}
 	}
 	return ErrNotFound

@@ -94,10 +94,10 @@ func (v *Volume) decryptConfig(key string, data []byte) ([]byte, error) {
 		return data, nil
 	}
 	plain, err := miniocrypt.Decrypt(v.keys.RootUser+":"+v.keys.RootPassword, data)
-	if err != nil {
-		return nil, failure(ReasonKey, "it is damaged, or encrypted with other root credentials; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as they were for MinIO: %w", err)
+	if errors.Is(err, miniocrypt.ErrWrongPassword) {
+		return nil, failure(ReasonKey, "it is damaged, or encrypted with other root credentials; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as they were for MinIO")
 	}
-	return plain, nil
+	return plain, err
 }
 
 // configHeader starts an object that is encrypted with the KMS key.
