@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -115,7 +116,7 @@ func TestViewNamesLateDamageInTheNextResponse(t *testing.T) {
 	w := volumetest.New(t, volumetest.Options{BlockSize: 1024})
 	w.Bucket("bkt", volumetest.Settings{})
 	w.Put("bkt", "k", volumetest.Object{Data: make([]byte, 5000)})
-	file := w.DataFile("bkt", "k")
+	file := filepath.Join(w.Dir, w.DataFile("bkt", "k"))
 	good, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -45,8 +45,8 @@ func (m *Migrator) Describe(ctx context.Context, stub metadata.Object) (metadata
 	return facts.Description, err
 }
 
-// Preview supplies the result of object.Service.PreviewStub.
-func (m *Migrator) Preview(ctx context.Context, stub metadata.Object) (object.StubPreview, error) {
+// PreviewStub supplies the result of object.Service.PreviewStub.
+func (m *Migrator) PreviewStub(ctx context.Context, stub metadata.Object) (object.StubPreview, error) {
 	from, err := m.urgentSource(ctx, stub)
 	if err != nil {
 		return object.StubPreview{}, err

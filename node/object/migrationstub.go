@@ -112,7 +112,7 @@ type StubPreview struct {
 
 // previewSource is a Source that supports PreviewStub.
 type previewSource interface {
-	Preview(ctx context.Context, stub metadata.Object) (StubPreview, error)
+	PreviewStub(ctx context.Context, stub metadata.Object) (StubPreview, error)
 }
 
 // PreviewStub asks the source for the properties that o will have once it is copied. It returns the zero value if
@@ -121,7 +121,7 @@ type previewSource interface {
 func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPreview {
 	if source := s.source.Load(); o.Stub != metadata.NoStub && source != nil {
 		if previewer, ok := (*source).(previewSource); ok {
-			if preview, err := previewer.Preview(ctx, o); err == nil {
+			if preview, err := previewer.PreviewStub(ctx, o); err == nil {
 				return preview
 			}
 		}
