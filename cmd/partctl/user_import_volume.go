@@ -27,7 +27,7 @@ func readVolumeIdentities(getenv func(string) string, dir string, r *admin.UserI
 	if err != nil {
 		return err
 	}
-	defer v.Close()
+	defer func() { _ = v.Close() }()
 	if r.Archive, err = v.ExportIdentities(); err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	}

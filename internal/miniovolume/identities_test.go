@@ -209,8 +209,11 @@ func TestIdentitiesEncryptedWithTheRootCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := iamVolume(t, volumetest.Options{FS: true}, map[string]string{
-		"../config.json": "-", "format.json": string(encrypted), "users/ann/identity.json": string(encrypted),
+		"format.json": string(encrypted), "users/ann/identity.json": string(encrypted),
 	})
+	if err := os.Remove(filepath.Join(v.Dir(), SystemBucket, serverConfigKey)); err != nil {
+		t.Fatal(err)
+	}
 	iamWantLeftOut(t, v, "")
 	v.keys.RootPassword = "mistyped"
 	if _, err := v.ExportIdentities(); !failedFor(err, ReasonKey) {
