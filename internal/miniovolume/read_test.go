@@ -218,6 +218,7 @@ func TestVersionsInEveryContainer(t *testing.T) {
 		w.Put("bkt", "k", volumetest.Object{VersionID: volumetest.ID(2), DeleteMarker: true})
 		w.Put("bkt", "k", volumetest.Object{VersionID: volumetest.ID(3), Data: []byte(volumetest.ID(3)), Inline: inline})
 		w.Put("bkt", "k", volumetest.Object{VersionID: volumetest.ID(4), Free: true})
+		w.Put("bkt", "k", volumetest.Object{VersionID: volumetest.ID(6), Purged: true})
 		w.Put("bkt", "only-free", volumetest.Object{VersionID: volumetest.ID(5), Free: true})
 		v := openWritten(t, w, "")
 		object, err := v.Object("bkt", "k")

@@ -39,7 +39,7 @@ type Object struct {
 	SSEKMS   bool // SSE-KMS with the static key
 
 	// Versions that cannot be read, or are not shown.
-	SSEC, KES, Tiered, Legacy, Free bool
+	SSEC, KES, Tiered, Legacy, Free, Purged bool
 }
 
 // version is an Object in the form in which it is stored.
@@ -107,6 +107,9 @@ func (w *Writer) encode(bucket, key string, o Object) *version {
 	}
 	if o.Free {
 		v.system["x-minio-internal-free-version"] = ""
+	}
+	if o.Purged {
+		v.system["x-minio-internal-purgestatus"] = "arn:minio:replication::1:target=PENDING;"
 	}
 	return v
 }
