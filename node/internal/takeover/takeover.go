@@ -13,6 +13,7 @@ package takeover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -132,13 +133,11 @@ func (t *Takeover) step(ctx context.Context) error {
 	case requestFree, requestDiscard:
 		return t.endRequest(ctx, t.free(ctx, s.Request == requestDiscard))
 	}
-	if err := t.CopySettings(ctx); err != nil || len(t.snapshot().Changes) > 0 {
+	err := t.CopySettings(ctx)
+	if len(t.snapshot().Changes) > 0 {
 		return err
 	}
-	if err := t.recordContents(ctx); err != nil {
-		return err
-	}
-	return t.finishMigrations(ctx)
+	return errors.Join(err, t.recordContents(ctx), t.finishMigrations(ctx)) // one bucket's error must not hold up the others
 }
 
 // endRequest records the result of an operator's request. A request that a shutdown interrupts stays, and the next

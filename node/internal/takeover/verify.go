@@ -123,8 +123,8 @@ func (v *verification) version(ctx context.Context, there miniovolume.Version, c
 		if err != nil && !isAbsent(err) {
 			return err
 		}
-		// S3 listings have times in milliseconds.
-		isCopy := err == nil && here.DeleteMarker == there.DeleteMarker && here.Modified.UnixMilli() == there.ModTime.UnixMilli()
+		// S3 listings have times in milliseconds. An equal ETag is enough too, so that a wrong time skips no comparison.
+		isCopy := err == nil && here.DeleteMarker == there.DeleteMarker && (here.Modified.UnixMilli() == there.ModTime.UnixMilli() || here.ETag == there.ETag)
 		switch {
 		case there.DeleteMarker && (isCopy || complete || isAbsent(err)), !isCopy && complete:
 			return nil
