@@ -224,7 +224,7 @@ func (t *Takeover) endFree(ctx context.Context, root *os.Root) error {
 		case name == miniovolume.SystemBucket+"/config":
 			kept = append(kept, name+" (it has the identities that were not imported)")
 			return fs.SkipDir
-		case name == miniovolume.SystemBucket+"/format.json", vfs.IsSystemEntry(name), datadir.IsTracePath(filepath.Join(t.cfg.Dir, name), t.cfg.DataDir):
+		case name == miniovolume.SystemBucket+"/format.json", vfs.IsSystemEntry(name), datadir.IsTracePath(filepath.Join(t.cfg.Dir, name), filepath.Join(t.cfg.Dir, datadir.VolumeDataDir)):
 		case err != nil || !e.IsDir():
 			kept = append(kept, name)
 		}
