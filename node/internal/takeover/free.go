@@ -204,7 +204,7 @@ func removeEmptyFolders(root *os.Root, dir string) {
 func deleteSystemFiles(root *os.Root, keepConfig bool) (err error) {
 	names := []string{"buckets", "multipart", "tmp", "tmp-old", "pool.bin", "rebalance.bin"}
 	if !keepConfig {
-		names = append(names, "config")
+		names = append(names, "config", "backend-encrypted")
 	}
 	for _, name := range names {
 		err = errors.Join(err, root.RemoveAll(path.Join(miniovolume.SystemBucket, name)))
