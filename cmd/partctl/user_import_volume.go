@@ -16,7 +16,7 @@ func readVolumeIdentities(getenv func(string) string, dir string, r *admin.UserI
 	const minioDefault = "minioadmin"
 	user, errUser := minioVariable(getenv, "MINIO_ROOT_USER", "MINIO_ACCESS_KEY")
 	password, errPassword := minioVariable(getenv, "MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY")
-	kmsKey, errKey := minioVariable(getenv, "MINIO_KMS_SECRET_KEY")
+	kmsKey, errKey := minioVariable(getenv, "MINIO_KMS_SECRET_KEY", "MINIO_KMS_MASTER_KEY")
 	if err := errors.Join(errUser, errPassword, errKey); err != nil {
 		return err
 	}
