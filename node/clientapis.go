@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/minioadmin"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/oidc"
@@ -58,7 +59,7 @@ func (c *core) serveClients() {
 	s3API := s3.NewHandler(s3Config)
 	c.servers.ServeClients(servers.ClientAPIs{
 		QingStor: qingStorAPI,
-		S3:       source.RefuseLoops(c.dir.Cluster().String(), sts.Route(stsAPI, s3API)),
+		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(sessions, sts.Route(stsAPI, s3API))),
 		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.websiteHosts()),
 		Console:  c.newConsole(sessions, s3API),
 	})
@@ -73,6 +74,26 @@ func (c *core) newSTS() (*sts.Service, http.Handler) {
 	return service, s3.WithCORS(c.cfg.CORSOrigins, sts.NewHandler(sts.Config{
 		Service: service, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
 	}))
+}
+
+// withMinIOAdmin adds MinIO's admin API to the handler of the S3 port, if it is turned on. It takes precedence over
+// a bucket named "minio". Otherwise, whoever created that bucket would turn admin requests into uploads that succeed.
+func (c *core) withMinIOAdmin(sessions *sts.Service, next http.Handler) http.Handler {
+	if !c.cfg.MinIOAdminAPI {
+		return next
+	}
+	paths := c.minioPaths()
+	api := minioadmin.NewHandler(minioadmin.Config{
+		IAM: c.iam, Sessions: sessions, Registry: c.registry, SetQuota: c.manager.SetQuota, Look: c.status.Overview, Record: c.events.RecordChange,
+		Region: c.cfg.S3Region, Started: c.started, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if paths.IsAdmin(r) {
+			api.ServeHTTP(w, r)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	})
 }
 
 // newConsole returns the handler of the web console. The console makes its S3 requests by calling the handler
@@ -119,6 +140,7 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
 		StartingUntil: time.Now().Add(n.cfg.MinIOLiveDelay),
+		AdminAPI:      n.cfg.MinIOAdminAPI,
 	}
 }
 

@@ -199,6 +199,9 @@ type Config struct {
 	// most this long. Default: the probe never fails.
 	MinIOLiveDelay time.Duration
 
+	// MinIOAdminAPI serves the routes of MinIO's admin API for users, policies, keys and quotas on the S3 port.
+	MinIOAdminAPI bool
+
 	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
 	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string

@@ -144,6 +144,8 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.CustomDomains })},
 	{key: "cors_origins", kind: "list of origins", help: "CORS origins, such as https://app.example.com, that the S3 API allows for STS, ListBuckets and buckets without CORS rules; * is a wildcard; at most 100; default: none",
 		field: list(func(c *serveConfig) *[]string { return &c.node.CORSOrigins })},
+	{key: "minio_admin_api", kind: booleanKind, help: "serve MinIO's admin API on the S3 port, so that mc admin can manage users, groups, policies, access keys and quotas; \"partd server\" turns it on by default",
+		field: boolean(func(c *serveConfig) *bool { return &c.node.MinIOAdminAPI })},
 	{key: "s3_signature_v2", kind: "on or off", help: "whether the S3 API accepts Signature Version 2 in headers, presigned URLs and forms",
 		field: text(func(c *serveConfig) *string { return &c.node.S3SignatureV2 })},
 	{key: "s3_acl_headers", kind: "refuse, ignore or enable", help: "what the S3 API does with ACL headers such as x-amz-acl: public-read in a bucket without ACLs: refuse them as Amazon does, or ignore them as MinIO does; enable creates new buckets with ACLs enabled",

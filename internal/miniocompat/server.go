@@ -75,7 +75,8 @@ func NewServer(args Arguments, environ []string, native Settings, secretsDir str
 	}
 	defaults := Settings{
 		"s3_listen": ":9000", "cors_origins": "*", "allow_short_secrets": "true", "qingstor_listen": FreePort,
-		"s3_acl_headers": "ignore", "s3_max_put_size": "5TiB", "max_upload_idle": s.defaultExpiry,
+		"minio_admin_api": "true",
+		"s3_acl_headers":  "ignore", "s3_max_put_size": "5TiB", "max_upload_idle": s.defaultExpiry,
 	}
 	if s.Alone { // other nodes could not reach these ports
 		defaults["peer_listen"], defaults["gossip_listen"] = FreePort, FreePort

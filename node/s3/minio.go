@@ -13,7 +13,7 @@ import (
 )
 
 // MinIOPaths answers the URLs below /minio/ that set-ups written for MinIO call on the S3 port:
-// the health checks, and the admin API, which is refused with a pointer to partctl.
+// the health checks, and the admin API, which is refused with a pointer to partctl unless AdminAPI is set.
 type MinIOPaths struct {
 	// Domains are those below which a host name may address a bucket. Such a request is for
 	// an object, whatever its path.
@@ -27,6 +27,9 @@ type MinIOPaths struct {
 
 	// StartingUntil makes the liveness check fail before this time, until Ready first succeeds.
 	StartingUntil time.Time
+
+	// AdminAPI leaves requests for the admin API to the caller; see IsAdmin.
+	AdminAPI bool
 
 	wasReady atomic.Bool
 
@@ -58,11 +61,18 @@ func (m *MinIOPaths) Serve(w http.ResponseWriter, r *http.Request) bool {
 		m.serveHealth(w, r, rest == "health/live")
 		return true
 	}
-	if (strings.HasPrefix(rest, "admin/v3/") || strings.HasPrefix(rest, "admin/v4/")) && m.LacksBucket(r.Context(), "minio") {
-		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The MinIO admin API is not supported. Use partctl instead, such as partctl status or partctl user; docs/guides/clients.md lists the replacement for each mc command.")
+	if !m.AdminAPI && m.IsAdmin(r) && m.LacksBucket(r.Context(), "minio") {
+		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The MinIO admin API is turned off. Set minio_admin_api to true, or use partctl instead, such as partctl status or partctl user; docs/guides/clients.md lists the replacement for each mc command.")
 		return true
 	}
 	return false
+}
+
+// IsAdmin reports whether a request has a path of the admin API, and no bucket in its host name.
+func (m *MinIOPaths) IsAdmin(r *http.Request) bool {
+	path, _ := front.SplitTarget(r.RequestURI)
+	return (strings.HasPrefix(path, "/minio/admin/v3/") || strings.HasPrefix(path, "/minio/admin/v4/")) &&
+		hostBucket(front.NormalHost(r.Host), m.Domains) == ""
 }
 
 func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, live bool) {
