@@ -18,6 +18,8 @@ type attachment struct {
 	Policies []string `json:"policies"`
 	User     string   `json:"user"`
 	Group    string   `json:"group"`
+
+	detaches bool // the policies need not exist, as in MinIO
 }
 
 // changePolicies replaces the policies of a user or group in one step, so that an Allow never applies
@@ -30,6 +32,9 @@ func (c *call) changePolicies(ctx context.Context, a attachment, combine func(at
 	for i, name := range a.Policies {
 		if named[i], err = storedPolicy(name); err != nil {
 			return nil, err
+		}
+		if a.detaches {
+			continue
 		}
 		if err := c.requirePolicy(ctx, named[i]); err != nil {
 			return nil, err
@@ -66,18 +71,17 @@ func (c *call) changePolicies(ctx context.Context, a attachment, combine func(at
 }
 
 func (c *call) attach(ctx context.Context) (any, error) {
-	return c.associate(ctx, "policiesAttached", func(attached, named []string) []string { return append(attached, named...) })
+	return c.associate(ctx, attachment{}, "policiesAttached", func(attached, named []string) []string { return append(attached, named...) })
 }
 
 func (c *call) detach(ctx context.Context) (any, error) {
-	return c.associate(ctx, "policiesDetached", func(attached, named []string) []string {
+	return c.associate(ctx, attachment{detaches: true}, "policiesDetached", func(attached, named []string) []string {
 		return slices.DeleteFunc(attached, func(name string) bool { return slices.Contains(named, name) })
 	})
 }
 
 // associate serves attach and detach. The response lists the changed policies in field.
-func (c *call) associate(ctx context.Context, field string, combine func(attached, named []string) []string) (any, error) {
-	var a attachment
+func (c *call) associate(ctx context.Context, a attachment, field string, combine func(attached, named []string) []string) (any, error) {
 	if err := c.decode(&a); err != nil {
 		return nil, err
 	}

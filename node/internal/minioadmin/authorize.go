@@ -1,7 +1,6 @@
 package minioadmin
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -83,10 +82,13 @@ func isPassword(keyID, userID string) bool { return userID == identity.UserPrefi
 
 func (c *call) adminActions(ctx context.Context) (_ policy.AdminActions, err error) {
 	var p iam.Principal
-	if s := c.caller.Session; s != nil && s.ParentKey == "" {
+	switch s := c.caller.Session; {
+	case s == nil:
+		p, err = c.IAM.KeyPrincipal(ctx, c.caller.ID, iam.Linearizable)
+	case s.ParentKey != "":
+		p, err = c.IAM.KeyPrincipal(ctx, s.ParentKey, iam.Linearizable)
+	default:
 		p, err = c.IAM.UserPrincipal(ctx, c.caller.Owner, iam.Linearizable)
-	} else {
-		p, err = c.IAM.KeyPrincipal(ctx, cmp.Or(s, &object.Session{ParentKey: c.caller.ID}).ParentKey, iam.Linearizable)
 	}
 	if iam.Inactive(err) || err == nil && p.User.ID != c.caller.Owner {
 		return 0, nil

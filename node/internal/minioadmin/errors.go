@@ -28,6 +28,8 @@ var (
 	policyInUse     = code{"XMinioIAMPolicyInUse", http.StatusBadRequest}
 	groupNotEmpty   = code{"XMinioAdminGroupNotEmpty", http.StatusBadRequest}
 	keyNotAllowed   = code{"XMinioIAMServiceAccountNotAllowed", http.StatusBadRequest}
+	invalidName     = code{"XMinioAdminInvalidAccessKey", http.StatusBadRequest}
+	nameTaken       = code{"XMinioInvalidIAMCredentials", http.StatusForbidden}
 	invalidSecret   = code{"XMinioAdminInvalidSecretKey", http.StatusBadRequest}
 	wrongHash       = code{"XAmzContentSHA256Mismatch", http.StatusBadRequest}
 	tooLarge        = code{"EntityTooLarge", http.StatusBadRequest}

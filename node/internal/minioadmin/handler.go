@@ -131,7 +131,6 @@ func (c *call) Run(ctx context.Context) (err error) {
 
 // perform authorizes and runs the request, and returns the body of the response.
 func (c *call) perform(ctx context.Context) (response []byte, err error) {
-	var result any
 	done := false
 	defer func() { c.audit(ctx, done, err) }()
 	if err := c.authorize(ctx); err != nil {
@@ -155,7 +154,8 @@ func (c *call) perform(ctx context.Context) (response []byte, err error) {
 			return nil, refuse(badJSON, "Cannot decrypt the request body: %v.", err)
 		}
 	}
-	if result, err = c.route.serve(c, ctx); err != nil {
+	result, err := c.route.serve(c, ctx)
+	if err != nil {
 		return nil, err
 	}
 	done = true

@@ -47,6 +47,7 @@ func (c *call) info(ctx context.Context) (any, error) {
 	}
 	var servers []serverInfo
 	var drives, online int
+	var capacity, used int64
 	network := map[string]string{}
 	for _, n := range look.Nodes {
 		s := serverInfo{State: "offline", Endpoint: cmp.Or(n.Addresses.S3, n.Name), Version: n.Version, Network: network, PoolNumber: 1}
@@ -69,19 +70,21 @@ func (c *call) info(ctx context.Context) (any, error) {
 				d.State = "ok"
 				online++
 			}
-			s.Drives = append(s.Drives, d)
+			s.Drives, capacity, used = append(s.Drives, d), capacity+d.Total, used+d.Used
 		}
 		servers = append(servers, s)
 	}
 	count := func(n int64) map[string]int64 { return map[string]int64{"count": n} }
-	stored := look.Stored
+	stored, scheme := look.Stored, look.Status.Scheme
+	parity := max(min(int(scheme.Parity), drives-int(scheme.Data)), 0) // a small cluster may lack the drives for its scheme
 	return map[string]any{
 		"mode": "online", "region": c.Region, "deploymentID": look.Status.Cluster.String(), "servers": servers,
 		"buckets": count(int64(len(buckets))), "objects": count(stored.Objects), "versions": count(stored.Objects + stored.NoncurrentObjects),
 		"usage": map[string]int64{"size": stored.Bytes + stored.NoncurrentBytes},
+		"pools": map[int]map[int]any{0: {0: map[string]int64{"rawCapacity": capacity, "rawUsage": used, "usage": stored.Bytes + stored.NoncurrentBytes, "objectsCount": stored.Objects}}},
 		"backend": map[string]any{
 			"backendType": "Erasure", "onlineDisks": online, "offlineDisks": drives - online,
-			"standardSCParity": look.Status.Scheme.Parity, "totalSets": []int{1}, "totalDrivesPerSet": []int{drives},
+			"standardSCParity": parity, "totalSets": []int{1}, "totalDrivesPerSet": []int{drives},
 		},
 	}, nil
 }

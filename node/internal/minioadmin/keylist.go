@@ -3,6 +3,7 @@ package minioadmin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -94,7 +95,7 @@ func (c *call) keysByUser(ctx context.Context) (map[string][]keyInfo, error) {
 
 func (c *call) listKeys(ctx context.Context) (any, error) {
 	owner, err := c.keyOwner(ctx, c.query.Get("user"))
-	if err != nil {
+	if err != nil && !errors.Is(err, metadata.ErrUserNotFound) { // in MinIO, an unknown user has no keys
 		return nil, err
 	}
 	keys, err := c.keysByUser(ctx)

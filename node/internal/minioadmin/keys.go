@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
@@ -79,9 +80,7 @@ func (c *call) scope(ctx context.Context, userID string, text json.RawMessage) (
 		Version, ID string
 		Statement   []json.RawMessage
 	}
-	decoder := json.NewDecoder(strings.NewReader(string(text)))
-	decoder.DisallowUnknownFields()
-	if isAbsent(text) || decoder.Decode(&blank) == nil && blank.Version+blank.ID == "" && len(blank.Statement) == 0 {
+	if isAbsent(text) || strictjson.DecodeFirst(text, &blank) == nil && blank.Version+blank.ID == "" && len(blank.Statement) == 0 {
 		return nil, nil
 	}
 	scope, err := c.translate(ctx, c.scopeDialect(userID), text)

@@ -1,6 +1,7 @@
 package minioadmin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -73,10 +74,12 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 		return nil, refuse(invalidArgument, "A policy cannot be set here. Attach it after adding the user.")
 	case isDisabled && identity.UserPrefix+name == c.caller.Owner:
 		return nil, errSelf
+	case name == c.IAM.RootKeyID:
+		return nil, refuse(nameTaken, "This is the name of the root user, whose password is in the server's settings.")
 	}
 	row, err := iam.BuildUser(iam.UserSpec{Name: name, Restricted: true})
-	if err != nil {
-		return nil, err
+	if err = cmp.Or(err, iam.KeySpec{ID: name, Secret: "any valid secret"}.Validate(true)); err != nil {
+		return nil, refuse(invalidName, "%v", err)
 	}
 	row.Disabled = isDisabled
 	key, _, err := c.buildKey(iam.KeySpec{User: row.ID, ID: name, Secret: q.SecretKey})
@@ -89,7 +92,7 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 		err = c.createUser(ctx, row, key)
 	case err != nil:
 	case was.User != row.ID:
-		err = refuse(invalidArgument, "An access key with this name belongs to another user. Choose another name.")
+		err = refuse(nameTaken, "An access key with this name belongs to another user. Choose another name.")
 	default:
 		err = c.setPassword(ctx, was, key.Sealed, q.SecretKey)
 	}
@@ -106,7 +109,7 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 
 var errSelf = refuse(invalidArgument, "You cannot disable or remove the user that signed the request.")
 
-var errOtherKindOfUser = refuse(invalidArgument, "A role or an unrestricted user has this name. Choose another name.")
+var errOtherKindOfUser = refuse(nameTaken, "A role or an unrestricted user has this name. Choose another name.")
 
 func (c *call) createUser(ctx context.Context, row metadata.User, password metadata.AccessKey) error {
 	if !c.actions.HasAny(policy.ManageAccess) { // the caller was removed during this request

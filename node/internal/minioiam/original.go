@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
@@ -44,7 +45,7 @@ func (l Dialect) Translate(text []byte) (stored []byte, notes []string, err erro
 }
 
 func (l Dialect) translate(text []byte) (statements []statement, notes []string, err error) {
-	if !json.Valid(text) {
+	if !json.Valid(text) || !utf8.Valid(text) {
 		return nil, nil, errors.New("the policy is not valid JSON")
 	}
 	d, err := decode(withoutPublicPrincipals(text))
