@@ -48,7 +48,7 @@ func FuzzDecrypt(f *testing.F) {
 	f.Add(message)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if len(data) > saltSize && data[saltSize] < pbkdf2AES {
-			t.Skip("Argon2id is too slow to fuzz")
+			return // Argon2id is too slow to fuzz
 		}
 		if got, err := Decrypt("password", data); err == nil && string(got) != "data" {
 			t.Errorf("decrypted %q", got)

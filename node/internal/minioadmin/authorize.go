@@ -15,7 +15,7 @@ import (
 
 const contentHeader = "X-Amz-Content-Sha256"
 
-// ownKeysPolicy is what MinIO allows every user unless a policy denies it.
+// ownKeysPolicy is what MinIO allows every user who has a policy, unless one denies it.
 const ownKeysPolicy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"admin:ManageOwnKeys"}]}`
 
 func (c *call) address() netip.Addr {
@@ -95,7 +95,7 @@ func (c *call) adminActions(ctx context.Context) (_ policy.AdminActions, err err
 	} else if err != nil {
 		return 0, err
 	}
-	if c.signedWithPassword() && p.User.Restricted {
+	if c.signedWithPassword() && p.User.Restricted && len(p.Identity.Policies) > 0 {
 		implied, err := policy.ParseIdentity([]byte(ownKeysPolicy))
 		if err != nil {
 			return 0, err

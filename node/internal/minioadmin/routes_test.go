@@ -66,6 +66,7 @@ func TestEveryRouteNeedsItsDocumentedPermission(t *testing.T) {
 		"administrator":          {boss, "access keys cluster"},
 		"user":                   {user, "keys self"},
 		"user with a Deny":       {root.addUser("denied", "readwrite,no-keys"), ""},
+		"user without a policy":  {root.addUser("nobody", ""), ""},
 		"user's service account": {user.addKey("app-key", ""), ""},
 		"user's session":         {user.session(), ""},
 		"root's session":         {root.session(), "cluster"},
