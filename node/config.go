@@ -210,6 +210,9 @@ type Config struct {
 	// SSE-S3 objects cannot be read.
 	MinIOKMSSecretKey, MinIORootUser, MinIORootPassword string
 
+	// MinIOAdminAPI serves the routes of MinIO's admin API for users, policies, keys and quotas on the S3 port.
+	MinIOAdminAPI bool
+
 	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
 	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string
