@@ -127,7 +127,7 @@ func aliasSet(s *session, flags flagSet) action {
 			return err
 		}
 		if err := s.readKey([]*string{&a.AccessKey, &a.SecretKey}[min(len(operands), 4)-2:]); err != nil {
-			return err
+			return fmt.Errorf(`%w; for anonymous access, give "" ""`, err)
 		}
 		if (a.AccessKey == "") != (a.SecretKey == "") {
 			return errors.New("give both an access key and a secret, or neither")
@@ -156,7 +156,7 @@ func aliasSet(s *session, flags flagSet) action {
 // readKey reads the parts of a key that are not on the command line from standard input.
 func (s *session) readKey(missing []*string) error {
 	if f, ok := s.Stdin.(*os.File); ok && len(missing) > 0 && terminal.IsTerminal(f) {
-		return errors.New(`give the access key and the secret as arguments, or as two lines in a pipe; for anonymous access, give "" ""`)
+		return errors.New("give the access key and the secret as arguments, or as two lines in a pipe")
 	}
 	lines := bufio.NewScanner(io.LimitReader(s.Stdin, bufio.MaxScanTokenSize))
 	for _, part := range missing {

@@ -148,17 +148,9 @@ func anonymousSetJSON(s *session, _ flagSet) action {
 		if err != nil {
 			return err
 		}
-		f, err := os.Open(operands[0])
+		text, err := readPolicyFile(operands[0])
 		if err != nil {
 			return err
-		}
-		defer f.Close()
-		text, err := io.ReadAll(io.LimitReader(f, maxPolicyFile+1))
-		switch {
-		case err != nil:
-			return err
-		case len(text) == 0 || len(text) > maxPolicyFile:
-			return fmt.Errorf("%s is empty or larger than 1 MiB", operands[0])
 		}
 		if err := l.putPolicy(ctx, text); err != nil {
 			return err
@@ -185,4 +177,17 @@ func anonymousGetJSON(s *session, _ flagSet) action {
 		}
 		return err
 	}
+}
+
+func readPolicyFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxPolicyFile+1))
+	if err == nil && (len(text) == 0 || len(text) > maxPolicyFile) {
+		err = fmt.Errorf("%s is empty or larger than 1 MiB", path)
+	}
+	return text, err
 }

@@ -67,10 +67,14 @@ func (s *session) newClient(a alias) (*client, error) {
 	return &client{s3.New(options), a}, nil
 }
 
+func retryDelay(attempt int) time.Duration {
+	return min(firstRetryDelay<<max(attempt-1, 0), maxRetryDelay)
+}
+
 func retryOptions(o *retry.StandardOptions) {
 	o.MaxAttempts, o.RateLimiter = maxAttempts, ratelimit.None
 	o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
-		return min(firstRetryDelay<<max(attempt-1, 0), maxRetryDelay), nil
+		return retryDelay(attempt), nil
 	})
 	o.Retryables = slices.Insert(o.Retryables, 0, retry.IsErrorRetryable(retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
 		switch {

@@ -47,10 +47,44 @@ var commands = []command{
 	{"ilm rule add,ilm add", "[--expire-days N] [--expire-delete-marker] [--noncurrent-expire-days N] [--noncurrent-expire-newer N] " +
 		"[--prefix PREFIX] [--tags 'KEY=VALUE&...'] [--size-gt SIZE] [--size-lt SIZE] ALIAS/BUCKET", 1, 1, lifecycleAdd},
 	{"event add,events add", "[-p] [--event put,delete,get] [--prefix PREFIX] [--suffix SUFFIX] ALIAS/BUCKET ARN", 2, 2, eventAdd},
+	{"admin user add", "ALIAS USER SECRET", 1, 3, userAdd},
+	{"admin user list,admin user ls", "ALIAS", 1, 1, userList},
+	{"admin user info", "ALIAS USER", 2, 2, userShow},
+	{"admin user enable", "ALIAS USER", 2, 2, userSetStatus("enabled")},
+	{"admin user disable", "ALIAS USER", 2, 2, userSetStatus("disabled")},
+	{"admin user remove,admin user rm", "ALIAS USER", 2, 2, userRemove},
+	{"admin group add", "ALIAS GROUP USER...", 3, many, groupAdd},
+	{"admin group list,admin group ls", "ALIAS", 1, 1, groupList},
+	{"admin group info", "ALIAS GROUP", 2, 2, groupShow},
+	{"admin group enable", "ALIAS GROUP", 2, 2, groupSetStatus("enabled")},
+	{"admin group disable", "ALIAS GROUP", 2, 2, groupSetStatus("disabled")},
+	{"admin group remove,admin group rm", "ALIAS GROUP [USER...]", 2, many, groupRemove},
+	{"admin policy create,admin policy add", "ALIAS POLICY FILE", 3, 3, policyCreate},
+	{"admin policy list,admin policy ls", "ALIAS", 1, 1, policyList},
+	{"admin policy info", "ALIAS POLICY", 2, 2, policyShow},
+	{"admin policy remove,admin policy rm", "ALIAS POLICY", 2, 2, policyRemove},
+	{"admin policy attach", "ALIAS POLICY... --user USER|--group GROUP", 2, many, attach.withFlags},
+	{"admin policy detach", "ALIAS POLICY... --user USER|--group GROUP", 2, many, detach.withFlags},
+	{"admin policy set", olderPolicyUsage, 3, 3, policySet},
+	{"admin policy update", olderPolicyUsage, 3, 3, attach.withOperand},
+	{"admin policy unset", olderPolicyUsage, 3, 3, detach.withOperand},
+	{"admin accesskey create", "ALIAS [USER] [--access-key KEY] " + keyUsage, 1, 2, keyCreate},
+	{"admin user svcacct add", "ALIAS USER [--access-key KEY] " + keyUsage, 2, 2, keyCreate},
+	{"admin user svcacct list,admin user svcacct ls", "ALIAS USER", 2, 2, keyList},
+	{"admin accesskey info,admin user svcacct info", "ALIAS KEY", 2, 2, keyShow},
+	{"admin accesskey edit,admin user svcacct edit,admin user svcacct set", "ALIAS KEY " + keyUsage, 2, 2, keyEdit},
+	{"admin accesskey enable,admin user svcacct enable", "ALIAS KEY", 2, 2, keySetStatus("on", "Enabled")},
+	{"admin accesskey disable,admin user svcacct disable", "ALIAS KEY", 2, 2, keySetStatus("off", "Disabled")},
+	{"admin accesskey remove,admin accesskey rm,admin user svcacct remove,admin user svcacct rm", "ALIAS KEY", 2, 2, keyRemove},
 }
 
+const (
+	olderPolicyUsage = "ALIAS POLICY[,POLICY]... user=USER|group=GROUP"
+	keyUsage         = "[--secret-key SECRET] [--policy FILE] [--name NAME] [--description TEXT] [--expiry DATE|--expiry-duration DURATION]"
+)
+
 // maxCommandWords is the length of the longest name of a command, including those of equivalents.
-const maxCommandWords = 3
+const maxCommandWords = 4
 
 func (c *command) name() string {
 	name, _, _ := strings.Cut(c.names, ",")

@@ -29,7 +29,7 @@ var equivalents = []struct{ commands, replacement string }{
 	{"undo", `"partctl bucket restore"`},
 	{"quota,admin bucket quota", `"partctl quota"`},
 	{"ping", `"mc ready ALIAS"`},
-	{"admin accesskey,admin user svcacct", `"partctl key"`},
+	{"admin accesskey,admin user svcacct", `"mc admin user svcacct add", "list", "info", "edit" or "remove", or "partctl key"`},
 	{"admin user", `a provisioning file, or "partctl user" and "partctl key"`},
 	{"admin group", `a provisioning file or "partctl group"`},
 	{"admin policy", `a provisioning file or "partctl policy"`},
@@ -46,7 +46,7 @@ func unsupported(words []string) error {
 		return fmt.Errorf("mc needs a command:\n%s", strings.TrimRight(usage(), "\n"))
 	}
 	name, replacement := equivalent(words)
-	if isGroup(words[:1]) && name == words[0] {
+	if isGroup(strings.Fields(name)) {
 		name = "this form of mc " + name
 	} else {
 		name = "mc " + name

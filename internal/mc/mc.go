@@ -1,4 +1,4 @@
-// Package mc is a small S3 client with the command line of MinIO's mc. It runs the commands that
+// Package mc is a small S3 and admin client with the command line of MinIO's mc. It runs the commands that
 // set-up scripts use, and refuses every other command or flag.
 //
 // A name that is not an alias is never taken for a bucket's local folder, and a download never
@@ -6,6 +6,7 @@
 package mc
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -146,6 +147,29 @@ func (s *session) print(result fields, text string) {
 func (s *session) printf(result fields, format string, args ...any) {
 	s.print(result, terminal.Line(fmt.Sprintf(format, args...)))
 }
+
+// printLines is print for a text of any number of lines, including none.
+func (s *session) printLines(result fields, lines ...string) {
+	safe := make([]string, len(lines))
+	for i, line := range lines {
+		safe[i] = terminal.Line(line)
+	}
+	if s.json || len(lines) > 0 {
+		s.print(result, strings.Join(safe, "\n"))
+	}
+}
+
+// printDocument is print for a JSON document, which it writes on one line.
+func (s *session) printDocument(result fields, document []byte) error {
+	var line bytes.Buffer
+	if err := json.Compact(&line, document); err != nil {
+		return err
+	}
+	s.printLines(result, line.String())
+	return nil
+}
+
+func bracketed(names []string) string { return "[" + strings.Join(names, " ") + "]" }
 
 func (s *session) warnf(format string, args ...any) {
 	s.mu.Lock()

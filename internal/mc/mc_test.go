@@ -68,7 +68,7 @@ func TestRefusedCommandsSendAndCreateNothing(t *testing.T) {
 	sh := newShell(t, "MC_HOST_s="+serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s %s was sent", r.Method, r.URL) }))
 	for line, want := range map[string]string{
 		"":                                    "mc ready",
-		"--json -C dir admin user add s a b":  "partctl user",
+		"--json -C dir admin user policy s a": "partctl user",
 		"cat s/b/k":                           "aws s3 cp",
 		"ilm import s/b":                      "provisioning file",
 		"event ls s/b":                        "partctl bucket notification",
