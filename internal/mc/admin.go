@@ -120,6 +120,9 @@ func (c *client) sendAdmin(ctx context.Context, r adminRequest, body []byte) ([]
 		return nil, err
 	}
 	req.URL.RawQuery = r.query.Encode()
+	if r.encryptedBody {
+		req.Header.Set("Content-Type", "application/octet-stream") // MinIO attaches no policy without it
+	}
 	sum := sha256.Sum256(body)
 	hash := hex.EncodeToString(sum[:])
 	req.Header.Set("X-Amz-Content-Sha256", hash)

@@ -22,7 +22,7 @@ func TestAdminCommandsSendMinIOsRequests(t *testing.T) {
 	var got string
 	sh := adminShell(t, func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if plain, err := miniocrypt.Decrypt("secret", body); err == nil {
+		if plain, err := miniocrypt.Decrypt("secret", body); err == nil && r.Header.Get("Content-Type") == "application/octet-stream" {
 			body = append([]byte("encrypted "), plain...)
 		}
 		got = strings.TrimSpace(r.Method + " " + strings.TrimPrefix(r.RequestURI, adminPrefix) + " " + string(body))
