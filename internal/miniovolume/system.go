@@ -93,7 +93,7 @@ func (v *Volume) decryptConfig(key string, data []byte) ([]byte, error) {
 	if utf8.Valid(data) {
 		return data, nil
 	}
-	plain, err := miniocrypt.Decrypt(v.keys.RootUser+":"+v.keys.RootPassword, data)
+	plain, err := decryptWithRoot(v.keys, data)
 	if errors.Is(err, miniocrypt.ErrWrongPassword) {
 		return nil, failure(ReasonKey, "it is damaged, or encrypted with other root credentials; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as they were for MinIO")
 	}

@@ -1,6 +1,7 @@
 package miniovolume
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -168,4 +169,32 @@ func TestReadingChangesNothing(t *testing.T) {
 			t.Errorf("FS %t: the volume changed", fsMode)
 		}
 	}
+}
+
+func TestAFileIsDecryptedOncePerProcess(t *testing.T) {
+	w := volumetest.New(t, volumetest.Options{FS: true})
+	data, err := miniocrypt.Encrypt("root:password", []byte("{}"))
+	noError(t, err)
+	w.PutSystem("config/config.json", data)
+	want := func(text string) {
+		t.Helper()
+		v := openWritten(t, w, "")
+		v.keys = Keys{RootUser: "root", RootPassword: "password"}
+		got, err := v.ReadConfig("config/config.json")
+		if string(got) != text {
+			t.Fatalf("%q, %v; want %q", got, err, text)
+		}
+		clear(got) // must not change the cache
+	}
+	want("{}")
+	want("{}")
+	input := decryptionInput{sha256.Sum256([]byte("root:password")), sha256.Sum256(data)}
+	if _, ok := decryptedFiles.Take(input); !ok {
+		t.Fatal("the file is not in the cache")
+	}
+	decryptedFiles.Put(input, decryption{plain: []byte("cached")}, 1, maxDecryptedBytes)
+	want("cached")
+	data[len(data)-1]++
+	w.PutSystem("config/config.json", data)
+	want("")
 }
