@@ -75,6 +75,9 @@ func (v *Volume) ExportIdentities() ([]byte, error) {
 		return nil, err
 	}
 	set.leaveOutDependents(config)
+	if v.format == FormatFS {
+		set.keepOldBucketListing()
+	}
 
 	// The importer recognizes the users of an interrupted import by this time.
 	info, err := os.Stat(filepath.Join(v.dir, SystemBucket, "format.json"))

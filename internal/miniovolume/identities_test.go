@@ -315,3 +315,20 @@ func FuzzSessionToken(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyAffectedPoliciesGetTheOldBucketListing(t *testing.T) {
+	for statements, want := range map[string]bool{
+		`[{"Effect":"Allow","Action":["s3:GetObject","s3:GetBucketLocation"]}]`:     true,
+		`{"Effect":"Allow","Action":"s3:Get*"}`:                                     true,
+		`[{"Effect":"Allow","NotAction":"s3:List*"}]`:                               true,
+		`[{"Effect":"Deny","Action":"s3:ListBucket"}]`:                              true,
+		`[{"Effect":"Allow","Action":"s3:*"},{"Effect":"Deny","Action":"s3:Get*"}]`: false,
+		`[{"Effect":"Allow","Action":"s3:ListBucket"}]`:                             false,
+		`[7]`: false,
+	} {
+		got := withOldBucketListing([]byte(`{"Statement":` + statements + `}`))
+		if !json.Valid(got) || bytes.Contains(got, []byte(hideByLocation)) != want {
+			t.Errorf("%s became %s", statements, got)
+		}
+	}
+}
