@@ -134,8 +134,10 @@ func adviseOnMigration(w io.Writer, m admin.Migration) {
 		fmt.Fprintln(w, "Clients get 503 for this bucket until the index is complete.")
 	case m.Left.Versions > 0 && m.Differences > 0:
 		fmt.Fprintf(w, "The index differs from the source. To see how, run:\n  %s\n", migrateCommand("catch-up", m.Bucket))
+	case m.Left.Versions > 0 && m.Target == admin.TakeoverTarget:
+		fmt.Fprintln(w, "The index is complete, so clients can use this bucket.")
 	case m.Left.Versions > 0:
-		fmt.Fprintln(w, "The index is complete, so clients can use this bucket. Keep the source running.")
+		fmt.Fprintln(w, "The index is complete, so clients can use this bucket. The source must stay readable until the migration ends.")
 	}
 	start, finish := migrateCommand("start", m.Bucket), migrateCommand("finish", m.Bucket)
 	switch m.State {

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/target"
 )
@@ -149,4 +150,40 @@ func TestMigrateFromAServedVolume(t *testing.T) {
 	n.must("target update old --secret-file", secret)
 	n.cluster.Eventually("the new secret", func() bool { status, _, _ := n.run("migrate start --from old --all"); return status == 0 })
 	checkVolumeMigration(n)
+}
+
+func TestVolumeWarnsOnlyOfDamageThatItCannotDetect(t *testing.T) {
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.MinIOKMSSecretKey = volumetest.KMSKey })}
+	for bucket, c := range map[string]struct{ fs, encrypt, warns bool }{"bitrot": {}, "dare": {true, true, false}, "bare": {true, false, true}} {
+		w := volumetest.New(t, volumetest.Options{FS: c.fs, KMSKey: volumetest.KMSKey})
+		w.Bucket(bucket, volumetest.Settings{})
+		w.Put(bucket, "k", volumetest.Object{Data: []byte("data"), SSEKMS: c.encrypt, Metadata: map[string]string{"etag": strings.Repeat("1", 32)}})
+		n.must("target add "+bucket+" --type s3 --url", target.VolumeURL(w.Dir))
+		n.must("migrate start --from " + bucket + " --bucket " + bucket)
+		if _, out, _ := n.run("migrate status --bucket " + bucket); strings.Contains(out, "cannot be detected") != c.warns {
+			t.Errorf("%+v:\n%s", c, out)
+		}
+	}
+	for _, from := range []string{"old", admin.TakeoverTarget} {
+		var out strings.Builder
+		adviseOnMigration(&out, admin.Migration{Target: from, Indexed: time.Now(), Left: admin.Volume{Versions: 1}})
+		if text := out.String(); strings.Contains(text, "running") || strings.Contains(text, "source") != (from == "old") {
+			t.Errorf("from %s: %s", from, text)
+		}
+	}
+}
+
+func TestReadonlyUserOfAnFSVolumeCannotListBuckets(t *testing.T) {
+	for fs, status := range map[bool]int{false: 200, true: 403} {
+		w := volumetest.New(t, volumetest.Options{FS: fs})
+		w.PutConfig("config/iam/users/carol/identity.json", []byte(`{"version":1,"credentials":{"accessKey":"carol","secretKey":"password","status":"on"}}`))
+		w.PutConfig("config/iam/policydb/users/carol.json", []byte(`{"policy":"readonly"}`))
+		n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(*node.Config) {})}
+		n.wantS3(200, rootKey, "PUT /docs", "")
+		n.must("user import", w.Dir)
+		carol := rootKey
+		carol.ID, carol.Secret = "carol", "password"
+		n.wantS3(status, carol, "GET /", "")
+		n.wantS3(200, carol, "GET /docs?location", "")
+	}
 }

@@ -12,6 +12,10 @@ import (
 )
 
 // object answers GetObject, HeadObject and the requests for a version's tags and lock.
+// HeaderDetectsDamage is "true" in the response for an object whose reads fail if its data is damaged,
+// because it has bitrot checksums or authenticated encryption.
+const HeaderDetectsDamage = "X-Partstore-Detects-Damage"
+
 func (s *s3View) object(r *http.Request, bucket, key string, query url.Values) (*http.Response, error) {
 	v, err := s.find(bucket, key, query.Get("versionId"))
 	if err != nil {
@@ -31,6 +35,9 @@ func (s *s3View) object(r *http.Request, bucket, key string, query url.Values) (
 		return nil, err
 	}
 	h := versionHeaders(v)
+	if s.volume.format == FormatXL || v.Encryption != "" {
+		h.Set(HeaderDetectsDamage, "true")
+	}
 	part, err := selectSpan(v, r.Header.Get("Range"), query)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,8 @@ const (
 	sampleTimeout = 5 * time.Second
 )
 
-// sampleETags reads a few of the versions, and returns a warning if their ETags are not their MD5s.
+// sampleETags reads a few of the versions, and returns a warning if their ETags are not their MD5s,
+// unless the source detects damage itself.
 func sampleETags(ctx context.Context, from source.Bucket, versions []metadata.SourceVersion) []string {
 	versions = slices.DeleteFunc(slices.Clone(versions), func(v metadata.SourceVersion) bool {
 		stub := stubOf(v)
@@ -36,8 +37,9 @@ func sampleETags(ctx context.Context, from source.Bucket, versions []metadata.So
 	n := min(len(versions), sampleCount)
 	for i := range n {
 		reads.Go(func() {
-			if is, err := etagIsMD5(ctx, from, stubOf(versions[i*len(versions)/n])); err == nil {
-				if checked.Add(1); !is {
+			stub := stubOf(versions[i*len(versions)/n])
+			if is, err := etagIsMD5(ctx, from, stub); err == nil {
+				if checked.Add(1); !is && !from.DetectsDamage(ctx, stub) {
 					other.Add(1)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -72,6 +73,12 @@ func (b Bucket) headers(ctx context.Context, stub metadata.Object) (http.Header,
 		return nil, err
 	}
 	return whole.Header, whole.Body.Close()
+}
+
+// DetectsDamage reports whether the source is a MinIO volume that verifies the data of a stub as it reads it.
+func (b Bucket) DetectsDamage(ctx context.Context, stub metadata.Object) bool {
+	h, err := b.headers(ctx, stub)
+	return err == nil && h.Get(miniovolume.HeaderDetectsDamage) == "true"
 }
 
 func encrypted(h http.Header) bool { return h.Get("X-Amz-Server-Side-Encryption") != "" }
