@@ -157,7 +157,7 @@ func TestServerCommandsThatStartNothing(t *testing.T) {
 		{"minio --version", "", "minio version Partstore", exitDone},
 		{"minio server --help", "", "MINIO_ROOT_USER", exitDone},
 		{"minio gateway s3", "", `"gateway"`, exitUsage},
-		{"minio --quiet server old", "", "partctl migrate start --all", exitError},
+		{"minio --quiet server old", "", "cannot start on the MinIO volume", exitError},
 		{"minio minio server new", "MINIO_REGION=a/b", "invalid s3_region", exitError},
 		{"mc admin info local", "", "partctl status", exitError},
 	} {

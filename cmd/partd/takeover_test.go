@@ -32,7 +32,7 @@ var volumeEnv = []string{"MINIO_ROOT_USER=" + volumeRoot, "MINIO_ROOT_PASSWORD="
 func TestServerChild(t *testing.T) {
 	dir := os.Getenv(childEnv)
 	if dir == "" {
-		t.Skip("only runs as a child process")
+		t.Skip("helper: only runs as a child process")
 	}
 	run(t.Context(), []string{"server", dir, "--address", miniocompat.FreePort}, stdio{out: os.Stdout, err: os.Stderr}, os.Environ())
 }
