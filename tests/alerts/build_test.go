@@ -48,7 +48,7 @@ var inTestBuild = []scenario{
 
 // patches call the functions in testdata/planted*.go.
 var patches = []struct{ file, old, patched string }{
-	{"space.go", "d.LogStore.StoreLogs(logs)", "plantedDisk(d.LogStore.StoreLogs(logs))"},
+	{"freespace.go", "d.LogStore.StoreLogs(logs)", "plantedDisk(d.LogStore.StoreLogs(logs))"},
 	{"internal/catalog/machine.go", "m.digestDue = true", "m.digestDue = true; plantedBug(m)"},
 	{"config.go", "c.DigestInterval, 10*time.Minute", "c.DigestInterval, 5*time.Second"},
 }
