@@ -27,7 +27,7 @@ type CORSRule struct {
 	Credentials bool // requests may include credentials
 }
 
-// Everything, in CORSRule.Methods, matches all methods.
+// Everything is the value in CORSRule.Methods that matches all methods.
 const Everything = "*"
 
 // CORSMethods lists the methods that a rule may name.
