@@ -63,10 +63,11 @@ func (t *Takeover) finishMigrations(ctx context.Context) error {
 	return errors.Join(err, t.updateBuckets(changed))
 }
 
-// isDue reports whether to compare a bucket now. After differences, it waits for an operator's own comparison.
+// isDue reports whether to compare a bucket now. After differences, it waits for an operator's own comparison. A
+// pause stops only the copying of data, so it does not delay the comparison.
 func (t *Takeover) isDue(row metadata.Migration) bool {
 	last, differed := t.compared[row.Bucket]
-	return row.State == metadata.MigrationCopying && row.Left.Versions == 0 && row.Dropped.Versions == 0 && !row.Paused &&
+	return row.State == metadata.MigrationCopying && row.Left.Versions == 0 && row.Dropped.Versions == 0 &&
 		(!differed || !last.Equal(row.Compared))
 }
 

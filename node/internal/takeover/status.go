@@ -26,6 +26,11 @@ func (t *Takeover) Status() admin.Takeover {
 		status.State = admin.TakeoverCopying
 	case s.Phase == phaseFreed:
 		status.State = admin.TakeoverFreed
+		if rows, err := t.migrations(); err != nil {
+			status.Problem = err.Error()
+		} else if lost := lostFindings(rows); len(lost) > 0 {
+			status.State, status.Uncopied, status.Incomplete = admin.TakeoverIncomplete, lost, nil
+		}
 	case s.Phase == phaseDeleting:
 		status.State = admin.TakeoverFreeing
 	case s.Request == requestResync:
@@ -46,6 +51,7 @@ func (t *Takeover) Status() admin.Takeover {
 func (t *Takeover) describeBuckets(status *admin.Takeover, s state) string {
 	rows, err := t.migrations()
 	copying := err != nil
+	var deleted []string
 	for _, name := range sortedKeys(s.Buckets) {
 		b := s.Buckets[name]
 		row, exists := rows[name]
@@ -57,16 +63,21 @@ func (t *Takeover) describeBuckets(status *admin.Takeover, s state) string {
 		switch {
 		case b.Complete && (!exists || isClean(row)), !exists && b.Contents != "" && b.Versions == 0:
 			status.Finished++
-		case !exists, stuck, row.Paused, row.State == metadata.MigrationFinished && !isClean(row):
+		case !exists:
+			status.Incomplete, deleted = append(status.Incomplete, name), append(deleted, deletedFinding(name))
+		case stuck, row.Paused && (row.State != metadata.MigrationCopying || row.Left.Versions > 0), row.State == metadata.MigrationFinished && !isClean(row):
 			status.Incomplete = append(status.Incomplete, name)
 		default:
 			copying = true
 		}
 	}
+	if err == nil && s.Phase == "" {
+		status.Uncopied = withDeleted(s.Uncopied, deleted)
+	}
 	switch {
 	case copying:
 		return admin.TakeoverCopying
-	case len(status.Incomplete) > 0 || len(s.Uncopied) > 0:
+	case len(status.Incomplete) > 0 || len(status.Uncopied) > 0:
 		return admin.TakeoverIncomplete
 	}
 	return admin.TakeoverCopied

@@ -69,22 +69,26 @@ func (t *Takeover) verify(ctx context.Context) (*verification, error) {
 // bucket verifies one bucket. If its migration was complete and the volume has not changed since, a version that
 // is no longer here was deleted or overwritten by a client or a lifecycle rule.
 func (v *verification) bucket(ctx context.Context, name string, rows map[string]metadata.Migration) error {
-	known := v.snapshot().Buckets[name]
+	known, started := v.snapshot().Buckets[name]
 	complete := known.Complete
-	if row, exists := rows[name]; exists {
+	row, exists := rows[name]
+	if exists {
 		complete = isClean(row)
 	}
+	deleted := started && !exists && !complete // one finding then stands for all its objects
 	group, reading := errgroup.WithContext(ctx)
 	group.SetLimit(parallelReads)
 	c, err := v.scan(reading, name, func(o miniovolume.Object) error {
+		if _, err := fmt.Fprintf(v.list, "%q\n", name+"/"+o.Key); err != nil || deleted {
+			return err
+		}
 		if o.Unreadable != nil {
 			group.Go(func() error { return v.unreadableKey(reading, o, name) })
 		}
 		for _, version := range o.Versions {
 			group.Go(func() error { return v.version(reading, version, complete) })
 		}
-		_, err := fmt.Fprintf(v.list, "%q\n", name+"/"+o.Key)
-		return err
+		return nil
 	})
 	if failed := group.Wait(); failed != nil || err != nil {
 		return errors.Join(failed, err)
@@ -92,10 +96,13 @@ func (v *verification) bucket(ctx context.Context, name string, rows map[string]
 	if _, err := fmt.Fprintf(v.list, "%q\n", name+"/"); err != nil { // the folder of an empty bucket must go too
 		return err
 	}
-	if c.digest == known.Contents || c.versions == 0 {
-		return nil
+	switch {
+	case c.versions == 0:
+	case deleted:
+		v.found("%s", deletedFinding(name))
+	case c.digest != known.Contents:
+		v.found("bucket %q has changed in the volume since it was copied; run: partctl migrate resync", name)
 	}
-	v.found("bucket %q has changed in the volume since it was copied; run: partctl migrate resync", name)
 	return nil
 }
 
