@@ -102,6 +102,7 @@ const (
 
 	ReasonMigrating        = "bucket_migrating"
 	ReasonMigrationFailing = "migration_failing"
+	ReasonVolumeNotFreed   = "minio_volume_not_freed"
 
 	ReasonBucketRestoring      = "bucket_restoring"
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
@@ -589,10 +590,17 @@ var findings = []finding{
 	},
 	{
 		code: ReasonMigrating, health: HealthOK, severity: SeverityInfo,
-		means: "a bucket has a [migration](migration.md) that is not finished, or the files of a [MinIO volume](minio-server.md#a-minio-volume) are not freed yet",
+		means: "a bucket has a [migration](migration.md) that is not finished, or a [MinIO volume](minio-server.md#a-minio-volume) is being copied",
 		risk:  "what is not copied yet depends on the source. The bucket's lifecycle rules and replication wait",
-		do:    "`partctl migrate status` shows the progress. When everything is copied, run `partctl migrate finish --bucket BUCKET`",
+		do:    "`partctl migrate status` shows the progress. When everything is copied, run `partctl migrate finish --bucket BUCKET`. The buckets of the node's own MinIO volume finish automatically",
 		found: func(s *Status) string { return s.migrating(false) },
+	},
+	{
+		code: ReasonVolumeNotFreed, health: HealthOK, severity: SeverityInfo,
+		means: "the node has copied its [MinIO volume](minio-server.md#a-minio-volume), and MinIO's files are not freed yet",
+		risk:  "MinIO's files keep using space",
+		do:    "check your applications, then run `partctl migrate free`, which permanently deletes MinIO's files. If it is already running, wait",
+		found: func(s *Status) string { return when(s.Takeover.awaitsFree(), DescribeTakeover(s.Takeover.State)) },
 	},
 	{
 		code: ReasonBucketRestoring, health: HealthOK, severity: SeverityInfo,

@@ -268,7 +268,7 @@ func (s *Status) migrating(failing bool) string {
 	if more := len(all) - maxNamedMigrations; more > 0 {
 		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
 	}
-	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing {
+	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing && !s.Takeover.awaitsFree() {
 		all = append(all, DescribeTakeover(s.Takeover.State))
 	}
 	return strings.Join(all, "; ")

@@ -65,6 +65,11 @@ type OpenTakeover struct {
 	NeedsAttention bool   `json:"needs_attention"`
 }
 
+// awaitsFree reports whether all that is left to do is to free MinIO's files.
+func (t OpenTakeover) awaitsFree() bool {
+	return !t.NeedsAttention && (t.State == TakeoverCopied || t.State == TakeoverVerifying || t.State == TakeoverFreeing)
+}
+
 // FreeRequest is the request of FreeVolume.
 type FreeRequest struct {
 	// DiscardUncopied also deletes the objects and identities that have no verified copy.
