@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -158,6 +159,9 @@ func startCommand(plan *nodebackup.Restore, m *nodebackup.Manifest, packaged boo
 	if packaged {
 		return []string{"systemctl", "enable", "--now", systemd.Unit}
 	}
+	if datadir.HasMinIOFiles(plan.DataDir) {
+		return volumeStartCommand(plan.Target, m.HasDriveInDataDir())
+	}
 	command := []string{"partd", "serve"}
 	if plan.InPlace() && m.Node.SettingsFile != "" {
 		command = append(command, "--config", m.Node.SettingsFile)
@@ -170,6 +174,23 @@ func startCommand(plan *nodebackup.Restore, m *nodebackup.Manifest, packaged boo
 		command = append(command, "--chunks-in-data-dir=false")
 	}
 	return command
+}
+
+// volumeStartCommand starts a node in a MinIO volume that is not freed, where "partd serve" refuses to run.
+// "partd server" has no flags for drives, so it gets them from variables.
+func volumeStartCommand(to nodebackup.Target, driveInDataDir bool) []string {
+	var variables []string
+	if len(to.Drives) > 0 {
+		variables = append(variables, "PARTSTORE_STORE_DIRS="+strings.Join(to.Drives, ","))
+	}
+	if !driveInDataDir {
+		variables = append(variables, "PARTSTORE_CHUNKS_IN_DATA_DIR=false")
+	}
+	command := []string{"partd", "server", filepath.Dir(to.DataDir)}
+	if len(variables) == 0 {
+		return command
+	}
+	return slices.Concat([]string{"env"}, variables, command)
 }
 
 func (r *restoredNode) write(w io.Writer, plan *nodebackup.Restore) {
@@ -201,6 +222,8 @@ func (r *restoredNode) write(w io.Writer, plan *nodebackup.Restore) {
 		fmt.Fprintf(w, "\nThe service is running, but its health is %s. To see why, run:\n  partctl health\n", r.Health)
 	case r.Started:
 		fmt.Fprintln(w, "\nThe service is running, and its health is ok.")
+	case datadir.HasMinIOFiles(r.DataDir) && r.Start[0] != "systemctl":
+		fmt.Fprintf(w, "\nStart the node with its usual command, or run this as user %s, with the node's MINIO_* variables:\n  %s\n", owner, terminal.Command(r.Start))
 	case r.Start[0] == "partd":
 		fmt.Fprintf(w, "\nStart the node with its usual command, or run this as user %s:\n  %s\n", owner, terminal.Command(r.Start))
 	default:

@@ -89,7 +89,9 @@ user than usr-root is refused, unless --owner names that user.
 
 --all needs a target that was added without --bucket. Each bucket then keeps its
 name, policy, lifecycle rules, tags, encryption, website and CORS rules. The exit
-status is 3 if a bucket cannot be migrated. You can repeat the command.
+status is 3 if a bucket cannot be migrated. You can repeat the command. For the
+target minio-volume, --all only resumes migrations, so that deleted buckets do
+not come back. It names the buckets that it leaves out, and then exits with 3.
 
 Clients get 503 until the source is indexed. From then on they can read and
 write, while the data is copied in the background. The migration continues if

@@ -28,6 +28,9 @@ func (e *env) planStore(ctx context.Context, c *admin.Client, start admin.Migrat
 		if b.Migration != nil {
 			return nil
 		}
+		if target == admin.TakeoverTarget {
+			return errors.New(leftOutOfVolume(b.Name))
+		}
 		plan, err := admin.PlanMigration.Call(ctx, c, startOf(start, target, b))
 		if err == nil {
 			b.Plan = &plan
@@ -51,7 +54,12 @@ func startOf(start admin.MigrationStart, target string, b *storeBucket) admin.Mi
 
 func (e *env) startStore(ctx context.Context, c *admin.Client, start admin.MigrationStart, wait migrationWait) error {
 	s, err := e.eachBucket(ctx, c, start.From, "Starting", func(target string, b *storeBucket) (err error) {
-		if b.Migration == nil || b.open() {
+		// A bucket of the node's own MinIO volume loses its migration when a client deletes it, and must not come back.
+		resumeOnly := target == admin.TakeoverTarget
+		if resumeOnly {
+			target = "" // a request without a source cannot create a migration, even if the bucket was deleted just now
+		}
+		if b.open() || b.Migration == nil && !resumeOnly {
 			_, err = c.StartMigrationFor(ctx, startOf(start, target, b))
 		}
 		return err

@@ -41,6 +41,8 @@ func (s *storeMigration) print(w io.Writer) {
 		switch name, m := terminal.Word(b.Name), b.Migration; {
 		case b.Error != "":
 			fmt.Fprintf(w, "%s: %s\n", name, terminal.Line(b.Error))
+		case m == nil && s.Target == admin.TakeoverTarget:
+			fmt.Fprintf(w, "%s: %s\n", name, leftOutOfVolume(b.Name))
 		case m == nil:
 			fmt.Fprintf(w, "%s: not started; run: partctl migrate start --all --from %s\n", name, terminal.Word(s.Target))
 		case b.Comparison != nil && b.Comparison.Left > 0:
@@ -54,6 +56,12 @@ func (s *storeMigration) print(w io.Writer) {
 		fmt.Fprintf(w, "The source may have more buckets: %s\n", terminal.Line(s.Problem))
 	}
 	fmt.Fprintf(w, "Buckets of %s: %s.\n", s.Target, s.summary())
+}
+
+// leftOutOfVolume explains why --all does not start a bucket of the MinIO volume that the node runs on.
+func leftOutOfVolume(bucket string) string {
+	return "left out, because it has no migration and a client may have deleted it here. To copy it from the MinIO volume, run: " +
+		terminal.Command([]string{"partctl", "migrate", "start", "--from", admin.TakeoverTarget, "--bucket", bucket})
 }
 
 func (s *storeMigration) printWithNotes(w io.Writer) {

@@ -76,7 +76,7 @@ The node continues if you press Ctrl-C, and after a restart. The exit status is
 		if err != nil {
 			return err
 		}
-		return degradedIf(t.State != admin.TakeoverFreed, e.printTakeover(ctx, c, t))
+		return degradedIf(t.State != admin.TakeoverFreed, e.print(t, func(w io.Writer) { printFreed(w, t) }))
 	})
 	return cmd
 }
@@ -122,6 +122,54 @@ func awaitTakeover(ctx context.Context, c *admin.Client, done func(admin.Takeove
 	}
 }
 
+// maxFreeFindings limits the findings in the text output of "migrate free".
+const maxFreeFindings = 20
+
+// takeoverList is a list of findings with its heading.
+type takeoverList struct {
+	title string
+	items []string
+}
+
+func takeoverLists(t admin.Takeover) []takeoverList {
+	return []takeoverList{
+		{"Warnings", t.Warnings}, {"Changed by MinIO", t.Changes}, {"Incomplete buckets", t.Incomplete},
+		{"Without a verified copy", t.Uncopied}, {"Files that were kept", t.Kept},
+	}
+}
+
+// print shows the first limit items, and counts the others.
+func (l takeoverList) print(w io.Writer, limit int) {
+	if len(l.items) > 0 {
+		fmt.Fprintln(w, l.title+":")
+	}
+	for _, item := range l.items[:limit] {
+		fmt.Fprintln(w, " ", item)
+	}
+	if more := len(l.items) - limit; more > 0 {
+		fmt.Fprintf(w, "  and %d more; to list them, run: partctl migrate volume\n", more)
+	}
+}
+
+// printFreed prints the result of "migrate free". The lists share maxFreeFindings, so that a long one hides no other.
+func printFreed(w io.Writer, t admin.Takeover) {
+	lists := takeoverLists(t)
+	limits, left := make([]int, len(lists)), maxFreeFindings
+	for range maxFreeFindings {
+		for i, list := range lists {
+			if left > 0 && limits[i] < len(list.items) {
+				limits[i]++
+				left--
+			}
+		}
+	}
+	for i, list := range lists {
+		list.print(w, limits[i])
+	}
+	printTakeoverProgress(w, t)
+	printTakeoverStatus(w, t)
+}
+
 // printTakeover also shows the migrations of the incomplete buckets, which name the objects that have failed.
 func (e *env) printTakeover(ctx context.Context, c *admin.Client, t admin.Takeover) error {
 	var incomplete []admin.Migration
@@ -133,38 +181,35 @@ func (e *env) printTakeover(ctx context.Context, c *admin.Client, t admin.Takeov
 		}
 	}
 	return e.print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "MinIO volume %s: %s\n", terminal.Word(t.Dir), t.State)
-		if t.State != admin.TakeoverFreed {
-			fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
-				t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
-		}
-		if t.Verified.Versions > 0 {
-			fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
-		}
-		for _, list := range []struct {
-			title string
-			items []string
-		}{
-			{"Warnings", t.Warnings}, {"Changed by MinIO", t.Changes}, {"Incomplete buckets", t.Incomplete},
-			{"Without a verified copy", t.Uncopied}, {"Files that were kept", t.Kept},
-		} {
-			if len(list.items) > 0 {
-				fmt.Fprintln(w, list.title+":")
-			}
-			for _, item := range list.items {
-				fmt.Fprintln(w, " ", item)
-			}
+		printTakeoverProgress(w, t)
+		for _, list := range takeoverLists(t) {
+			list.print(w, len(list.items))
 		}
 		for _, m := range incomplete {
 			fmt.Fprintln(w)
 			describeMigration(w, m)
 		}
-		if t.Problem != "" {
-			fmt.Fprintln(w, "Problem (the node keeps trying):", t.Problem)
-		}
-		if t.Refusal != "" {
-			fmt.Fprintln(w, "The last request failed:", t.Refusal)
-		}
-		fmt.Fprintf(w, "Status: %s.\n", admin.DescribeTakeover(t.State))
+		printTakeoverStatus(w, t)
 	})
+}
+
+func printTakeoverProgress(w io.Writer, t admin.Takeover) {
+	fmt.Fprintf(w, "MinIO volume %s: %s\n", terminal.Word(t.Dir), t.State)
+	if t.State != admin.TakeoverFreed {
+		fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
+			t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
+	}
+	if t.Verified.Versions > 0 {
+		fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
+	}
+}
+
+func printTakeoverStatus(w io.Writer, t admin.Takeover) {
+	if t.Problem != "" {
+		fmt.Fprintln(w, "Problem (the node keeps trying):", t.Problem)
+	}
+	if t.Refusal != "" {
+		fmt.Fprintln(w, "The last request failed:", t.Refusal)
+	}
+	fmt.Fprintf(w, "Status: %s.\n", admin.DescribeTakeover(t.State))
 }
