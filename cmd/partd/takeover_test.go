@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -46,12 +46,13 @@ type volumeServer struct {
 
 func startOnVolume(t *testing.T, dir string) volumeServer {
 	t.Helper()
-	l, err := net.Listen("tcp", miniocompat.FreePort)
+	var pool ports.Pool // its ports are not among those that the system hands out for port 0
+	t.Cleanup(func() { _ = pool.Close() })
+	port, err := pool.Take()
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := l.Addr().String()
-	l.Close()
+	address := ports.Addr(port)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestServerChild$", "-test.timeout=3m")
 	cmd.Env = slices.Concat(volumeEnv, []string{childEnv + "=" + dir, "PARTSTORE_ADMIN_LISTEN=" + address, "MINIO_DEFAULT_BUCKETS=store:download"})
 	var log sharedBuffer
