@@ -81,7 +81,7 @@ func (s volumeServer) run(cmd *cobra.Command, e *env, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer volume.Close()
+	defer func() { _ = volume.Close() }() // it is only read
 	listener, address, err := s.openListener(cmd.Context())
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func Check(cfg Config, drives, environ []string) (warnings []string, err error) 
 	if err != nil {
 		return nil, err
 	}
-	defer v.Close()
+	defer func() { _ = v.Close() }() // it is only read
 	if s.Identities != "" {
 		return nil, nil
 	}

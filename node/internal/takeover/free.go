@@ -98,7 +98,7 @@ func (t *Takeover) deleteFiles(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }() // a directory has nothing to flush
 	if errList == nil {
 		err = deleteListed(ctx, root, listPath, s)
 	}
