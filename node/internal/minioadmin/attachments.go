@@ -74,9 +74,13 @@ func (c *call) attach(ctx context.Context) (any, error) {
 	return c.associate(ctx, attachment{}, "policiesAttached", func(attached, named []string) []string { return append(attached, named...) })
 }
 
+// detach also removes Partstore's built-in policy of the same name, which partctl may have attached.
+// Otherwise, the client would report success while the access remains.
 func (c *call) detach(ctx context.Context) (any, error) {
 	return c.associate(ctx, attachment{detaches: true}, "policiesDetached", func(attached, named []string) []string {
-		return slices.DeleteFunc(attached, func(name string) bool { return slices.Contains(named, name) })
+		return slices.DeleteFunc(attached, func(name string) bool {
+			return slices.Contains(named, name) || iam.IsBuiltIn(name) && slices.Contains(named, minioiam.PolicyName(name))
+		})
 	})
 }
 

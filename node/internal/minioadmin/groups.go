@@ -93,9 +93,20 @@ func (c *call) groupInfo(ctx context.Context) (any, error) {
 		return nil, metadata.ErrUserGroupNotFound
 	}
 	g := groups[i]
+	isDisabled, policies := false, shownPolicies(g.Policies)
+	if slices.Contains(g.Policies, disabledGroupPolicy) {
+		p, err := c.IAM.Registry.Policy(ctx, disabledGroupPolicy)
+		if err != nil {
+			return nil, err
+		}
+		// partctl can replace the text. It is then a policy like any other, and may grant access.
+		if isDisabled = string(p.Document) == disabledGroupDocument; !isDisabled {
+			policies = append(policies, disabledGroupPolicy)
+		}
+	}
 	return map[string]any{
-		"name": name, "status": statusOf(slices.Contains(g.Policies, disabledGroupPolicy)),
-		"members": mapped(g.Members, c.userName), "policy": strings.Join(shownPolicies(g.Policies), ","),
+		"name": name, "status": statusOf(isDisabled),
+		"members": mapped(g.Members, c.userName), "policy": strings.Join(policies, ","),
 	}, nil
 }
 

@@ -1,9 +1,9 @@
 package minioadmin
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/internal/identity"
@@ -78,8 +78,9 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 		return nil, refuse(nameTaken, "This is the name of the root user, whose password is in the server's settings.")
 	}
 	row, err := iam.BuildUser(iam.UserSpec{Name: name, Restricted: true})
-	if err = cmp.Or(err, iam.KeySpec{ID: name, Secret: "any valid secret"}.Validate(true)); err != nil {
-		return nil, refuse(invalidName, "%v", err)
+	if err != nil || (iam.KeySpec{ID: name, Secret: "any valid secret"}).Validate(true) != nil { // the name is also a key ID
+		return nil, refuse(invalidName, "A user name must have 3 to 64 ASCII letters, digits and ._-@, and start with a letter or digit. "+
+			"It cannot be root, or start with %s or %s.", identity.UserPrefix, identity.SessionKeyPrefix)
 	}
 	row.Disabled = isDisabled
 	key, _, err := c.buildKey(iam.KeySpec{User: row.ID, ID: name, Secret: q.SecretKey})
@@ -104,7 +105,28 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 	if !c.actions.HasAny(policy.ManageAccess) { // a user must not undo being disabled during this request
 		return nil, nil
 	}
-	return nil, c.IAM.SetUser(ctx, row.ID, isDisabled)
+	return nil, c.storeStatus(ctx, row, isDisabled)
+}
+
+// storeStatus disables or enables a user. Enabling includes the password key, which partctl can disable separately.
+func (c *call) storeStatus(ctx context.Context, u metadata.User, isDisabled bool) error {
+	if err := c.IAM.SetUser(ctx, u.ID, isDisabled); err != nil || isDisabled {
+		return err
+	}
+	if off, err := c.passwordDisabled(ctx, u); err != nil || !off {
+		return err
+	}
+	c.note("key", enabled)
+	return c.IAM.SetKey(ctx, c.userName(u.ID), false)
+}
+
+// passwordDisabled reports whether a user has a password key that is disabled.
+func (c *call) passwordDisabled(ctx context.Context, u metadata.User) (bool, error) {
+	k, err := c.key(ctx, c.userName(u.ID))
+	if errors.Is(err, metadata.ErrKeyNotFound) {
+		return false, nil
+	}
+	return k.User == u.ID && k.Disabled, err
 }
 
 var errSelf = refuse(invalidArgument, "You cannot disable or remove the user that signed the request.")
@@ -115,7 +137,15 @@ func (c *call) createUser(ctx context.Context, row metadata.User, password metad
 	if !c.actions.HasAny(policy.ManageAccess) { // the caller was removed during this request
 		return needsPermission("admin:ManageAccess")
 	}
-	err := c.IAM.Registry.CreateUser(ctx, row)
+	users, err := c.IAM.Users(ctx)
+	if err != nil {
+		return err
+	}
+	// The registry keeps only IDs unique, but partctl also finds users by name.
+	if slices.ContainsFunc(users, func(u metadata.User) bool { return u.Name == row.Name && u.ID != row.ID }) {
+		return errOtherKindOfUser
+	}
+	err = c.IAM.Registry.CreateUser(ctx, row)
 	if errors.Is(err, metadata.ErrUserExists) {
 		if _, err = c.user(ctx, row.Name); errors.Is(err, metadata.ErrUserNotFound) {
 			return errOtherKindOfUser
@@ -151,21 +181,35 @@ type userInfo struct {
 	MemberOf   []string `json:"memberOf,omitempty"`
 }
 
-func describeUser(u metadata.User) userInfo {
-	return userInfo{strings.Join(shownPolicies(u.Policies.List()), ","), statusOf(u.Disabled), u.Groups.List()}
+func describeUser(u metadata.User, passwordDisabled bool) userInfo {
+	return userInfo{strings.Join(shownPolicies(u.Policies.List()), ","), statusOf(u.Disabled || passwordDisabled), u.Groups.List()}
 }
 
 func (c *call) userInfo(ctx context.Context) (any, error) {
 	u, err := c.user(ctx, c.query.Get("accessKey"))
-	return describeUser(u), err
+	if err != nil {
+		return nil, err
+	}
+	off, err := c.passwordDisabled(ctx, u)
+	return describeUser(u, off), err
 }
 
 func (c *call) listUsers(ctx context.Context) (any, error) {
 	users, err := c.IAM.Users(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := c.IAM.Keys(ctx)
+	passwordDisabled := map[string]bool{}
+	for _, k := range keys {
+		if isPassword(k.ID, k.User) {
+			passwordDisabled[k.User] = k.Disabled
+		}
+	}
 	all := map[string]userInfo{}
 	for _, u := range users {
 		if isMinIOUser(u) {
-			all[u.Name] = describeUser(u)
+			all[u.Name] = describeUser(u, passwordDisabled[u.ID])
 		}
 	}
 	return all, err
@@ -181,7 +225,7 @@ func (c *call) setStatus(ctx context.Context, isDisabled bool) (metadata.User, e
 		return u, errSelf
 	}
 	c.note("id", u.ID)
-	return u, c.IAM.SetUser(ctx, u.ID, isDisabled)
+	return u, c.storeStatus(ctx, u, isDisabled)
 }
 
 func (c *call) setUserStatus(ctx context.Context) (any, error) {
