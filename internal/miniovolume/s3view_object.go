@@ -11,11 +11,11 @@ import (
 	"strings"
 )
 
-// object answers GetObject, HeadObject and the requests for a version's tags and lock.
 // HeaderDetectsDamage is "true" in the response for an object whose reads fail if its data is damaged,
 // because it has bitrot checksums or authenticated encryption.
 const HeaderDetectsDamage = "X-Partstore-Detects-Damage"
 
+// object answers GetObject, HeadObject and the requests for a version's tags and lock.
 func (s *s3View) object(r *http.Request, bucket, key string, query url.Values) (*http.Response, error) {
 	v, err := s.find(bucket, key, query.Get("versionId"))
 	if err != nil {
