@@ -43,7 +43,7 @@ var registryMutants = []mutant{
 		tests: "TestDeposedLeaderDoesNotAnswerFromOldRows|" + virtual,
 	}, {
 		name: "non-voters confirm too", file: "metadata/readindex.go",
-		old:   "	need := (len(voters) + 1) / 2 // together with this node, a majority",
+		old:   "	need := (len(voters) + 1) / 2",
 		new:   "	need := (len(voters) + 1) / 2\n	for _, s := range r.servers() {\n		if s.Suffrage != raft.Voter {\n			voters = append(voters, codec.ServerOf(s.ID))\n		}\n	}",
 		tests: "TestPitfallNonVotersConfirmNothing",
 	}, {
