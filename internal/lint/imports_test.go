@@ -23,7 +23,7 @@ var layers = []struct{ name, prefixes string }{
 	{"node components", "node/internal/servers node/internal/configured node/internal/takeover node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/miniocompat"},
-	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest internal/miniovolume/volumetest"},
+	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest internal/miniovolume/volumetest internal/transit/transittest"},
 }
 
 // independent lists pairs of groups in one layer that must not import each other.
