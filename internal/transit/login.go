@@ -132,7 +132,7 @@ func (c *Client) startLogin() (*login, error) {
 			l.token = r.Auth.Token
 			c.session.accept(l.token, start, time.Duration(r.Auth.Seconds)*time.Second)
 		case status == http.StatusBadRequest || status == http.StatusForbidden || status == http.StatusInternalServerError:
-			l.err = fmt.Errorf("Vault refused the %s login (HTTP %d): check %s, %s and vault_auth_mount", m.name, status, m.roleSetting, m.fileSetting)
+			l.err = m.refusal(status)
 			l.retry = c.now().Add(retryInterval)
 		default:
 			l.err = err
@@ -157,6 +157,14 @@ type method struct {
 	name, mount                    string
 	role, roleField, roleSetting   string
 	file, secretField, fileSetting string
+}
+
+func (m method) refusal(status int) error {
+	check := fmt.Sprintf("check %s, %s and vault_auth_mount", m.roleSetting, m.fileSetting)
+	if m.name == "AppRole" && status == http.StatusForbidden {
+		check += ", and whether failed logins have locked the role (sys/locked-users)"
+	}
+	return fmt.Errorf("Vault refused the %s login (HTTP %d): %s", m.name, status, check)
 }
 
 func (c Config) method() method {

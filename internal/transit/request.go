@@ -124,7 +124,7 @@ var reasons = []struct{ text, message string }{
 	{"invalid ciphertext", "Vault reports an invalid ciphertext"},
 	{"'context'", "the key in Vault needs a derivation context: use a key without derived=true"},
 	{"not supported for key type", "the key in Vault cannot encrypt: use a key of type aes256-gcm96"},
-	{"soft deleted", "the key is soft-deleted in Vault"},
+	{"soft-deleted", "the key is soft-deleted in Vault"},
 	{"namespace not found", "no such namespace in Vault: check vault_namespace"},
 	{"no handler for route", "no such mount in Vault"},
 	{"unsupported path", "the mount in Vault is of another type"},
@@ -145,6 +145,8 @@ func reason(status int, text string) error {
 		return errBadResponse
 	case status/100 == 3:
 		message = "refused a redirect from Vault: check vault_address, and api_addr on the Vault servers"
+	case status == http.StatusNotFound:
+		message = "Vault has no such endpoint: check vault_address and the mount"
 	case status == http.StatusTooManyRequests:
 		message = "a rate limit of Vault was exceeded"
 	case status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout:

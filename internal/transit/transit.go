@@ -29,6 +29,10 @@
 // by calls, so call at least once a minute. A token from a file is renewed after a third of its lifetime,
 // and at least hourly. Only a periodic token can be renewed forever: any other expires at its maximum TTL.
 // Give it a period that is longer than any outage of the cluster or the service, such as 768h.
+//
+// With AppRole or Kubernetes, the client logs in again after two thirds of the token's lifetime, so the
+// secret ID must allow any number of uses. By default, five failed AppRole logins lock the role for 15
+// minutes. One node with a wrong secret ID can therefore keep all nodes that share the role from logging in.
 package transit
 
 import (
