@@ -26,14 +26,25 @@ var rootKey = admin.NewKey{Key: admin.Key{ID: "test-key"}, Secret: "test-secret"
 func TestAccessCommands(t *testing.T) {
 	cluster := testcluster.Start(t, 1, layout.Scheme{})
 	realNode{t, cluster}.must("bucket create photos")
-	for name, test := range map[string]func(realNode){
-		"scoped keys": testScopedKeys, "imported keys": testImportedKeys, "users, groups and policies": testUsersGroupsAndPolicies,
-		"policy files": testPolicyFiles, "explain agrees with requests": testExplainAgrees, "explain output": testExplainOutput,
-		"providers and roles": testProvidersAndRoles, "targets": testTargets,
-		"import from MinIO": testUserImport, "import from a MinIO volume": testUserImportFromVolume, "keys of a disabled user": testKeysOfADisabledUser,
+	// The subtests share one node, so they run in a fixed order.
+	for _, test := range []struct {
+		name string
+		run  func(realNode)
+	}{
+		{"scoped keys", testScopedKeys}, {"imported keys", testImportedKeys}, {"users, groups and policies", testUsersGroupsAndPolicies},
+		{"policy files", testPolicyFiles}, {"explain agrees with requests", testExplainAgrees}, {"explain output", testExplainOutput},
+		{"providers and roles", testProvidersAndRoles}, {"targets", testTargets},
+		{"import from MinIO", testUserImport}, {"keys of a disabled user", testKeysOfADisabledUser},
 	} {
-		t.Run(name, func(t *testing.T) { test(realNode{t, cluster}) })
+		t.Run(test.name, func(t *testing.T) { test.run(realNode{t, cluster}) })
 	}
+}
+
+// This import has its own node, because its "readonly" policy differs from the one in testUserImport.
+func TestUserImportFromVolume(t *testing.T) {
+	n := realNode{t, testcluster.Start(t, 1, layout.Scheme{})}
+	n.must("bucket create photos")
+	testUserImportFromVolume(n)
 }
 
 // run runs the words of line, followed by more arguments.
