@@ -98,6 +98,8 @@ var kinds = [256]struct {
 
 	txn.KindAddStore: {empty: func() txn.Command { return &topology.AddStore{} }, since: txn.Version9, allowOneCopy: true},
 
+	txn.KindDeleteKMSKey: {empty: func() txn.Command { return &objects.DeleteKMSKey{} }, since: txn.Version9, allowOneCopy: true},
+
 	txn.KindPutParts: {empty: func() txn.Command { return &objects.PutPartsCommand{} }, since: txn.Version9, grows: true},
 
 	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, allowOneCopy: true},

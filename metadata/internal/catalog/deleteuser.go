@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// deleteUser is the command that deletes a user, together with its quota and its permissions to use notification
-// and replication targets.
+// deleteUser is the command that deletes a user, together with its quota and its permissions to use targets and
+// KMS keys.
 //
 // The root user is special: it exists even without a row (a stored key-value pair). Deleting root only removes its
 // row, after which root has its default values.
@@ -42,8 +42,8 @@ func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
 		if err != nil || used {
 			return txn.Refuse(txn.ErrUserInUse), err
 		}
-		if x.ID != access.RootUser { // root continues to exist, so it keeps its quota and targets
-			err = errors.Join(m.DeleteUserQuota(x.ID), m.RevokeTargets(x.ID))
+		if x.ID != access.RootUser { // root continues to exist, so it keeps its quota and grants
+			err = errors.Join(m.DeleteUserQuota(x.ID), m.RevokeTargets(x.ID), m.RevokeKMSKeys(x.ID))
 		}
 		return txn.Result{}, errors.Join(err, m.Delete(access.UserKey(x.ID)))
 	})

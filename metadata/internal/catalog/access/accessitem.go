@@ -36,13 +36,14 @@ type ItemKind uint8
 
 const (
 	ItemGroup    ItemKind = 'g'
+	ItemKMSKey   ItemKind = 'm'
 	ItemProvider ItemKind = 'o'
 	ItemPolicy   ItemKind = 'p'
 	ItemTarget   ItemKind = 't'
 )
 
-// Item is a named policy, a user group, an OIDC provider, or a notification or replication target. All four share
-// the commands in this file.
+// Item is a named policy, a user group, an OIDC provider, a notification or replication target, or a KMS key.
+// They share the commands in this file, except that a KMS key is deleted with objects.DeleteKMSKey.
 type Item interface {
 	ItemID() (ItemKind, string)
 	Code(*codec.Coder)
@@ -61,6 +62,7 @@ var ItemKinds = map[ItemKind]struct {
 	ItemProvider: {"provider", func() Item { return &Provider{} }, txn.ErrProviderNotFound, txn.ErrProviderExists, txn.ErrProviderInUse},
 	ItemPolicy:   {"policy", func() Item { return &NamedPolicy{} }, txn.ErrPolicyNotFound, txn.ErrPolicyExists, txn.ErrPolicyInUse},
 	ItemTarget:   {"target", func() Item { return &Target{} }, txn.ErrTargetNotFound, txn.ErrTargetExists, nil}, // a target can be deleted while in use
+	ItemKMSKey:   {"KMS key", func() Item { return &KMSKey{} }, txn.ErrKMSKeyNotFound, txn.ErrKMSKeyExists, nil},
 }
 
 func ItemKey(kind ItemKind, name string) []byte {
@@ -244,7 +246,9 @@ type DeleteItem struct {
 func (*DeleteItem) CommandKind() txn.Kind { return txn.KindDeleteItem }
 func (x *DeleteItem) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	codeKind(c, &x.Kind)
+	if codeKind(c, &x.Kind); x.Kind == ItemKMSKey {
+		c.Fail("a KMS key has its own command for deletion")
+	}
 	c.String(&x.Name, MaxAccessNameSize)
 }
 

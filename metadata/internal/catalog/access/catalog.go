@@ -1,5 +1,5 @@
-// Package access stores users, access keys, policies, user groups, identity providers, and notification and
-// replication targets in the registry, the metadata store that Raft replicates.
+// Package access stores users, access keys, policies, user groups, identity providers, KMS keys, and notification
+// and replication targets in the registry, the metadata store that Raft replicates.
 package access
 
 import (
@@ -17,6 +17,7 @@ type Catalog struct {
 	keys, rootKeys, users txn.Cache[*Principal]
 	expiries              txn.Cache[[]KeyExpiry]
 	mentions              txn.Cache[*Mentions]
+	kmsKeys               txn.Cache[*KMSKey]
 	providers             txn.Cache[*ProviderRoles]
 }
 

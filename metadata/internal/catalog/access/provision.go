@@ -23,6 +23,8 @@ const (
 	// The following kinds need cluster version 8.
 	ProvisionTarget                 = ProvisionKind(ItemTarget)
 	ProvisionDocument ProvisionKind = 'd' // one setting of a bucket
+
+	ProvisionKMSKey = ProvisionKind(ItemKMSKey) // needs cluster version 9
 )
 
 // ProvisionID identifies a provisioned item. For a user or an access key, Name is its ID.
@@ -40,9 +42,13 @@ func (p *NamedPolicy) ProvisionID() ProvisionID { return ProvisionID{ProvisionPo
 func (g *UserGroup) ProvisionID() ProvisionID   { return ProvisionID{ProvisionGroup, g.Name} }
 func (p *Provider) ProvisionID() ProvisionID    { return ProvisionID{ProvisionProvider, p.Name} }
 func (t *Target) ProvisionID() ProvisionID      { return ProvisionID{ProvisionTarget, t.Name} }
+func (k *KMSKey) ProvisionID() ProvisionID      { return ProvisionID{ProvisionKMSKey, k.Name} }
 
 // Since returns the lowest cluster version at which items of this kind can be provisioned.
 func (k ProvisionKind) Since() txn.Version {
+	if k == ProvisionKMSKey {
+		return txn.Version9
+	}
 	if k == ProvisionTarget || k == ProvisionDocument {
 		return txn.Version8
 	}

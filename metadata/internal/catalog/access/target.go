@@ -113,7 +113,12 @@ func (t *Target) Validate() error {
 }
 
 func (t *Target) check(rows pebble.Reader, _ txn.Version) (txn.Result, error) {
-	for _, id := range t.Users {
+	return requireUsers(rows, t.Users)
+}
+
+// requireUsers returns a rejection if one of the users does not exist.
+func requireUsers(rows pebble.Reader, ids []string) (txn.Result, error) {
+	for _, id := range ids {
 		if _, found, err := GetUser(rows, id); err != nil || !found {
 			return RefuseAbout(txn.ErrUserNotFound, id), err
 		}
@@ -127,11 +132,13 @@ const LimitedRoot = RootUser + " (limited)"
 
 // Grants reports whether a user may use the target. RootUser may use every target. LimitedRoot may use a target
 // only if its Users list contains RootUser.
-func (t *Target) Grants(user string) bool {
+func (t *Target) Grants(user string) bool { return grants(t.Users, user) }
+
+func grants(users []string, user string) bool {
 	if user == LimitedRoot {
-		return slices.Contains(t.Users, RootUser)
+		return slices.Contains(users, RootUser)
 	}
-	return user == RootUser || slices.Contains(t.Users, user)
+	return user == RootUser || slices.Contains(users, user)
 }
 
 // RevokeTargets removes a deleted user from all targets, so that a new user with the same ID does

@@ -35,9 +35,7 @@ func (x *ChangeSetting) Code(c *codec.Coder) {
 	if len(x.Document) > 0 && (x.Document[0] == objects.PolicyForm || x.Document[0] == SubscriptionForm) {
 		txn.Needs(c, txn.Version7)
 	}
-	if len(x.Document) > 0 && x.Setting == objects.SettingBlockedEncryption { // a node with an older release would not enforce this setting
-		txn.Needs(c, txn.Version9)
-	}
+	objects.NeedsForSetting(c, x.Setting, x.Document)
 }
 
 func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {

@@ -84,6 +84,9 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 	if refusal != nil {
 		return txn.Refuse(refusal), nil
 	}
+	if r, err := m.CheckKMSKey(o.DataKey); access.Refused(r, err) {
+		return r, err
+	}
 	delta := Usage{Bytes: x.Part.Size}
 	if o.ETag == "" {
 		delta.Objects = 1
@@ -97,7 +100,7 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 		}
 	}
 	b.use(delta)
-	return ObjectResult(&o, m.Put(ObjectKey(o.Bucket, o.Key), o.Code), b.Save())
+	return ObjectResult(&o, m.noteKMSKeyUse(&o.Optional), m.Put(ObjectKey(o.Bucket, o.Key), o.Code), b.Save())
 }
 
 // target returns the object to append to, or the reason to refuse the append. If the object has to be created, the

@@ -3,6 +3,7 @@
 package objects
 
 import (
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
@@ -11,9 +12,10 @@ type Catalog struct {
 	db  *txn.Client
 	hub Hub
 
-	rights            txn.Cache[*BucketRights]
-	encrypts, limited txn.Cache[bool]
-	offsets           txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
+	rights     txn.Cache[*BucketRights]
+	encryption txn.Cache[sse.Mode]
+	limited    txn.Cache[bool]
+	offsets    txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
 }
 
 // New returns a Catalog that reaches the registry through db.

@@ -134,6 +134,9 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 	if err != nil {
 		return txn.Result{}, err
 	}
+	if r, err := m.CheckKMSKey(o.DataKey); access.Refused(r, err) {
+		return r, err
+	}
 	plan, r, err := b.PlanPush(o)
 	if access.Refused(r, err) {
 		return r, err

@@ -155,6 +155,9 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 	if r := to.acceptLock(&o.Lock); r.Code != txn.CodeOK {
 		return r, nil
 	}
+	if r, err := to.M.CheckKMSKey(o.DataKey); access.Refused(r, err) {
+		return r, err
+	}
 	if from.Versioning != Unversioned {
 		o.Appendable = false // the source may remain as a noncurrent version that shares the parts, and an append would change both
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -49,32 +50,39 @@ func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys [
 
 // DataKeys implements Catalog.DataKeys on the given rows.
 func DataKeys(rows pebble.Reader, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
+	seen, next, err = walkDataKeys(rows, after, limit, func(held HeldKey, _ Lock) { keys = append(keys, held) })
+	return keys, seen, next, err
+}
+
+// walkDataKeys reads one page of rows, as Catalog.DataKeys does. It passes each data key to visit, with the lock of
+// its row.
+func walkDataKeys(rows pebble.Reader, after []byte, limit int, visit func(HeldKey, Lock)) (seen int, next []byte, err error) {
 	walk := walkVersionKeys
 	if after[0] == txn.RowUpload {
 		walk, next = walkUploadKeys, []byte{txn.RowVersion}
 	}
 	var last []byte
-	err = walk(rows, after, func(position []byte, held HeldKey) error {
+	err = walk(rows, after, func(position []byte, held HeldKey, l Lock) error {
 		if seen == limit {
 			next = last
 			return txn.ErrStop
 		}
 		if len(held.DataKey) > 0 {
-			keys = append(keys, held)
+			visit(held, l)
 		}
 		seen, last = seen+1, bytes.Clone(position)
 		return nil
 	})
-	return keys, seen, next, err
+	return seen, next, err
 }
 
-func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) error {
+func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey, l Lock) error) error {
 	return txn.ScanRange(rows, append(bytes.Clone(after), 0), []byte{txn.RowUpload + 1}, func(key, value []byte) error {
 		var u UploadRow
 		if err := codec.Decode(value, u.Code); err != nil {
 			return err
 		}
-		return visit(key, HeldKey{UploadRef: u.UploadRef, DataKey: u.DataKey})
+		return visit(key, HeldKey{UploadRef: u.UploadRef, DataKey: u.DataKey}, u.Lock)
 	})
 }
 
@@ -82,7 +90,7 @@ func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte
 // pass is its VersionKey, even if the version is current and therefore not stored under that row key. A version
 // thus keeps its position when it becomes current or noncurrent. With a separate pass for each kind of row, the
 // scan could miss a version that moved from one kind to the other between two pages.
-func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) (err error) {
+func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey, l Lock) error) (err error) {
 	old, err := rows.NewIter(&pebble.IterOptions{LowerBound: append(bytes.Clone(after), 0), UpperBound: []byte{txn.RowVersion + 1}})
 	if err != nil {
 		return err
@@ -90,7 +98,7 @@ func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byt
 	defer func() { err = errors.Join(err, old.Close()) }()
 	stopped := false
 	version := func(position []byte, o *Object) error {
-		err := visit(position, HeldKey{UploadRef: UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, Object: true, DataKey: o.DataKey, Seq: o.Seq})
+		err := visit(position, HeldKey{UploadRef: UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, Object: true, DataKey: o.DataKey, Seq: o.Seq}, o.Lock)
 		stopped = errors.Is(err, txn.ErrStop)
 		return err
 	}
@@ -169,8 +177,8 @@ func (x *ResealKeys) Code(c *codec.Coder) {
 	codec.List(c, &x.Keys, MaxResealedKeys, func(k *ResealedKey, c *codec.Coder) {
 		k.UploadRef.Code(c)
 		k.codeHolder(c)
-		c.Bytes(&k.DataKey, txn.MaxDataKeySize)
-		c.Bytes(&k.Sealed, txn.MaxDataKeySize)
+		CodeDataKey(c, &k.DataKey)
+		CodeDataKey(c, &k.Sealed)
 	})
 }
 
@@ -204,7 +212,7 @@ func (k *HeldKey) codeHolder(c *codec.Coder) {
 
 func (x *ResealKeys) Apply(m *Machine) (txn.Result, error) {
 	for _, k := range x.Keys {
-		if len(k.DataKey) == 0 || len(k.Sealed) == 0 {
+		if len(k.DataKey) == 0 || sse.Of(k.Sealed).Algorithm != sse.S3 { // a KMS key is re-encrypted instead of its data keys
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
 	}

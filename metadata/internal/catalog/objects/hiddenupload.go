@@ -45,7 +45,7 @@ func (x *Content) Code(c *codec.Coder) {
 		return
 	}
 	x.Part.codeBare(c)
-	c.Bytes(&x.DataKey, txn.MaxDataKeySize)
+	CodeDataKey(c, &x.DataKey)
 	CodeOptionalChecksum(c, &x.Part.Checksum)
 }
 
@@ -99,7 +99,7 @@ func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
 		return txn.Refuse(txn.ErrSlotsMoved), nil
 	}
 	o.takeContent(x.ID, x.Part.Size, 1, x.DataKey, x.Part.Checksum)
-	return txn.Result{}, nil
+	return m.CheckKMSKey(o.DataKey)
 }
 
 func (m *Machine) checkHiddenUpload(x *Content, o *Object) (txn.Result, error) {
@@ -126,7 +126,7 @@ func (m *Machine) checkHiddenUpload(x *Content, o *Object) (txn.Result, error) {
 		sums = nil
 	}
 	o.takeContent(x.ID, size, len(parts), u.DataKey, u.Checksum.OfParts(sums))
-	return txn.Result{}, nil
+	return m.CheckKMSKey(o.DataKey)
 }
 
 func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey []byte, sum Checksum) {

@@ -22,8 +22,8 @@ type Optional struct {
 	// is dropped below version 2.
 	Owner string
 	// DataKey is the key that encrypts the data. It is itself encrypted with one of the cluster's key-encryption
-	// keys, and includes the ID of that key. It is nil if the data is not encrypted, or if the client holds the
-	// key (SSE-C). It is refused below version 2.
+	// keys (SSE-S3) or with a KMS key (SSE-KMS), and identifies that key; see sse.Of. It is nil if the data is not
+	// encrypted, or if the client holds the key (SSE-C). It is refused below version 2, and for SSE-KMS below 9.
 	DataKey []byte
 	// PublicRead is true if the object has the ACL public-read. The ACL takes effect only while the bucket's S3
 	// object ownership setting enables ACLs. The field is refused below version 7.
@@ -112,7 +112,7 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 		c.String(&o.Owner, txn.MaxNameSize)
 	}
 	if flags&flagDataKey != 0 {
-		c.Bytes(&o.DataKey, txn.MaxDataKeySize)
+		CodeDataKey(c, &o.DataKey)
 	}
 	if flags&flagLock != 0 {
 		o.Lock.Code(c)

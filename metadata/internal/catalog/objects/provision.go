@@ -42,6 +42,8 @@ func EmptyItem(id access.ProvisionID) (ProvisionItem, []byte) {
 		return &access.Provider{}, access.ItemKey(access.ItemProvider, id.Name)
 	case access.ProvisionTarget:
 		return &access.Target{}, access.ItemKey(access.ItemTarget, id.Name)
+	case access.ProvisionKMSKey:
+		return &access.KMSKey{}, access.ItemKey(access.ItemKMSKey, id.Name)
 	case access.ProvisionDocument:
 		bucket, setting, _ := strings.Cut(id.Name, "/")
 		return &BucketDocument{Bucket: bucket, Setting: Setting(setting)}, SettingKey(bucket, Setting(setting))
@@ -109,6 +111,7 @@ func (d *BucketDocument) Code(c *codec.Coder) {
 	c.String(&d.Bucket, txn.MaxNameSize)
 	c.String((*string)(&d.Setting), txn.MaxNameSize)
 	CodeSetting(&d.Document)(c)
+	NeedsForSetting(c, d.Setting, d.Document)
 	c.String(&d.Owner, txn.MaxNameSize)
 	CodeSubscriptions(c, &d.Subscriptions)
 }

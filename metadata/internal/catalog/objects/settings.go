@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -89,16 +90,38 @@ func (r *Catalog) Setting(ctx context.Context, bucket string, s Setting) (docume
 	return document, err
 }
 
-// Encrypts reports whether new objects in a bucket must be encrypted. It returns false if the bucket does not
-// exist. The result may be out of date by up to one second (metadata.RightsAge).
+// Encrypts reports whether a bucket has a DefaultEncryption.
 func (r *Catalog) Encrypts(ctx context.Context, bucket string) (encrypts bool, err error) {
-	return bucketEncrypts.Run(ctx, r.db, &r.encrypts, bucket, txn.ReadRecent)
+	mode, err := r.DefaultEncryption(ctx, bucket)
+	return mode.Encrypts(), err
 }
 
-var bucketEncrypts = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, bucket string) (bool, int, error) {
-	encrypts, err := txn.GetRow(rows, SettingKey(bucket, SettingEncryption), nil)
-	return encrypts, 0, err
+// DefaultEncryption returns the encryption of new objects in a bucket that request none. It returns the zero value
+// if the bucket does not exist. The result may be out of date by up to one second (metadata.RightsAge).
+func (r *Catalog) DefaultEncryption(ctx context.Context, bucket string) (sse.Mode, error) {
+	return defaultEncryption.Run(ctx, r.db, &r.encryption, bucket, txn.ReadRecent)
+}
+
+var defaultEncryption = txn.CachedQuery[sse.Mode]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, bucket string) (sse.Mode, int, error) {
+	var document []byte
+	_, err := txn.GetRow(rows, SettingKey(bucket, SettingEncryption), CodeSetting(&document))
+	return ReadEncryption(document), len(document), err
 }}
+
+// ReadEncryption decodes the document of SettingEncryption, which may be empty.
+func ReadEncryption(document []byte) sse.Mode {
+	if len(document) == 0 {
+		return sse.Mode{}
+	}
+	return sse.OfBucket(document[1:]) // after LaterForm
+}
+
+// NeedsForSetting declares the cluster version without which a node would not enforce a setting.
+func NeedsForSetting(c *codec.Coder, s Setting, document []byte) {
+	if s == SettingBlockedEncryption && len(document) > 0 || s == SettingEncryption && ReadEncryption(document).IsKMS() {
+		txn.Needs(c, txn.Version9)
+	}
+}
 
 // BucketsWith returns the document of the setting s for every bucket that has it, by bucket name.
 func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[string][]byte, err error) {

@@ -166,6 +166,9 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 // Quota.RecordLimit.
 func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error) {
 	m := b.M
+	if r, err := m.CheckKMSKey(u.DataKey); access.Refused(r, err) {
+		return r, err
+	}
 	if tracked && m.Meta.Version() >= txn.Version8 {
 		count := PartCount{Counted: true, Tracked: true}
 		if r, err := m.Admit(UsageChange{b, count.Usage()}); access.Refused(r, err) {
@@ -177,7 +180,7 @@ func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error)
 		}
 	}
 	u.seq = m.NextSequence()
-	return txn.Result{}, errors.Join(m.Put(UploadKey(u.ID), u.Code), m.Put(u.ListingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
+	return txn.Result{}, errors.Join(m.noteKMSKeyUse(&u.Optional), m.Put(UploadKey(u.ID), u.Code), m.Put(u.ListingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
 }
 
 // AbortUpload is the command that ends an upload without creating an object.

@@ -165,7 +165,9 @@ func (v *VersionRow) Usage() Usage {
 }
 
 // PutVersion writes the row of a version. It does not update the bucket's usage or the row under VersionIDKey.
-func (m *Machine) PutVersion(v *VersionRow) error { return m.Put(v.RowKey(), v.Code) }
+func (m *Machine) PutVersion(v *VersionRow) error {
+	return errors.Join(m.noteKMSKeyUse(&v.Optional), m.Put(v.RowKey(), v.Code))
+}
 
 // GetVersion reads the version with the given row key, or returns nil if there is none. It also returns nil if the
 // version is not in the given bucket. A zero byte separates the bucket name from the object key in a row key, so a

@@ -118,8 +118,11 @@ func (b *BucketState) PlanPush(o *Object) (p pushPlan, r txn.Result, err error) 
 // keeps reports whether Push stores a row for o. It is false only for a delete marker in an unversioned bucket.
 func (b *BucketState) keeps(o *Object) bool { return !o.DeleteMarker || b.Versioning != Unversioned }
 
-// planWrite is like PlanPush, but also checks the quotas.
+// planWrite is like PlanPush, but also checks the KMS key and the quotas.
 func (b *BucketState) planWrite(o *Object) (p pushPlan, r txn.Result, err error) {
+	if r, err = b.M.CheckKMSKey(o.DataKey); access.Refused(r, err) {
+		return p, r, err
+	}
 	if p, r, err = b.PlanPush(o); !access.Refused(r, err) {
 		r, err = b.M.Admit(UsageChange{b, p.delta})
 	}

@@ -44,10 +44,10 @@ func (s *LinkSource) Code(c *codec.Coder) {
 	c.String(&s.Key, txn.MaxKeySize)
 	s.Version.Code(c)
 	c.Fixed(s.Digest[:])
-	c.Bytes(&s.DataKey, txn.MaxDataKeySize)
+	objects.CodeDataKey(c, &s.DataKey)
 	c.Bool(&s.Remove)
 	c.Bool(&s.Swap)
-	c.Bytes(&s.SwappedKey, txn.MaxDataKeySize)
+	objects.CodeDataKey(c, &s.SwappedKey)
 }
 
 // append adds the part in x.Content to the existing object, `old`, and replaces that object's metadata with the
@@ -95,6 +95,9 @@ func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (tx
 	}
 	if r := b.ImportLock(&o.Lock); r.Code != txn.CodeOK {
 		return r, nil
+	}
+	if r, err := b.M.CheckKMSKey(x.From.DataKey); access.Refused(r, err) {
+		return r, err
 	}
 	o.ID, o.Parts, o.DataKey = from.ID, from.Parts, x.From.DataKey
 	delta := (&objects.VersionRow{Object: o, Current: true}).Usage()

@@ -46,7 +46,7 @@ func (x *RestoreChange) Code(c *codec.Coder) {
 	c.String(&x.Key, txn.MaxKeySize)
 	if c.Bool(&x.Delete); !x.Delete {
 		c.Uint(&x.Seq)
-		c.Bytes(&x.DataKey, txn.MaxDataKeySize)
+		objects.CodeDataKey(c, &x.DataKey)
 	}
 }
 

@@ -159,6 +159,8 @@ const (
 	KindPutParts Kind = 185
 
 	KindAddStore Kind = 186
+
+	KindDeleteKMSKey Kind = 195
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A
@@ -172,7 +174,7 @@ const (
 	OldHeaderBytes  = 16 << 10
 	MaxTags         = 10
 	MaxTagBytes     = 16 << 10
-	MaxDataKeySize  = 255 // bytes of the key that encrypts an object, in its stored (encrypted) form
+	MaxDataKeySize  = 255 // bytes of a stored data key below cluster version 9; see sse.MaxDataKey
 	MaxSlots        = 255
 	MaxStores       = 1024
 	MaxGroups       = 4096

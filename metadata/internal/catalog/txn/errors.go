@@ -138,6 +138,13 @@ var (
 	ErrTargetExists   = errors.New("target exists")
 )
 
+// Errors about the named keys of SSE-KMS.
+var (
+	ErrKMSKeyNotFound = errors.New("KMS key not found")
+	ErrKMSKeyExists   = errors.New("KMS key exists")
+	ErrKMSKeyDisabled = errors.New("KMS key is disabled")
+)
+
 // QuotaError is ErrQuotaExceeded with the limit that was reached. Its text is safe to show to any client that may
 // write to the bucket: it reveals neither the owner nor the usage of other buckets.
 type QuotaError struct {

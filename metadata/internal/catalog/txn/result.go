@@ -87,6 +87,9 @@ var resultErrors = []struct {
 	{77, ErrRestrictedFixed},
 	{130, ErrTargetNotFound},
 	{131, ErrTargetExists},
+	{170, ErrKMSKeyNotFound},
+	{171, ErrKMSKeyExists},
+	{172, ErrKMSKeyDisabled},
 
 	{80, ErrVersionNotFound},
 	{81, ErrInvalidVersionID},

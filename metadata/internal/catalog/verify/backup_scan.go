@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
@@ -23,7 +24,7 @@ type BackupVisitor struct {
 	// Version is called for each object version, current or not, that is not a delete marker.
 	Version func(o objects.Object) error
 	// Secret is called for each value that is encrypted with one of the cluster's key-encryption keys. These
-	// values are the data keys of objects and uploads, the secrets of access keys, and the credentials for
+	// values are the data keys of SSE-S3, the secrets of access keys and of KMS keys, and the credentials for
 	// targets, which are external servers for notifications, replication or migration.
 	Secret func(encrypted []byte)
 }
@@ -90,7 +91,7 @@ func (s *backupScan) row(key, value []byte) error {
 	return nil
 }
 
-// otherSecret passes the secret in an upload, access key or target row to the visitor. It ignores other rows.
+// otherSecret passes the secret in an upload, access key, target or KMS key row to the visitor. It ignores other rows.
 func (s *backupScan) otherSecret(kind byte, key, value []byte) (err error) {
 	switch {
 	case kind == txn.RowUpload:
@@ -105,12 +106,18 @@ func (s *backupScan) otherSecret(kind byte, key, value []byte) (err error) {
 		var t access.Target
 		err = codec.Decode(value, t.Code)
 		s.secret(t.Sealed)
+	case kind == txn.RowItem && len(key) > 0 && access.ItemKind(key[0]) == access.ItemKMSKey:
+		var k access.KMSKey
+		err = codec.Decode(value, k.Code)
+		for i := 0; i < len(k.Versions) && k.Transit == ""; i++ {
+			s.secret(k.Versions[i].Sealed)
+		}
 	}
 	return err
 }
 
 func (s *backupScan) secret(encrypted []byte) {
-	if len(encrypted) > 0 && s.visitor.Secret != nil {
+	if len(encrypted) > 0 && !sse.Of(encrypted).IsKMS() && s.visitor.Secret != nil {
 		s.visitor.Secret(encrypted)
 	}
 }

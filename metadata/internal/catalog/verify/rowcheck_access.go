@@ -25,6 +25,7 @@ type accessCheck struct {
 	// checked after the last row, because a group's row comes before those of the policies that it references
 	groups  []access.UserGroup
 	targets []access.Target // checked after the last row, because a target's row comes before those of the users that may use it
+	kmsKeys []access.KMSKey // likewise
 	roles   map[string]bool
 }
 
@@ -50,6 +51,8 @@ func (k *rowCheck) item(key, value []byte) error {
 		k.access.groups = append(k.access.groups, *it)
 	case *access.Target:
 		k.access.targets = append(k.access.targets, *it)
+	case *access.KMSKey:
+		k.access.kmsKeys = append(k.access.kmsKeys, *it)
 	case *access.Provider:
 		if slices.ContainsFunc(k.access.providers, it.Conflicts) {
 			k.problem("provider %q has the same issuer and keys as another provider", name)
@@ -72,12 +75,18 @@ func (k *rowCheck) user(u *access.User) {
 }
 
 func (k *rowCheck) grants() {
-	for _, t := range k.access.targets {
-		for _, user := range t.Users {
+	check := func(noun, name string, users []string) {
+		for _, user := range users {
 			if user != access.RootUser && !k.users[user] {
-				k.problem("target %s is granted to user %q, which does not exist", t.Name, user)
+				k.problem("%s %s is granted to user %q, which does not exist", noun, name, user)
 			}
 		}
+	}
+	for _, t := range k.access.targets {
+		check("target", t.Name, t.Users)
+	}
+	for _, key := range k.access.kmsKeys {
+		check("KMS key", key.Name, key.Users)
 	}
 }
 
