@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -154,6 +155,10 @@ type Config struct {
 	// KeepSavedSealingKeys makes the node decrypt with the keys saved in DataDir in addition to SealingKeys. By
 	// default, the saved keys are ignored if SealingKeys is set and PrimarySealingKey is not.
 	KeepSavedSealingKeys bool
+
+	// Vault says how to reach the Vault or OpenBao server that holds external KMS keys. The node never saves it or
+	// sends it to another node. Default: none.
+	Vault transit.Config
 
 	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3, unless the client uses
 	// SSE-C. It requires a key-encryption key.

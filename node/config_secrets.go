@@ -76,8 +76,11 @@ func joinKeys(lists ...string) string {
 	return strings.Join(keys, ",")
 }
 
-// checkEncryption validates the key-encryption keys. c must be a result of withSecrets.
+// checkEncryption validates the key-encryption keys and the key service. c must be a result of withSecrets.
 func (c Config) checkEncryption() error {
+	if err := c.Vault.Validate(); err != nil {
+		return err
+	}
 	if primary, err := sealing.ParseRing(c.PrimarySealingKey); err != nil || len(primary) > 1 {
 		return errors.New("primary_sealing_key must be one key of 32 bytes, encoded in base64")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -21,6 +22,7 @@ import (
 	"github.com/partstore/partstore/node/internal/configured"
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/keycheck"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/internal/links"
 	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/internal/membership"
@@ -57,6 +59,7 @@ type core struct {
 	iam           *iam.Service
 	targets       *target.Directory
 	notifications *notify.Service
+	kms           *kms.Keys
 	objects       *object.Service
 	migrator      *migrate.Migrator
 	lifecycle     *object.Lifecycle
@@ -153,8 +156,10 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.notifications = notify.New(notify.Config{
 		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
 	})
+	minioKey, _, _ := strings.Cut(cfg.MinIOKMSSecretKey, ":")
+	c.kms = kms.New(kms.Config{Registry: c.registry, Ring: c.ring, Transit: c.transit, MinIOKey: minioKey, Now: cfg.Now, Logger: c.log})
 	c.objects = object.New(object.Config{
-		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
+		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.Avoid.Add, GiveUp: c.driveManager.AbandonIfHung, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/bucketlog"
@@ -42,7 +43,8 @@ type Node struct {
 	id      layout.NodeID
 	started time.Time // when Open was called, according to cfg.Now
 
-	ring sealing.Ring // the key-encryption keys, which encrypt stored secrets
+	ring    sealing.Ring    // the key-encryption keys, which encrypt stored secrets
+	transit *transit.Client // of the key service; nil if there is none
 	// consoleRing holds keys that are derived from the cluster secret. They encrypt web console sessions if the
 	// node has no key-encryption keys.
 	consoleRing sealing.Ring
@@ -157,14 +159,20 @@ func (n *Node) openDir() error {
 	return nil
 }
 
-// parseSettings parses the key-encryption keys, the trusted proxies and the access log setting into fields of n.
-// It also warns about short secrets.
+// parseSettings turns the key-encryption keys, the key service, the trusted proxies and the access log setting into
+// fields of n. It also warns about short secrets.
 func (n *Node) parseSettings() (err error) {
 	for _, name := range n.cfg.shortSecrets() {
 		n.log.Warn("a secret is short enough to be guessed; use a longer one", "secret", name, "want_bytes", minSecret)
 	}
 	if n.ring, err = sealing.ParseRing(n.cfg.SealingKeys); err != nil {
 		return err
+	}
+	if n.cfg.Vault.Address != "" {
+		if n.transit, err = transit.New(n.cfg.Vault); err != nil {
+			return err
+		}
+		n.onClose(closeData, func() error { n.transit.Close(); return nil })
 	}
 	if n.consoleRing, err = sealing.DeriveRing(n.cfg.ClusterSecret); err != nil {
 		return err

@@ -16,7 +16,7 @@ var layers = []struct{ name, prefixes string }{
 	{"libraries", "internal/ cmd/partprobe node/s3/signature node/shares node/traffic node/sealing node/front"},
 	{"state machine", "metadata/internal/catalog metadata/internal/codec metadata/internal/disk"},
 	{"storage", "metadata chunkstore node/erasure node/holders node/peer node/cluster node/internal/links"},
-	{"objects", "node/object node/policy node/repair node/control node/datadir node/internal/schedule"},
+	{"objects", "node/object node/policy node/repair node/control node/datadir node/internal/schedule node/internal/kms"},
 	{"services", "node/ internal/nodebackup"},
 	{"client APIs", "node/s3 node/qingstor"},
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},

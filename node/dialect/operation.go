@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
@@ -99,15 +100,19 @@ func (o *Operation) SetLock(l metadata.Lock, now time.Time) {
 
 var holdNames = map[metadata.LegalHold]string{metadata.HoldOn: "ON", metadata.HoldOff: "OFF"}
 
+// SetSSE sets the algorithm and the KMS key of a write.
+func (o *Operation) SetSSE(m sse.Mode) {
+	o.Set(policy.KeySSE, string(m.Algorithm))
+	o.Set(policy.KeySSEKMSKeyID, m.KeyID)
+}
+
 // Inherit sets the storage class, redirect, encryption and tags of a stored object or upload.
 func (o *Operation) Inherit(headers metadata.Headers, optional metadata.Optional) {
 	attributes := object.Attributes(headers)
 	o.Tags = optional.Tags
 	o.Set(policy.KeyStorageClass, attributes.NamedStorageClass())
 	o.Set(policy.KeyWebsiteRedirect, attributes[object.WebsiteRedirect])
-	if len(optional.DataKey) > 0 {
-		o.Set(policy.KeySSE, object.KeyAlgorithm)
-	}
+	o.SetSSE(sse.Of(optional.DataKey))
 	if attributes.Encrypted() {
 		o.Set(policy.KeySSECustomerAlgorithm, object.KeyAlgorithm)
 	}

@@ -36,10 +36,7 @@ func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64,
 	switch {
 	case errors.Is(err, metadata.ErrObjectNotFound):
 		a.Create, a.ID, a.Headers, a.Optional = true, layout.NewUploadID(), metadata.Headers(d.Attributes), d.Optional
-		var encrypt bool
-		if encrypt, err = s.encrypts(ctx, d.Bucket, d.Encrypt, p.Key); err == nil && encrypt {
-			p.Key, a.DataKey, err = s.newDataKey(a.ID)
-		}
+		p.Key, a.DataKey, err = s.keyForWrite(ctx, d.Bucket, a.ID, requestedSSE(d.SSE, d.Encrypt), p.Key)
 	case err != nil:
 		return metadata.Object{}, err
 	case !o.Appendable:
@@ -49,7 +46,7 @@ func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64,
 	default:
 		a.ID = o.ID
 		if err = s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend); err == nil {
-			p.Key, err = s.openDataKey(o.ID, o.DataKey)
+			p.Key, err = s.openDataKey(ctx, o.ID, o.DataKey)
 		}
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 )
@@ -79,7 +80,7 @@ func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) 
 		return err
 	case offset != o.Size:
 		return metadata.ErrPosition
-	case kept.Encrypted() != (key != nil), d.Encrypt && len(o.DataKey) == 0:
+	case kept.Encrypted() != (key != nil), !sse.Of(o.DataKey).Satisfies(requestedSSE(d.SSE, d.Encrypt)):
 		return ErrOtherEncryption
 	case len(d.Tags) > 0 && !maps.Equal(d.Tags, o.Tags):
 		return ErrAppendMetadata
@@ -99,7 +100,7 @@ func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) 
 // to include the payload. Any other checksum is dropped.
 func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft, number layout.PartNumber, p Payload) (extended metadata.Object, err error) {
 	if p.Key == nil {
-		if p.Key, err = s.openDataKey(o.ID, o.DataKey); err != nil {
+		if p.Key, err = s.openDataKey(ctx, o.ID, o.DataKey); err != nil {
 			return o, err
 		}
 	}
@@ -163,7 +164,7 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 		whole.Size = o.Size + p.Size
 	}
 	whole.DefaultChecksum(cmp.Or(o.Checksum.Algorithm, checksum.CRC64NVME))
-	d.Attributes, d.Tags, d.Owner, d.Encrypt = Attributes{}, o.Tags, o.Owner, len(o.DataKey) > 0
+	d.Attributes, d.Tags, d.Owner, d.SSE = Attributes{}, o.Tags, o.Owner, sse.Of(o.DataKey)
 	maps.Copy(d.Attributes, o.Headers)
 	return s.putGuarded(ctx, d, metadata.Condition{Kind: metadata.IfETag, ETag: o.ETag}, whole)
 }
@@ -174,14 +175,17 @@ func (s *Service) openUnchanged(ctx context.Context, o metadata.Object, key *Cus
 	if err != nil {
 		return nil, err
 	}
-	return opened, cmp.Or(checkUnchanged(o, opened.Info()), opened.Unlock(key))
+	if err := cmp.Or(checkUnchanged(o, opened.Info()), opened.Unlock(key)); err != nil {
+		return nil, err
+	}
+	return opened.withKMSKey(ctx)
 }
 
 func checkUnchanged(before, now metadata.Object) error {
 	switch {
 	case now.ETag != before.ETag || now.Size != before.Size:
 		return metadata.ErrPosition
-	case !maps.Equal(now.Tags, before.Tags) || !maps.Equal(now.Headers, before.Headers) || len(now.DataKey) > 0 && len(before.DataKey) == 0:
+	case !maps.Equal(now.Tags, before.Tags) || !maps.Equal(now.Headers, before.Headers) || sse.Of(now.DataKey) != sse.Of(before.DataKey):
 		return errChangedDuringAppend
 	}
 	return nil

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // Migration and replication write an object version in two steps. They first store its bytes with the functions in
@@ -19,7 +19,8 @@ import (
 // ContentDraft describes the object that content is stored for.
 type ContentDraft struct {
 	Bucket, Key string
-	Encrypt     bool // encrypt with a server-managed key (SSE-S3), even if the bucket has no default encryption
+	SSE         sse.Mode // as in Draft
+	Encrypt     bool     // as in Draft
 	// Checksum selects the checksum algorithm and type for BeginContent. Its field Sum must be empty. PutContent
 	// ignores Checksum and uses Payload.Checksum.
 	Checksum metadata.Checksum
@@ -59,11 +60,8 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 		return s.registryLacks("ContentCommitter")
 	}
 	content := metadata.Content{ID: layout.NewUploadID()}
-	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
-	if err == nil && encrypt {
-		p.Key, content.DataKey, err = s.newDataKey(content.ID)
-	}
-	if err != nil {
+	var err error
+	if p.Key, content.DataKey, err = s.keyForWrite(ctx, d.Bucket, content.ID, requestedSSE(d.SSE, d.Encrypt), nil); err != nil {
 		return err
 	}
 	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: content.ID}})
@@ -75,9 +73,8 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 		return committer.CommitContent(ctx, content, func() error { return adopt(content) })
 	}, func(l *label) (err error) {
 		content.ID = layout.NewUploadID()
-		if l.ref.ID = content.ID; encrypt {
-			content.DataKey, err = s.cfg.Sealing.SealDataKey(content.ID, sealing.DataKey(*p.Key))
-		}
+		l.ref.ID = content.ID
+		content.DataKey, err = s.sealDataKey(ctx, sse.Of(content.DataKey), content.ID, p.Key)
 		return err
 	})
 }
@@ -92,11 +89,7 @@ func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.
 		return u, metadata.ErrNotYet
 	}
 	u.UploadRef, u.Created, u.Checksum = metadata.HiddenUpload(d.Bucket, d.Key, layout.NewUploadID()), s.cfg.Now(), d.Checksum
-	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
-	if err == nil && encrypt {
-		_, u.DataKey, err = s.newDataKey(u.ID)
-	}
-	if err != nil {
+	if _, u.DataKey, err = s.keyForWrite(ctx, d.Bucket, u.ID, requestedSSE(d.SSE, d.Encrypt), nil); err != nil {
 		return u, err
 	}
 	return u, r.CreateHiddenUpload(ctx, u)
@@ -113,7 +106,7 @@ func (s *Service) FindContent(ctx context.Context, bucket, key string, id layout
 
 // PutContentPart stores one part of a hidden upload. It may have any size up to 5 GiB.
 func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p Payload) (part metadata.Part, err error) {
-	if p.Key, err = s.openDataKey(u.ID, u.DataKey); err != nil {
+	if p.Key, err = s.openDataKey(ctx, u.ID, u.DataKey); err != nil {
 		return part, err
 	}
 	if err := p.sum(u.Checksum.Algorithm); err != nil {

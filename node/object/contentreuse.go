@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -17,20 +18,20 @@ type partCommitter interface {
 // version o. Sharing is possible in two cases:
 //
 //   - Neither version is encrypted. ReuseContent returns nil.
-//   - Both versions use SSE-S3, where each object is encrypted with its own data key. ReuseContent returns the
-//     data key of o, in encrypted form, to be stored with the new version.
+//   - Both versions use SSE-S3 or SSE-KMS, where each object is encrypted with its own data key. ReuseContent
+//     returns the data key of o, encrypted as d requests, to be stored with the new version.
 //
-// If only one of the versions uses SSE-S3, or if o uses a customer-provided key (SSE-C), ReuseContent returns
+// If only one of the versions has a data key, or if o uses a customer-provided key (SSE-C), ReuseContent returns
 // metadata.ErrNotAppendable.
 func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.Object) (dataKey []byte, err error) {
-	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
+	m, err := s.chooseSSE(ctx, d.Bucket, requestedSSE(d.SSE, d.Encrypt), sse.Mode{}, nil)
 	if err != nil {
 		return nil, err
 	}
-	if encrypt != (len(o.DataKey) > 0) || Attributes(o.Headers).Encrypted() {
+	if m.Encrypts() != (len(o.DataKey) > 0) || Attributes(o.Headers).Encrypted() {
 		return nil, metadata.ErrNotAppendable
 	}
-	return s.renewSeal(o)
+	return s.reseal(ctx, o, m)
 }
 
 // AppendContent stores a payload as one more part of the version o. It is used in a replica bucket, a read-only
@@ -49,7 +50,7 @@ func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payloa
 	o.ObjectSync = metadata.ObjectSync{}
 	number, err := registry.NextPart(ctx, o)
 	if err == nil {
-		p.Key, err = s.openDataKey(o.ID, o.DataKey)
+		p.Key, err = s.openDataKey(ctx, o.ID, o.DataKey)
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 )
@@ -45,8 +46,10 @@ type Copy struct {
 	Checksum checksum.Algorithm
 	// Encryption is the SSE-C key to encrypt the copy with, or nil.
 	Encryption *CustomerKey
-	// Encrypt requests encryption with a server-managed key (SSE-S3). If the source uses SSE-S3 and Encryption is
-	// nil, the copy uses SSE-S3 even if Encrypt is false.
+	// SSE is the requested encryption with a server-managed key. If it is zero and Encryption is nil, the copy gets
+	// the default encryption of its bucket, or else the encryption of the source.
+	SSE sse.Mode
+	// Encrypt is the earlier form of SSE. It requests SSE-S3, and is ignored if SSE is set.
 	Encrypt bool
 	// PublicRead gives the copy the ACL public-read. The source's ACL is never inherited.
 	PublicRead bool
@@ -86,21 +89,22 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 			tags = source.Tags
 		}
 		optional := metadata.Optional{Tags: tags, Owner: c.Owner, PublicRead: c.PublicRead, Lock: c.Lock}
-		encrypt, err := s.encrypts(ctx, c.Bucket, c.Encrypt, c.Encryption)
+		mode, err := s.SSEOfCopy(ctx, c, source)
 		if err != nil {
 			return source, err
 		}
-		encrypt = encrypt && len(source.DataKey) == 0
+		sourceMode := sse.Of(source.DataKey)
+		sameSeal := mode == sourceMode && !mode.IsKMS() // with SSE-KMS, a copy gets the newest version of the key
 		summed := c.Checksum == 0 || c.Checksum == source.Checksum.Algorithm
-		if itself && !encrypt && summed && maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead {
+		if itself && sameSeal && summed && maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead {
 			if versioned, err := s.isVersioned(ctx, c.Bucket); !versioned {
 				return source, cmp.Or(err, c.If.Judge(&source)) // nothing would change
 			}
 		}
-		if source.Appendable || source.Stub != metadata.NoStub || encrypt || c.Encryption != nil || c.SourceKey != nil || !summed {
-			return s.copyBytes(ctx, source, Draft{Bucket: c.Bucket, Key: c.Key, Attributes: a, Optional: optional, If: c.If, Encrypt: encrypt || len(source.DataKey) > 0}, c)
+		if source.Appendable || source.Stub != metadata.NoStub || mode.Encrypts() != sourceMode.Encrypts() || c.Encryption != nil || c.SourceKey != nil || !summed {
+			return s.copyBytes(ctx, source, Draft{Bucket: c.Bucket, Key: c.Key, Attributes: a, Optional: optional, If: c.If, SSE: mode}, c)
 		}
-		if optional.DataKey, err = s.renewSeal(source); err != nil {
+		if optional.DataKey, err = s.reseal(ctx, source, mode); err != nil {
 			return source, err
 		}
 		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
@@ -110,6 +114,11 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
+}
+
+// SSEOfCopy returns the server-side encryption that a copy of source gets.
+func (s *Service) SSEOfCopy(ctx context.Context, c Copy, source metadata.Object) (sse.Mode, error) {
+	return s.chooseSSE(ctx, c.Bucket, requestedSSE(c.SSE, c.Encrypt), sse.Of(source.DataKey), c.Encryption)
 }
 
 // attributes returns the attributes of the copy. The argument `itself` is true if the object is copied onto
@@ -169,7 +178,7 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 	}
 	optional, err := source.Optional, error(nil)
 	optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
-	if optional.DataKey, err = s.renewSeal(source); err != nil {
+	if optional.DataKey, err = s.movedDataKey(ctx, source, to.Bucket); err != nil {
 		return source, err
 	}
 	headers := metadata.Headers{}
@@ -202,7 +211,7 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 //
 //   - The source is appendable, so its list of parts can still change.
 //   - The source is a migration stub, which has no parts yet.
-//   - The source or the copy uses SSE-C, or the copy adds SSE-S3.
+//   - The source or the copy uses SSE-C, or the copy encrypts an unencrypted source.
 //   - The copy needs a different checksum algorithm.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
 	if err := c.checkSize(source); err != nil {
@@ -226,6 +235,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 		return metadata.Object{}, metadata.ErrObjectChanged
 	}
 	if err := opened.Unlock(c.SourceKey); err != nil {
+		return metadata.Object{}, err
+	}
+	if opened, err = opened.withKMSKey(ctx); err != nil { // before the write reserves memory
 		return metadata.Object{}, err
 	}
 	p, done := opened.payload(ctx, Span{0, source.Size})
@@ -272,6 +284,9 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	}
 	if copied.Length > metadata.MaxPartSize {
 		return metadata.Part{}, copied, Refuse(front.ErrBodyTooLarge, "A part cannot be larger than 5 GiB")
+	}
+	if source, err = source.withKMSKey(ctx); err != nil { // before the write reserves memory
+		return metadata.Part{}, copied, err
 	}
 	p, done := source.payload(ctx, copied)
 	defer done()

@@ -7,26 +7,79 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// This file manages the keys for SSE-S3, which is encryption with keys that the server manages. Each object or
-// upload that uses SSE-S3 has a random data key. The data key encrypts the object's data in the same way as a
+// This file manages the keys for SSE-S3 and SSE-KMS, which encrypt with keys that the server manages. Each object
+// or upload that uses them has a random data key. The data key encrypts the object's data in the same way as a
 // customer-provided (SSE-C) key does; see encryption.go.
 //
-// The data key is stored with the object in the registry. There it is itself encrypted ("sealed") with one of the
-// cluster's key-encryption keys, which are in Config.Sealing. Copies and moves that share an object's data also
-// share its data key.
+// The data key is stored with the object in the registry. There it is itself encrypted ("sealed"): for SSE-S3 with
+// one of the cluster's key-encryption keys, which are in Config.Sealing, and for SSE-KMS with a named key from
+// Config.KMS. Copies and moves that share an object's data also share its data key, but each can seal it
+// differently.
 
-// encrypts reports whether a write to a bucket gets a data key. It does if the client has asked for SSE-S3, or if
-// the node or the bucket has default encryption. customer is the write's SSE-C key, or nil. A write with an SSE-C
-// key never gets a data key.
-func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, customer *CustomerKey) (bool, error) {
-	if asked || s.cfg.DefaultEncryption || customer != nil {
-		return customer == nil, nil
+// encryptionDefaults is the part of the registry that knows which type of default encryption a bucket has.
+type encryptionDefaults interface {
+	DefaultEncryption(ctx context.Context, bucket string) (sse.Mode, error)
+}
+
+var _ encryptionDefaults = (*metadata.Raft)(nil)
+
+// requestedSSE combines the two fields in which a caller can ask for encryption.
+func requestedSSE(m sse.Mode, encrypt bool) sse.Mode {
+	if encrypt && !m.Encrypts() {
+		return sse.Mode{Algorithm: sse.S3}
 	}
-	return s.cfg.Registry.Encrypts(ctx, bucket)
+	return m
+}
+
+// bucketSSE returns the default encryption of a bucket.
+func (s *Service) bucketSSE(ctx context.Context, bucket string) (sse.Mode, error) {
+	if r, ok := s.cfg.Registry.(encryptionDefaults); ok {
+		return r.DefaultEncryption(ctx, bucket)
+	}
+	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
+	return requestedSSE(sse.Mode{}, encrypts), err
+}
+
+// chooseSSE returns the encryption of a write. That is the first of these that encrypts: the requested one, the
+// bucket's default, that of the source of a copy, and the node's default. customer is the write's SSE-C key, or
+// nil. A write with an SSE-C key never gets a data key.
+func (s *Service) chooseSSE(ctx context.Context, bucket string, requested, source sse.Mode, customer *CustomerKey) (m sse.Mode, err error) {
+	if customer != nil {
+		return sse.Mode{}, nil
+	}
+	if m = requested; !m.Encrypts() {
+		m, err = s.bucketSSE(ctx, bucket)
+	}
+	if !m.Encrypts() {
+		m = requestedSSE(source, s.cfg.DefaultEncryption)
+	}
+	if err != nil || !m.IsKMS() {
+		return m, err
+	}
+	return s.ResolveKMSKey(ctx, m)
+}
+
+// ResolveKMSKey returns the SSE-KMS mode m with the default key if it names none. It returns an error if the
+// caller cannot use the key.
+func (s *Service) ResolveKMSKey(ctx context.Context, m sse.Mode) (sse.Mode, error) {
+	if s.cfg.KMS == nil {
+		return m, ErrNoSealingKey
+	}
+	return s.cfg.KMS.Resolve(ctx, m)
+}
+
+// VisibleSSE returns m as the caller may see it: without the key ID, unless the caller may use the key. As at
+// Amazon, only the response to a write has the encryption context, so it is always removed.
+func (s *Service) VisibleSSE(ctx context.Context, m sse.Mode) sse.Mode {
+	if m.Context = ""; m.IsKMS() && (s.cfg.KMS == nil || !s.cfg.KMS.Visible(ctx, m)) {
+		m.KeyID = ""
+	}
+	return m
 }
 
 // admitPlain checks a write that builds on existing data: an append, a move, or a request that continues a
@@ -62,52 +115,100 @@ func (s *Service) CanEncrypt() error {
 	return s.cfg.Registry.Require(metadata.Version2)
 }
 
-// newDataKey generates a data key for the given upload, and returns it both in plaintext and sealed. If SSE-S3 is
+// keyForWrite returns the key that encrypts new data, and the sealed data key to store with it. With SSE-C, the key
+// is customer and nothing is stored. Both results are nil for an unencrypted write. If the encryption is
 // unavailable it returns an error, so a write that needs encryption is never stored unencrypted.
-func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
-	if err := s.CanEncrypt(); err != nil {
-		return nil, nil, err
+func (s *Service) keyForWrite(ctx context.Context, bucket string, of layout.UploadID, requested sse.Mode, customer *CustomerKey) (*CustomerKey, []byte, error) {
+	m, err := s.chooseSSE(ctx, bucket, requested, sse.Mode{}, customer)
+	if err != nil || !m.Encrypts() {
+		return customer, nil, err
 	}
-	var key sealing.DataKey
+	var key CustomerKey
 	_, _ = rand.Read(key[:]) // never fails
-	sealed, err := s.cfg.Sealing.SealDataKey(of, key)
-	return (*CustomerKey)(&key), sealed, err
+	sealed, err := s.sealDataKey(ctx, m, of, &key)
+	return &key, sealed, err
 }
 
-// renewSeal returns the data key of o, sealed with the newest key-encryption key, or nil if o has no data key.
-//
-// Copies and moves store this result instead of o.DataKey, because of key rotation. A rotation scans all objects
-// once and seals their data keys with the newest key-encryption key. The scan misses a copy that is created under
-// a name that the scan has already passed. If that copy stored o.DataKey unchanged, it could still need the old
-// key-encryption key after the rotation.
-func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
-	if len(o.DataKey) == 0 {
+// sealDataKey encrypts the data key of an upload as m says. It returns nil if m does not encrypt.
+func (s *Service) sealDataKey(ctx context.Context, m sse.Mode, of layout.UploadID, key *CustomerKey) ([]byte, error) {
+	switch {
+	case !m.Encrypts():
 		return nil, nil
+	case m.IsKMS() && s.cfg.KMS == nil:
+		return nil, ErrNoSealingKey
+	case m.IsKMS():
+		return s.cfg.KMS.Seal(ctx, m, of, sealing.DataKey(*key))
 	}
-	sealed, err := s.cfg.Sealing.ResealDataKey(o.ID, o.DataKey)
-	if err != nil {
-		return nil, unavailableIfNoKey(err)
+	if err := s.CanEncrypt(); err != nil {
+		return nil, err
 	}
-	if sealed == nil {
-		sealed = o.DataKey
+	return s.cfg.Sealing.SealDataKey(of, sealing.DataKey(*key))
+}
+
+// reseal returns the data key of o, sealed as m says with the newest key, or nil if o has no data key.
+//
+// Copies store this result instead of o.DataKey even if they keep the type of encryption, because of key rotation.
+// A rotation of the key-encryption key scans all objects once and seals their data keys with the newest key. The
+// scan misses a copy that is created under a name that the scan has already passed. If that copy stored o.DataKey
+// unchanged, it could still need the old key-encryption key after the rotation.
+func (s *Service) reseal(ctx context.Context, o metadata.Object, m sse.Mode) ([]byte, error) {
+	if !m.IsKMS() && !sse.Of(o.DataKey).IsKMS() && s.cfg.Sealing.SealedByFirst(o.DataKey) {
+		return o.DataKey, nil
 	}
-	return sealed, nil
+	key, err := s.openDataKey(ctx, o.ID, o.DataKey)
+	if err != nil || key == nil {
+		return nil, err
+	}
+	return s.sealDataKey(ctx, m, o.ID, key)
+}
+
+// movedDataKey returns the sealed data key for o after a move to a bucket. The object keeps its encryption, unless
+// it enters a bucket whose default is SSE-KMS.
+func (s *Service) movedDataKey(ctx context.Context, o metadata.Object, bucket string) ([]byte, error) {
+	m := sse.Of(o.DataKey)
+	if m.Encrypts() && bucket != o.Bucket {
+		switch byDefault, err := s.bucketSSE(ctx, bucket); {
+		case err != nil:
+			return nil, err
+		case byDefault.IsKMS():
+			m = byDefault
+		}
+	}
+	return s.reseal(ctx, o, m)
 }
 
 // openDataKey decrypts the sealed data key of the given object or upload. It returns nil if sealed is empty.
-func (s *Service) openDataKey(of layout.UploadID, sealed []byte) (*CustomerKey, error) {
+func (s *Service) openDataKey(ctx context.Context, of layout.UploadID, sealed []byte) (*CustomerKey, error) {
+	if !sse.Of(sealed).IsKMS() {
+		return s.openS3DataKey(of, sealed)
+	}
+	if s.cfg.KMS == nil {
+		return nil, ErrNoSealingKey
+	}
+	key, err := s.cfg.KMS.Open(ctx, of, sealed)
+	return (*CustomerKey)(&key), err
+}
+
+// openS3DataKey is openDataKey for anything but SSE-KMS.
+func (s *Service) openS3DataKey(of layout.UploadID, sealed []byte) (*CustomerKey, error) {
 	if len(sealed) == 0 {
 		return nil, nil
 	}
 	key, err := s.cfg.Sealing.OpenDataKey(of, sealed)
-	return (*CustomerKey)(&key), unavailableIfNoKey(err)
+	if errors.Is(err, sealing.ErrNoKey) { // the object itself is intact, and another node may be able to read it
+		err = fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)
+	}
+	return (*CustomerKey)(&key), err
 }
 
-// unavailableIfNoKey wraps err in metadata.ErrUnavailable if this node lacks the required key-encryption key. The
-// object itself is intact, and another node may be able to read it.
-func unavailableIfNoKey(err error) error {
-	if errors.Is(err, sealing.ErrNoKey) {
-		return fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)
+// withKMSKey returns o, or for SSE-KMS a copy of o that has the data key. That key is decrypted only when data is
+// read, so an object's metadata stays available without it.
+func (o *Reader) withKMSKey(ctx context.Context) (*Reader, error) {
+	if o.key != nil || !sse.Of(o.info.DataKey).IsKMS() {
+		return o, nil
 	}
-	return err
+	unlocked := *o
+	var err error
+	unlocked.key, err = o.service.openDataKey(ctx, o.info.ID, o.info.DataKey)
+	return &unlocked, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
@@ -52,11 +53,13 @@ func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reade
 
 // openRun opens a consecutive run of an object's parts. count is the object's total number of parts.
 func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int) (*Reader, error) {
-	dataKey, err := s.openDataKey(info.ID, info.DataKey)
-	if err != nil {
-		return nil, err
+	o := &Reader{service: s, info: info, parts: run.Parts, before: run.Before, count: count, starts: make([]int64, len(run.Parts))}
+	if !sse.Of(info.DataKey).IsKMS() { // see withKMSKey
+		var err error
+		if o.key, err = s.openS3DataKey(info.ID, info.DataKey); err != nil {
+			return nil, err
+		}
 	}
-	o := &Reader{service: s, info: info, parts: run.Parts, before: run.Before, count: count, starts: make([]int64, len(run.Parts)), key: dataKey}
 	offset := run.Offset
 	for i, p := range run.Parts {
 		o.starts[i] = offset
@@ -76,7 +79,7 @@ type Reader struct {
 	count   int             // total number of parts in the object
 	starts  []int64         // offset of each loaded part in the object
 	widest  layout.Scheme   // the largest k and the largest m in the schemes of the loaded parts
-	key     *CustomerKey    // the SSE-S3 data key, or the SSE-C key from Unlock; nil if there is neither
+	key     *CustomerKey    // the data key, or the SSE-C key from Unlock; nil if there is neither
 }
 
 // Info returns the object's metadata.

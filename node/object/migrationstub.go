@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -106,8 +107,9 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 // StubPreview holds properties that the registry stores only once a stub has been copied.
 type StubPreview struct {
 	Checksum  metadata.Checksum
-	Parts     int  // the number of parts that a composite checksum covers
-	Encrypted bool // the copy will use SSE-S3
+	Parts     int      // the number of parts that a composite checksum covers
+	Encrypted bool     // the copy will use SSE-S3, if SSE is not set
+	SSE       sse.Mode // the encryption of the copy
 }
 
 // previewSource is a Source that supports PreviewStub.
@@ -122,6 +124,7 @@ func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPrevie
 	if source := s.source.Load(); o.Stub != metadata.NoStub && source != nil {
 		if previewer, ok := (*source).(previewSource); ok {
 			if preview, err := previewer.PreviewStub(ctx, o); err == nil {
+				preview.SSE = requestedSSE(preview.SSE, preview.Encrypted)
 				return preview
 			}
 		}

@@ -41,11 +41,8 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 		Headers:   metadata.Headers(d.Attributes),
 		Optional:  d.Optional,
 	}
-	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, encryption)
-	if err == nil && encrypt {
-		_, u.DataKey, err = s.newDataKey(u.ID)
-	}
-	if err != nil {
+	var err error
+	if _, u.DataKey, err = s.keyForWrite(ctx, d.Bucket, u.ID, requestedSSE(d.SSE, d.Encrypt), encryption); err != nil {
 		return u, err
 	}
 	return u, s.cfg.Registry.CreateUpload(ctx, u)

@@ -9,9 +9,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // This file implements the write path; see "Writing a part" in docs/design/architecture.md. A Payload is the body
@@ -60,7 +60,7 @@ func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *Cust
 	if err := s.admitPlain(ctx, u.Bucket, u.Headers, u.DataKey, plainUpload); err != nil {
 		return nil, err
 	}
-	return s.openDataKey(u.ID, u.DataKey)
+	return s.openDataKey(ctx, u.ID, u.DataKey)
 }
 
 func (s *Service) storePart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p Payload) (metadata.Part, error) {
@@ -99,8 +99,9 @@ type Draft struct {
 	// Optional holds further properties, such as tags and the owner. Put ignores Optional.Checksum, and uses
 	// Payload.Checksum instead.
 	metadata.Optional
-	// Encrypt requests SSE-S3. If the bucket has default encryption, the object is encrypted even if Encrypt is
-	// false.
+	// SSE is the requested encryption. If it is zero, the default of the bucket or the node applies.
+	SSE sse.Mode
+	// Encrypt is the earlier form of SSE. It requests SSE-S3, and is ignored if SSE is set.
 	Encrypt bool
 	// If is a condition on the object that the new one replaces. CreateUpload ignores it.
 	If metadata.Condition
@@ -126,11 +127,8 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 	put := metadata.PutObject{
 		Bucket: d.Bucket, Key: d.Key, ID: layout.NewUploadID(), Headers: metadata.Headers(d.Attributes), Optional: d.Optional, If: d.If,
 	}
-	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, p.Key)
-	if err == nil && encrypt {
-		p.Key, put.DataKey, err = s.newDataKey(put.ID)
-	}
-	if err != nil {
+	var err error
+	if p.Key, put.DataKey, err = s.keyForWrite(ctx, d.Bucket, put.ID, requestedSSE(d.SSE, d.Encrypt), p.Key); err != nil {
 		return metadata.Object{}, err
 	}
 	if s.maySplit(d, p.Size) {
@@ -151,7 +149,7 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 //
 // If the registry refuses the part because its slots were reassigned, Service.record writes the part again and
 // retries. Before each retry, it calls the second callback below, which gives the object a new upload ID. The
-// SSE-S3 data key is stored in an encrypted form that is bound to the upload ID, so the callback also encrypts the
+// data key is stored in an encrypted form that is bound to the upload ID, so the callback also encrypts the
 // data key again for the new ID.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
@@ -161,9 +159,7 @@ func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part st
 	}, func(l *label) (err error) {
 		put.ID = layout.NewUploadID() // the registry remembers that it refused the old ID, and would refuse it again
 		l.ref.ID = put.ID
-		if len(put.DataKey) > 0 {
-			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*key))
-		}
+		put.DataKey, err = s.sealDataKey(ctx, sse.Of(put.DataKey), put.ID, key)
 		return err
 	})
 	return o, err

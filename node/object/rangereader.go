@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/shares"
@@ -36,6 +37,10 @@ func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser
 // openRange implements Range. `reserved` is true if the read is the source of a server-side copy. The write of
 // that copy has already reserved the memory for reading (see erasure.Copy), so the reader reserves none.
 func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved bool) (io.ReadCloser, error) {
+	o, err := o.withKMSKey(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if length == 0 {
 		return http.NoBody, nil
 	}
@@ -47,7 +52,8 @@ func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved b
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, sent: fastAfterBytes, widest: o.widest, reserved: reserved}
-	err := r.advance()
+	r.sse = sse.Of(o.info.DataKey)
+	err = r.advance()
 	if r.relocate(err) {
 		err = r.advance()
 	}
@@ -84,6 +90,7 @@ type rangeReader struct {
 	cancel   context.CancelFunc
 	object   *Reader
 	reserved bool // see openRange
+	sse      sse.Mode
 
 	mu                 sync.Mutex // held while reading, but released during a write to the client
 	offset, end        int64      // the range of the object that has not been returned yet
@@ -211,6 +218,11 @@ func (r *rangeReader) prefetch() {
 
 // take returns the next block, or io.EOF.
 func (r *rangeReader) take() ([]byte, error) {
+	if r.sse.IsKMS() { // a download can last for hours, and must end when its key is disabled
+		if err := r.object.service.cfg.KMS.Revoked(r.ctx, r.sse); err != nil {
+			return nil, err
+		}
+	}
 	for {
 		if r.now == nil {
 			if err := r.advance(); r.relocate(err) {

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -33,12 +34,13 @@ func New(cfg Config) *Service { return &Service{cfg: cfg} }
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
 
-// Config holds the dependencies and settings of a Service. Sealing, GiveUp, Split, SplitSize, Limits, Hosts and
+// Config holds the dependencies and settings of a Service. Sealing, KMS, GiveUp, Split, SplitSize, Limits, Hosts and
 // DefaultEncryption are optional.
 type Config struct {
 	Registry Registry // must also implement Editor
 	Settings Settings
 	Sealing  sealing.Ring // the key-encryption keys, needed for SSE-S3
+	KMS      *kms.Keys    // the named keys, needed for SSE-KMS
 	Engine   *erasure.Engine
 	Holders  *holders.Lookup
 	Attempts *Attempts

@@ -128,10 +128,13 @@ func (p *parser) applies(operator string, key Key) bool {
 	case key == keyPrincipalARN:
 		return arn || strings.HasPrefix(operator, "String")
 	}
-	return !arn || key == keyAbsent || key == keyAbsentSource
+	return !arn || key == KeySSEKMSKeyID || key == keyAbsent || key == keyAbsentSource
 }
 
 func (p *parser) matcher(operator string, key Key, want string, unresolved bool) (m matcher, err error) {
+	if key == KeySSEKMSKeyID {
+		want = kmsKeyPattern(want)
+	}
 	t, err := p.template(want)
 	switch {
 	case err != nil:

@@ -38,6 +38,7 @@ const (
 	KeyLockRetainUntil // in RFC 3339
 	KeyLockRemainingDays
 	KeyLockLegalHold
+	KeySSEKMSKeyID // in any spelling; conditions compare the key's name
 
 	// These come from the Subject.
 	keyCurrentTime
@@ -111,6 +112,7 @@ var newKeys = map[string]Key{
 	"s3:x-amz-website-redirect-location": KeyWebsiteRedirect,
 
 	"s3:x-amz-server-side-encryption-customer-algorithm": KeySSECustomerAlgorithm,
+	"s3:x-amz-server-side-encryption-aws-kms-key-id":     KeySSEKMSKeyID,
 
 	"s3:object-lock-legal-hold":               KeyLockLegalHold,
 	"s3:object-lock-mode":                     KeyLockMode,
@@ -131,7 +133,7 @@ var (
 		s3:existingjoboperation s3:existingjobpriority s3:inventoryaccessibleoptionalfields s3:isreplicationpauserequest
 		s3:jobsuspendedcause s3:requestjoboperation s3:requestjobpriority s3:resourceaccount
 		s3:x-amz-bucket-namespace s3:x-amz-grant-read-acp
-		s3:x-amz-grant-write s3:x-amz-grant-write-acp s3:x-amz-server-side-encryption-aws-kms-key-id`)
+		s3:x-amz-grant-write s3:x-amz-grant-write-acp`)
 )
 
 // key finds a condition key by its name, in any letter case. The key of a tag keeps its case.

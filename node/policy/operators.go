@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -81,6 +82,13 @@ func (p *parser) principalARN(compare func(string) matcher, want string) matcher
 		return compare(want)
 	}
 	return nil
+}
+
+// kmsKeyPattern reduces a key ID in a policy to the key's name, so that a request cannot evade a condition by
+// spelling the ID differently. The ID may have wildcards and variables, and a variable has a colon.
+func kmsKeyPattern(want string) string {
+	fixed, _, _ := strings.Cut(want, "${")
+	return sse.KeyName(fixed[strings.LastIndexByte(fixed, ':')+1:]) + want[len(fixed):]
 }
 
 func truth(want string) matcher {

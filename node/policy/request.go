@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -140,7 +141,9 @@ func (r *request) text(key Key) (text string, ok bool) {
 	}
 	if r.Values != nil {
 		text, ok, err := r.Values.Value(key)
-		r.err = cmp.Or(r.err, err)
+		if r.err = cmp.Or(r.err, err); key == KeySSEKMSKeyID {
+			text = sse.KeyName(text)
+		}
 		return text, ok
 	}
 	if word, ok := wordsByKey[key]; ok && r.Words != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -61,10 +62,10 @@ func (c *call) run(ctx context.Context) error {
 	return c.route.serve(c, ctx)
 }
 
-// share tells the node's shared resources and the change feed whose request this is.
+// share tells the node's shared resources, its KMS keys and the change feed whose request this is.
 func (c *call) share(ctx context.Context) context.Context {
 	who := c.subject()
-	ctx = dialect.WithOrigin(ctx, c.route.action, &who, c.id)
+	ctx = kms.WithUser(dialect.WithOrigin(ctx, c.route.action, &who, c.id), who.Grantee())
 	return c.body.Share(ctx, shares.Client{User: who.User, Address: who.From}, c.Memory, c.Logger)
 }
 

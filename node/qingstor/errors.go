@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -82,6 +83,9 @@ var errorTable = []errorRow{
 	{errInvalidAccessKeyID, 401, "invalid_access_key_id", "The access key does not exist"},
 	{errSignatureNotMatched, 401, "signature_not_matched", "The signature does not match the request"},
 	{errRequestExpired, 403, "request_expired", "The request is expired, or the clock of the client differs by more than 15 minutes"},
+	{metadata.ErrKMSKeyNotFound, 400, "invalid_request", "The KMS key does not exist, or you are not allowed to use it"},
+	{metadata.ErrKMSKeyDisabled, 400, "invalid_request", "The KMS key is disabled"},
+	{kms.ErrDenied, 403, "permission_denied", "You are not allowed to use the KMS key that encrypts this object"},
 	{object.ErrDenied, 403, "permission_denied", "You do not have permission for this request"},
 	{metadata.ErrReplicaBucket, 403, "permission_denied", "The bucket is a replica, so only replication can write to it. To fail over, run partctl bucket promote."},
 	{metadata.ErrRegistryHold, 403, "permission_denied", "Versions in this bucket cannot be deleted until the operator runs partctl registry release"},
@@ -115,6 +119,7 @@ var errorTable = []errorRow{
 	{metadata.ErrBucketIndexing, 503, "service_unavailable", "The bucket is being migrated, and its index is not complete yet. Try again later."},
 	{metadata.ErrStub, 503, "service_unavailable", "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, "service_unavailable", "The bucket is being restored to an earlier time. Please try again later."},
+	{kms.ErrUnavailable, 503, "service_unavailable", "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
 	{metadata.ErrUnavailable, 503, "service_unavailable", "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, "service_unavailable", "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, "service_unavailable", "The source kept changing during the copy. Please try again."},

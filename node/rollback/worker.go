@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/sealing"
@@ -79,7 +80,7 @@ func (w *Worker) step(ctx context.Context, r metadata.BucketRestore) error {
 // renewSeal encrypts the data key of a new version with the newest key-encryption key, as a copy
 // does. A key rotation that has already passed this object would otherwise miss the new version.
 func (w *Worker) renewSeal(r metadata.BucketRestore, c *metadata.RestoreChange) error {
-	if len(c.DataKey) == 0 {
+	if sse.Of(c.DataKey).Algorithm != sse.S3 { // a KMS key keeps all its versions
 		return nil
 	}
 	switch sealed, err := w.Ring.ResealDataKey(c.Upload, c.DataKey); {

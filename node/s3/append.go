@@ -25,7 +25,7 @@ func (c *call) appendObject(ctx context.Context, draft object.Draft, payload obj
 	}
 	h := c.w.Header()
 	tellChecksum(h, sumOf(*payload.Checksum)) // not that of the object, which the caller may be unable to read
-	tellEncryption(h, o.Headers, o.DataKey)
+	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	c.tellExpiration(o)
 	h.Set("ETag", quoted(o.ETag))
 	h.Set("X-Amz-Object-Size", strconv.FormatInt(o.Size, 10))

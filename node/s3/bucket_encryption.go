@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
@@ -15,8 +16,7 @@ import (
 // The encryption configuration is two settings: the default encryption and the blocked types. A
 // request changes only those that it names.
 
-// bucketEncryption is what a bucket does to what is written without a word about
-// encryption. Below this dialect it only counts that it is there.
+// bucketEncryption is the encryption of writes that request none. sse.OfBucket reads its stored form too.
 type bucketEncryption struct {
 	XMLName xml.Name         `xml:"ServerSideEncryptionConfiguration"`
 	Space   string           `xml:"xmlns,attr"`
@@ -95,7 +95,7 @@ func (c *call) putEncryption(ctx context.Context) error {
 	if rule.Default == nil {
 		return dialect.Empty(c.w, http.StatusOK, c.keepBlocked(ctx, rule))
 	}
-	if err := c.Objects.CanEncrypt(); err != nil {
+	if err := c.checkDefaultSSE(ctx, rule.Default.mode()); err != nil {
 		return err
 	}
 	if len(orZero(rule.Blocked).Types) > 0 {
@@ -109,6 +109,19 @@ func (c *call) putEncryption(ctx context.Context) error {
 	return c.keepXML(ctx, encryptionOf(rule), http.StatusOK)
 }
 
+// checkDefaultSSE returns an error if the caller could not write with this encryption.
+func (c *call) checkDefaultSSE(ctx context.Context, m sse.Mode) error {
+	if !m.IsKMS() {
+		return c.Objects.CanEncrypt()
+	}
+	_, err := c.Objects.ResolveKMSKey(ctx, m)
+	return err
+}
+
+func (d defaultEncryption) mode() sse.Mode {
+	return sse.Mode{Algorithm: sse.Algorithm(d.Algorithm), KeyID: d.KeyID}
+}
+
 func (r encryptionRule) blocksCustomerKeys() bool {
 	return slices.Contains(orZero(r.Blocked).Types, blockCustomerKeys)
 }
@@ -120,14 +133,14 @@ func (r encryptionRule) check() error {
 			return object.Refuse(errMalformedXML, "BlockedEncryptionTypes must be either %s or %s", blockCustomerKeys, blockNone)
 		}
 	}
-	switch d := orZero(r.Default); {
-	case r.Default == nil && len(types) > 0:
-	case checkAlgorithm(d.Algorithm) != nil:
-		return checkAlgorithm(d.Algorithm)
-	case d.Algorithm == "" || d.KeyID != "":
-		return object.Refuse(errMalformedXML, "The rule must specify the algorithm %s and no KMS key", object.KeyAlgorithm)
+	m := orZero(r.Default).mode()
+	if r.Default == nil && len(types) > 0 {
+		return nil
 	}
-	return nil
+	if !m.Encrypts() || m.Algorithm == sse.S3 && m.KeyID != "" {
+		return object.Refuse(errMalformedXML, "The rule must specify the algorithm %s without a KMS key, or %s", sse.S3, sse.KMS)
+	}
+	return sseError(m.Validate())
 }
 
 // keepBlocked stores the blocked types of a rule.

@@ -33,7 +33,7 @@ func (c *call) copied(root, etag string, at time.Time, sum []element) error {
 
 // readCopy reads what a request says of the copy, and of the key of its source.
 func (c *call) readCopy() (wanted object.Copy, err error) {
-	wanted = object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Owner: c.caller.WriterTo(c.bucket), Encrypt: c.encrypts(), PublicRead: c.publishes}
+	wanted = object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Owner: c.caller.WriterTo(c.bucket), SSE: c.requestedSSE(), PublicRead: c.publishes}
 	// All attributes are replaced, or none but the storage class.
 	switch c.r.Header.Get("X-Amz-Metadata-Directive") {
 	case "REPLACE":
@@ -92,7 +92,6 @@ func (c *call) copyObject(ctx context.Context) error {
 	wanted.Source = func(ctx context.Context) (metadata.Object, error) {
 		o, bucket, err := findSource(ctx, c, c.Objects.Stat)
 		sourceVersion = shownVersion(bucket, o)
-		early.Store(new(earlyCopyHeaders(wanted, o, sourceVersion)))
 		if err == nil && wanted.Tags == nil {
 			err = c.authoriseKeptTags(ctx, o)
 		}
@@ -106,7 +105,12 @@ func (c *call) copyObject(ctx context.Context) error {
 		case !restores && changesNothing(wanted, o):
 			return o, object.Refuse(signature.InvalidRequest, "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
 		}
-		return o, sourceHolds(c.r.Header, o)
+		if err := sourceHolds(c.r.Header, o); err != nil {
+			return o, err
+		}
+		h, err := c.earlyCopyHeaders(ctx, wanted, o, sourceVersion)
+		early.Store(&h)
+		return o, err
 	}
 	silent := 1
 	if c.bucket.Versioning != metadata.Unversioned {
@@ -120,7 +124,7 @@ func (c *call) copyObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
+	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	c.tellExpiration(o)
 	c.tellVersion(o)
 	setVersion(c.w.Header(), sourceVersionHeader, sourceVersion)
@@ -128,20 +132,22 @@ func (c *call) copyObject(ctx context.Context) error {
 }
 
 // earlyCopyHeaders returns the response headers that are known before a copy has been made.
-func earlyCopyHeaders(wanted object.Copy, source metadata.Object, version metadata.VersionID) http.Header {
-	h := http.Header{}
-	if wanted.Encryption == nil && (wanted.Encrypt || len(source.DataKey) > 0) {
-		h.Set(encryption, object.KeyAlgorithm)
+func (c *call) earlyCopyHeaders(ctx context.Context, wanted object.Copy, source metadata.Object, version metadata.VersionID) (http.Header, error) {
+	m, err := c.Objects.SSEOfCopy(ctx, wanted, source)
+	if err != nil {
+		return nil, err
 	}
+	h := http.Header{}
+	c.tellSSE(ctx, h, m)
 	tellKey(h, wanted.Encryption.MD5())
 	setVersion(h, sourceVersionHeader, version)
-	return h
+	return h, nil
 }
 
 // changesNothing reports whether a request copies an object to itself as it is.
 func changesNothing(wanted object.Copy, o metadata.Object) bool {
 	return o.Bucket == wanted.Bucket && o.Key == wanted.Key && wanted.Attributes == nil && wanted.StorageClass == "" && orZero(wanted.Redirect) == "" &&
-		object.Attributes(o.Headers).KeyMD5() == wanted.Encryption.MD5() && !wanted.Encrypt && wanted.Checksum == 0 && wanted.Lock == metadata.Lock{}
+		object.Attributes(o.Headers).KeyMD5() == wanted.Encryption.MD5() && !wanted.SSE.Encrypts() && wanted.Checksum == 0 && wanted.Lock == metadata.Lock{}
 }
 
 func (c *call) copyPart(ctx context.Context) error {

@@ -1,9 +1,12 @@
 package s3
 
 import (
+	"context"
 	"encoding/base64"
+	"errors"
 	"net/http"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -15,41 +18,65 @@ const (
 	sourceKey = copySource + "-Server-Side-Encryption-Customer-"
 )
 
-// encryption asks for a key of the service's own, and tells of it.
-const encryption = "X-Amz-Server-Side-Encryption"
-
-// encrypts reports whether a request asks for a key of the service's own.
-func (c *call) encrypts() bool { return c.r.Header.Get(encryption) != "" }
-
-// checkAlgorithm refuses what is no algorithm of ours, "" for none.
-func checkAlgorithm(name string) error {
-	switch name {
-	case "", object.KeyAlgorithm:
-		return nil
-	case "aws:kms", "aws:kms:dsse":
-		return object.Refuse(signature.NotImplemented, "SSE-KMS is not supported. Use SSE-S3 (AES256) or SSE-C.")
-	}
-	return errInvalidEncryption
+// requestedSSE returns the server-side encryption that the request asks for. checkEncryption has validated it,
+// unless the request is still being authorized.
+func (c *call) requestedSSE() sse.Mode {
+	m, _ := sse.FromHeader(c.r.Header)
+	return m
 }
 
-// checkPart refuses a part that is to be encrypted, if its upload is not. For an SSE-S3 upload
-// it sets the encryption header of the response.
-func (c *call) checkPart(u metadata.Upload) error {
+// sseError translates an error of sse.Mode.Validate, which may be nil.
+func sseError(err error) error {
 	switch {
-	case len(u.DataKey) > 0:
-		c.w.Header().Set(encryption, object.KeyAlgorithm)
-	case c.encrypts():
-		return object.Refuse(signature.InvalidRequest, "The upload was started without server-side encryption")
+	case err == nil:
+		return nil
+	case errors.Is(err, sse.ErrAlgorithm):
+		return errInvalidEncryption
+	case errors.Is(err, sse.ErrUnsupported):
+		return object.Refuse(signature.NotImplemented, "Invalid encryption: %v", err)
+	}
+	return object.Refuse(signature.InvalidArgument, "Invalid encryption: %v", err)
+}
+
+// checkEncryption refuses encryption headers that are invalid, or that the operation would not apply.
+func (c *call) checkEncryption() error {
+	m, err := sse.FromHeader(c.r.Header)
+	switch {
+	case err != nil:
+		return sseError(err)
+	case m.Encrypts() && c.r.Header.Get(ownKey+"Algorithm") != "":
+		return object.Refuse(signature.InvalidArgument, "Server Side Encryption with Customer provided key is incompatible with the encryption method specified")
+	case m.IsKMS() && !c.describesObject() && c.route.action != object.UploadPart && c.route.action != object.CompleteUpload:
+		return object.Refuse(signature.InvalidArgument, "The header x-amz-server-side-encryption is not supported for this operation")
 	}
 	return nil
 }
 
-// tellEncryption says in an answer how something is encrypted.
-func tellEncryption(h http.Header, kept metadata.Headers, dataKey []byte) {
-	if len(dataKey) > 0 {
-		h.Set(encryption, object.KeyAlgorithm)
+// checkUploadSSE refuses a request on an upload if it asks for an encryption that the upload does not have.
+func (c *call) checkUploadSSE(dataKey []byte) error {
+	switch m := sse.Of(dataKey); {
+	case m.Satisfies(c.requestedSSE()):
+		return nil
+	case m.Encrypts():
+		return object.Refuse(signature.InvalidRequest, "The upload was started with another type of encryption, KMS key or encryption context")
 	}
-	tellKey(h, object.Attributes(kept).KeyMD5())
+	return object.Refuse(signature.InvalidRequest, "The upload was started without server-side encryption")
+}
+
+// tellEncryption sets the response headers that describe the encryption of a stored object or upload.
+func (c *call) tellEncryption(ctx context.Context, kept metadata.Headers, dataKey []byte) {
+	c.tellSSE(ctx, c.w.Header(), sse.Of(dataKey))
+	tellKey(c.w.Header(), object.Attributes(kept).KeyMD5())
+}
+
+// tellSSE sets the headers for what the caller may see of m. The encryption context is returned only to the
+// request that has sent it.
+func (c *call) tellSSE(ctx context.Context, h http.Header, m sse.Mode) {
+	visible := c.Objects.VisibleSSE(ctx, m)
+	if m.Context != "" && m.Context == c.requestedSSE().Context {
+		visible.Context = m.Context
+	}
+	visible.SetHeader(h)
 }
 
 // readCustomerKey reads the key that a request brings, nil if it brings none.

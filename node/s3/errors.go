@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -91,7 +92,7 @@ var errorTable = []errorRow{
 	{errBadRequest, 400, "", "The request is not valid"},
 	{errInvalidBucketName, 400, "", "The specified bucket is not valid."},
 	{errInvalidDigest, 400, "", "The Content-MD5 you specified was invalid."},
-	{errInvalidEncryption, 400, "", "The encryption request you specified is not valid. The valid value is AES256."},
+	{errInvalidEncryption, 400, "", "The encryption request you specified is not valid. The valid values are AES256 and aws:kms."},
 	{metadata.ErrPartNotFound, 400, "InvalidPart", "One or more of the specified parts could not be found."},
 	{metadata.ErrPartMismatch, 400, "InvalidPart", "The ETag of one or more of the specified parts does not match the uploaded part."},
 	{errInvalidPartOrder, 400, "", "The list of parts was not in ascending order."},
@@ -118,6 +119,9 @@ var errorTable = []errorRow{
 	{errMetadataTooLarge, 400, "", "Your metadata headers exceed the maximum allowed metadata size"},
 	{object.ErrTooManyBuckets, 400, "TooManyBuckets", "You have attempted to create more buckets than allowed"},
 	{object.ErrBadSHA256, 400, "XAmzContentSHA256Mismatch", "The provided 'x-amz-content-sha256' header does not match what was computed."},
+	{metadata.ErrKMSKeyNotFound, 400, "KMS.NotFoundException", "The KMS key does not exist, or you are not allowed to use it"},
+	{metadata.ErrKMSKeyDisabled, 400, "KMS.DisabledException", "The KMS key is disabled"},
+	{kms.ErrDenied, 403, signature.AccessDenied, "Access Denied because you are not allowed to use the KMS key that encrypts this object"},
 	{object.ErrDenied, 403, signature.AccessDenied, "Access Denied"},
 	{signature.AccessDenied, 403, "", "Access Denied"},
 	{metadata.ErrObjectLocked, 403, signature.AccessDenied, "Access Denied because the version is protected by object lock"},
@@ -170,6 +174,7 @@ var errorTable = []errorRow{
 	{metadata.ErrBucketIndexing, 503, unavailable, "The bucket is being migrated, and its index is not complete yet. Try again later."},
 	{metadata.ErrStub, 503, unavailable, "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, unavailable, "The bucket is being restored to an earlier time. Try again when the restore has finished."},
+	{kms.ErrUnavailable, 503, unavailable, "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
 	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, unavailable, "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, unavailable, "The source kept changing during the copy. Please try again."},

@@ -86,7 +86,7 @@ func (c *call) describe(ctx context.Context, info metadata.Object, o *object.Rea
 	case object.Fail:
 		return wanted, false, conditionFailed(decidingHeader(conditions, object.Fail))
 	case object.Fresh:
-		writeAttributes(header, info)
+		c.writeAttributes(ctx, info)
 		c.tellVersion(info)
 		return wanted, true, c.empty(http.StatusNotModified)
 	}
@@ -97,10 +97,8 @@ func (c *call) describe(ctx context.Context, info metadata.Object, o *object.Rea
 	if wanted, err = c.wantedPiece(info, o); err != nil {
 		return wanted, false, err
 	}
-	if preview.Encrypted {
-		header.Set(encryption, object.KeyAlgorithm)
-	}
-	writeAttributes(header, info)
+	c.tellSSE(ctx, header, preview.SSE)
+	c.writeAttributes(ctx, info)
 	maps.Copy(header, overrides)
 	if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
 		tellChecksum(header, wanted.sum)

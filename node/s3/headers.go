@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
@@ -88,8 +89,8 @@ func readUserMetadata(kept object.Attributes, h http.Header) error {
 }
 
 // writeAttributes puts what was kept with an object into an answer.
-func writeAttributes(h http.Header, o metadata.Object) {
-	kept := object.Attributes(o.Headers)
+func (c *call) writeAttributes(ctx context.Context, o metadata.Object) {
+	h, kept := c.w.Header(), object.Attributes(o.Headers)
 	h.Set("Content-Type", defaultContentType)
 	for _, name := range keptHeaders {
 		if value := kept[name]; value != "" {
@@ -99,7 +100,7 @@ func writeAttributes(h http.Header, o metadata.Object) {
 	for name, value := range kept.User() {
 		h[strings.ToLower(metaPrefix)+name] = []string{value} // clients show names as they come
 	}
-	tellEncryption(h, o.Headers, o.DataKey)
+	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	if class := kept.StorageClass(); class != object.Standard {
 		h.Set("X-Amz-Storage-Class", class)
 	}
@@ -111,24 +112,10 @@ func writeAttributes(h http.Header, o metadata.Object) {
 	h.Set("Accept-Ranges", "bytes")
 }
 
-// unsupported are headers that ask for what is not built. Who sends one is told so:
-// without it the request would do something else.
-var unsupported = []string{
-	encryption + "-Aws-Kms-Key-Id", encryption + "-Context",
-}
-
 // checkHeaders refuses headers that ask for what an operation cannot do.
 func (c *call) checkHeaders() error {
-	if err := checkAlgorithm(c.r.Header.Get(encryption)); err != nil {
+	if err := c.checkEncryption(); err != nil {
 		return err
-	}
-	if c.encrypts() && c.r.Header.Get(ownKey+"Algorithm") != "" {
-		return object.Refuse(signature.InvalidArgument, "Server Side Encryption with Customer provided key is incompatible with the encryption method specified")
-	}
-	for _, name := range unsupported {
-		if c.r.Header.Get(name) != "" {
-			return object.Refuse(signature.NotImplemented, "The header %s is not supported", strings.ToLower(name))
-		}
 	}
 	if c.r.Header[renameSource] != nil && c.route.action != object.MoveObject {
 		return object.Refuse(signature.InvalidRequest, "The header x-amz-rename-source needs the query parameter renameObject")

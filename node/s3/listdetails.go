@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
@@ -235,8 +236,8 @@ func listedHeaders(o *metadata.Object, may func(policy.Need) bool) (headers user
 	for name, value := range kept.User() {
 		add(elementName(http.CanonicalHeaderKey(metaPrefix+name)), value)
 	}
-	if len(o.DataKey) > 0 {
-		add(encryption, object.KeyAlgorithm)
+	if m := sse.Of(o.DataKey); m.Encrypts() {
+		add(sse.AlgorithmHeader, string(m.Algorithm))
 	}
 	if class := kept.StorageClass(); class != object.Standard {
 		add("x-amz-storage-class", class)

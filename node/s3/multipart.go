@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
@@ -38,7 +39,7 @@ func (c *call) createUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tellEncryption(c.w.Header(), u.Headers, u.DataKey)
+	c.tellEncryption(ctx, u.Headers, u.DataKey)
 	tellChecksum(c.w.Header(), kindOf(draft.Checksum))
 	return c.xml(uploadCreated{Bucket: u.Bucket, Key: u.Key, UploadID: u.ID.String()})
 }
@@ -77,10 +78,14 @@ func (c *call) partRef(ctx context.Context) (u metadata.Upload, number layout.Pa
 	if err != nil {
 		return u, 0, err
 	}
-	if u, err = c.Registry.UploadOpen(ctx, ref); err == nil {
-		err = c.checkPart(u)
+	if u, err = c.Registry.UploadOpen(ctx, ref); err != nil {
+		return u, 0, err
 	}
-	return u, number, err
+	if err := c.checkUploadSSE(u.DataKey); err != nil {
+		return u, 0, err
+	}
+	c.tellSSE(ctx, c.w.Header(), sse.Of(u.DataKey))
+	return u, number, nil
 }
 
 // parsePartNumber reads a number that S3 writes under. There may be a part 0 besides,
@@ -139,6 +144,13 @@ func (c *call) completeUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.requestedSSE().IsKMS() { // some SDKs repeat the headers with which they started the upload
+		if u, err := c.Registry.UploadOpen(ctx, ref); err == nil { // Complete reports an error, or recognizes a retry
+			if err := c.checkUploadSSE(u.DataKey); err != nil {
+				return err
+			}
+		}
+	}
 	said, err := takeClaims(c.r.Header)
 	if err != nil {
 		return err
@@ -162,7 +174,7 @@ func (c *call) completeUpload(ctx context.Context) error {
 		return err
 	}
 	location := c.TrustedProxies.Scheme(c.r) + "://" + c.r.Host + c.addr.path
-	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
+	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	c.tellExpiration(o)
 	c.tellNewVersion(o)
 	return c.xml(completeResult{Location: location, Bucket: o.Bucket, Key: o.Key, ETag: quoted(o.ETag), Checksum: sumOfObject(o)})

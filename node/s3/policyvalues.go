@@ -98,9 +98,7 @@ func (c *call) describeWrite(op *dialect.Operation) {
 	class, _ := readStorageClass(c.r.Header)
 	op.Set(policy.KeyStorageClass, class)
 	op.Set(policy.KeyWebsiteRedirect, c.r.Header.Get(object.WebsiteRedirect))
-	if c.encrypts() { // checkHeaders refuses any algorithm but ours
-		op.Set(policy.KeySSE, c.r.Header.Get(encryption))
-	}
+	op.SetSSE(c.requestedSSE()) // checkEncryption refuses invalid values
 	if key, _ := readCustomerKey(c.r.Header, ownKey); key != nil {
 		op.Set(policy.KeySSECustomerAlgorithm, object.KeyAlgorithm)
 	}

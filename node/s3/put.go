@@ -51,7 +51,7 @@ func (c *call) storeObject(ctx context.Context) error {
 	}
 	o.Checksum = *payload.Checksum // it is true, kept or not
 	tellChecksum(c.w.Header(), sumOfObject(o))
-	tellEncryption(c.w.Header(), o.Headers, o.DataKey)
+	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	c.tellExpiration(o)
 	c.tellNewVersion(o)
 	c.w.Header().Set("ETag", quoted(o.ETag))
@@ -61,7 +61,7 @@ func (c *call) storeObject(ctx context.Context) error {
 // draft is what a request wants made under its key.
 func (c *call) draft() (d object.Draft, err error) {
 	d.Bucket, d.Key, d.Owner = c.bucket.Name, c.addr.key, c.caller.WriterTo(c.bucket)
-	d.Encrypt, d.PublicRead = c.encrypts(), c.publishes
+	d.SSE, d.PublicRead = c.requestedSSE(), c.publishes
 	if d.Attributes, err = readAttributes(c.r.Header); err != nil {
 		return d, err
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
@@ -89,7 +90,7 @@ func (c *call) checkAmbiguousSource(ctx context.Context, key string) error {
 }
 
 // notForRename are the prefixes of headers that ask for a change that a rename does not make.
-var notForRename = []string{metaPrefix, copySource, encryption, "X-Amz-Tagging", "X-Amz-Storage-Class", "X-Amz-Acl", "X-Amz-Grant-", "X-Amz-Website-"}
+var notForRename = []string{metaPrefix, copySource, sse.AlgorithmHeader, "X-Amz-Tagging", "X-Amz-Storage-Class", "X-Amz-Acl", "X-Amz-Grant-", "X-Amz-Website-"}
 
 // checkRenameRequest refuses whatever a rename would otherwise ignore.
 func (c *call) checkRenameRequest() error {

@@ -113,7 +113,7 @@ func (v *visit) sendObject(ctx context.Context, key string, errorStatus int) err
 	case object.Fail:
 		return object.ErrPrecondition
 	case object.Fresh:
-		writeAttributes(v.w.Header(), info)
+		v.writeAttributes(ctx, info)
 		return v.empty(http.StatusNotModified)
 	}
 	wanted, err := v.wantedPiece(info, o)
@@ -128,7 +128,7 @@ func (v *visit) sendObject(ctx context.Context, key string, errorStatus int) err
 		defer body.Close()
 		v.w.Gather(wanted.Length)
 	}
-	writeAttributes(v.w.Header(), info)
+	v.writeAttributes(ctx, info)
 	wanted.describe(v.w.Header(), info.Size)
 	if errorStatus != 0 { // a cache must not revalidate a later page against these
 		v.w.Header().Del("ETag")

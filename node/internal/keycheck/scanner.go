@@ -1,7 +1,7 @@
 // Package keycheck finds key-encryption keys that this node needs but does not have, so that the cluster status
 // reports them before a client's read fails. These keys come from the node's configuration. They encrypt ("seal")
-// three kinds of secret in the registry: the secrets of access keys, the credentials for notification and
-// replication targets, and data keys. A data key is the key with which one object is encrypted.
+// the secrets in the registry: those of access keys and KMS keys, the credentials for notification and replication
+// targets, and the data keys of SSE-S3. A data key is the key with which one object is encrypted.
 package keycheck
 
 import (
@@ -98,6 +98,15 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 	}
 	for _, t := range targets {
 		check(t.Sealed)
+	}
+	kmsKeys, err := sc.cfg.Registry.KMSKeys(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, k := range kmsKeys {
+		for i := 0; i < len(k.Versions) && k.Transit == ""; i++ {
+			check(k.Versions[i].Sealed)
+		}
 	}
 	for after := []byte(nil); ; {
 		began := time.Now()

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/sealing"
@@ -48,6 +49,9 @@ func (r resealer) step(ctx context.Context, after []byte, limit int) (done admin
 	done.Seen, done.Next = seen, next
 	var stale []metadata.ResealedKey
 	for _, k := range held {
+		if sse.Of(k.DataKey).IsKMS() { // its KMS key is re-encrypted instead
+			continue
+		}
 		sealed, err := r.ring.ResealDataKey(k.ID, k.DataKey)
 		switch {
 		case err != nil:
