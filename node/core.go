@@ -193,9 +193,9 @@ func (c *core) createManagement() {
 	c.manager = &manage.Operator{
 		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,
 		FeedLimits: feed.Limits{Bucket: int64(cfg.FeedBucketLimit), Total: int64(cfg.FeedTotalLimit)},
-		Registry:   c.registry, IAM: c.iam, Ring: c.ring, TargetDirectory: c.targets, Holders: c.view.Holders, Lifecycle: c.lifecycle,
+		Registry:   c.registry, IAM: c.iam, Ring: c.ring, KMS: c.kms, TargetDirectory: c.targets, Holders: c.view.Holders, Lifecycle: c.lifecycle,
 		Objects: c.objects, Migrator: c.migrator, NewSyncer: c.newSyncer, Memory: c.memory,
-		Now: cfg.Now, ClusterTime: c.clock.Now, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
+		Now: cfg.Now, ClusterTime: c.clock.Now, CheckClock: c.clock.Trusted, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
 		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients,
 		OtherKeyUsers: func(ctx context.Context) []admin.NodeRef { return c.status.OtherKeyUsers(ctx) },
 	}

@@ -251,9 +251,9 @@ func newKeyReseal(e *env) *cobra.Command {
 		Use:     "re-encrypt",
 		Aliases: []string{"reseal"},
 		Short:   "Re-encrypt stored keys with the current key-encryption key",
-		Long: `Re-encrypt the secrets of access keys and targets, and the data keys of SSE-S3
-objects and uploads, with the first key in sealing_keys. Object data is not
-rewritten.
+		Long: `Re-encrypt the secrets of access keys and targets, the KMS keys that are not in
+Vault or OpenBao, and the data keys of SSE-S3 objects and uploads, with the first
+key in sealing_keys. Object data is not rewritten.
 
 To rotate the key-encryption key:
   1. Put the new key first in sealing_keys on every node, and restart the nodes.
@@ -295,7 +295,7 @@ func (e *env) keyReseal(ctx context.Context, c *admin.Client) error {
 	if err := e.print(done, func(w io.Writer) { printResealed(w, done) }); err != nil {
 		return err
 	}
-	if done.Lost > 0 || len(done.Others) > 0 {
+	if done.Lost > 0 || done.LostKMSKeys > 0 || len(done.Others) > 0 {
 		return errDegraded
 	}
 	return nil
@@ -306,13 +306,19 @@ func printResealed(w io.Writer, r resealed) {
 	if r.Targets > 0 {
 		fmt.Fprintf(w, "Re-encrypted the credentials of %d targets.\n", r.Targets)
 	}
+	if r.KMSKeys > 0 {
+		fmt.Fprintf(w, "Re-encrypted %d KMS keys.\n", r.KMSKeys)
+	}
+	if r.LostKMSKeys > 0 {
+		fmt.Fprintf(w, "%d KMS keys need a key-encryption key that this node does not have; \"partctl kms list\" shows them as stale. Add it to sealing_keys and run this command again.\n", r.LostKMSKeys)
+	}
 	for _, n := range r.Others {
 		fmt.Fprintf(w, "Node %s uses a different key-encryption key or is unreachable. Give it the same sealing_keys, restart it and run this command again.\n", n.Name)
 	}
 	if r.Lost > 0 {
 		fmt.Fprintf(w, "%d objects and uploads need a key-encryption key that this node does not have. Add it to sealing_keys and run this command again.\n", r.Lost)
 	}
-	if r.Lost == 0 && len(r.Others) == 0 {
+	if r.Lost == 0 && r.LostKMSKeys == 0 && len(r.Others) == 0 {
 		fmt.Fprintln(w, "Only the first key in sealing_keys is needed now, or only primary_sealing_key (MINIO_KMS_SECRET_KEY) if that is set. Keep the others for older registry backups.")
 	}
 }

@@ -107,7 +107,7 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
-	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e))
+	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))
 	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))
 	section(root, "Monitor", newStatus(e), newOverview(e), newEvents(e), newWait(e))
 	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newSupport(e))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -145,6 +146,9 @@ type KeyList struct {
 type Resealed struct {
 	Keys    int `json:"keys"`              // the number of keys that were re-encrypted
 	Targets int `json:"targets,omitempty"` // whose credentials were re-encrypted
+
+	KMSKeys     int `json:"kms_keys,omitempty"`      // that were re-encrypted
+	LostKMSKeys int `json:"lost_kms_keys,omitempty"` // that this node cannot decrypt
 }
 
 // ResealedData is one step of "key reseal" through the objects and uploads.
@@ -216,6 +220,12 @@ func (h *handler) resealKeys(ctx context.Context, _ None) (Resealed, error) {
 	done := Resealed{Keys: n}
 	if err == nil && h.cfg.Targets != nil {
 		done.Targets, err = h.cfg.Targets.ResealTargets(ctx)
+	}
+	if err == nil && h.cfg.ResealKMSKeys != nil {
+		var lost []string
+		done.KMSKeys, lost, err = h.cfg.ResealKMSKeys(ctx)
+		done.LostKMSKeys = len(lost)
+		AuditDetail(ctx, "lost_kms_keys", strings.Join(lost, ","))
 	}
 	return done, err
 }

@@ -101,6 +101,10 @@ type Config struct {
 	// Targets serves the routes for targets. Default: there are no such routes.
 	Targets TargetService
 
+	// ResealKMSKeys is AccessService.ResealKeys for KMS keys. It also returns the names of those that it cannot
+	// decrypt. Default: there are no KMS keys.
+	ResealKMSKeys func(ctx context.Context) (changed int, lost []string, err error)
+
 	// Verify compares a bucket with the bucket of a target, and Verifications returns the stored
 	// results of a bucket. Default: there are no such routes.
 	Verify        func(ctx context.Context, q VerifyRequest, o VerifyObserver) (VerifyReport, error)

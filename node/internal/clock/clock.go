@@ -157,6 +157,14 @@ func (c *Clock) Usable(reading time.Time) error {
 	return err
 }
 
+// Trusted is like Usable, but also returns an error if the clocks differ and no majority agrees.
+func (c *Clock) Trusted() error {
+	if c.Undecided() {
+		return errClocksDiffer
+	}
+	return c.Usable(c.now())
+}
+
 // Corrected returns the cluster time, given the current reading of this node's clock. If the cluster time is
 // unknown, it returns the reading. It returns an error if the reading is more than maxSkew from the cluster time.
 func (c *Clock) Corrected(reading time.Time) (time.Time, error) {

@@ -8,13 +8,23 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/metadata"
 )
 
 // This file creates, encrypts and decrypts the secrets of key versions.
 
-const secretSize = 32
+const (
+	secretSize = 32
+	// parallelVersions is how many versions a rotation encrypts at once. Each takes three calls to the key service,
+	// so 1,000 versions take 5 seconds at 50 ms per call. It leaves half of the client's connections to requests.
+	parallelVersions = 32
+)
+
+// HasService reports whether the node has a key service.
+func (k *Keys) HasService() bool { return k.cfg.Transit != nil }
 
 // secret decrypts the secret of a version.
 func (k *Keys) secret(ctx context.Context, key *metadata.KMSKey, v *metadata.KMSKeyVersion) (secret []byte, err error) {
@@ -90,14 +100,22 @@ func (k *Keys) Rotated(ctx context.Context, key metadata.KMSKey, transitKey stri
 func (k *Keys) reencrypted(ctx context.Context, key metadata.KMSKey, transitKey string) (metadata.KMSKey, error) {
 	next := key
 	next.Transit, next.Versions = transitKey, slices.Clone(key.Versions)
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(parallelVersions)
 	for i := range key.Versions {
-		secret, err := k.secret(ctx, &key, &key.Versions[i])
-		if err == nil {
-			err = k.protect(ctx, &next, &next.Versions[i], secret)
-		}
-		if err != nil {
-			return key, err
-		}
+		calls.Go(func() error {
+			if err := ctx.Err(); err != nil { // after a failure, start no further calls
+				return err
+			}
+			secret, err := k.secret(ctx, &key, &key.Versions[i])
+			if err != nil {
+				return err
+			}
+			return k.protect(ctx, &next, &next.Versions[i], secret)
+		})
+	}
+	if err := calls.Wait(); err != nil {
+		return key, err
 	}
 	return next, nil
 }
@@ -115,6 +133,9 @@ func (k *Keys) Reseal(ctx context.Context) (changed int, lost []string, err erro
 			continue
 		}
 		next, err := k.reencrypted(ctx, key, "")
+		if ctx.Err() != nil {
+			return changed, lost, ctx.Err()
+		}
 		if err != nil {
 			lost = append(lost, key.Name)
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -40,12 +41,14 @@ type Operator struct {
 	Registry        *metadata.Raft
 	IAM             *iam.Service
 	Ring            sealing.Ring
+	KMS             *kms.Keys
 	TargetDirectory *target.Directory
 	Holders         *holders.Lookup
 	Lifecycle       *object.Lifecycle
 
 	Now           func() time.Time                      // the node's clock
 	ClusterTime   func() time.Time                      // that clock, corrected by those of the other nodes
+	CheckClock    func() error                          // returns an error if that clock is known or suspected to be wrong
 	Ref           func(layout.NodeID) admin.NodeRef     // adds the node's name
 	OtherKeyUsers func(context.Context) []admin.NodeRef // members that may encrypt with another key than Ring's first
 	Hold          func() bool                           // keeps the node open until Release; false if it is closing

@@ -39,7 +39,7 @@ func (o *Operator) adminConfig() admin.Config {
 		Service: o, WebIdentities: o, Targets: o, Quotas: o, Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
 		Holds: o, Buckets: o, Provisioner: o, Identities: o,
 		StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications, Replication: o.Replication(),
-		BackupChunks: o.backupChunks, Endpoints: o.endpoints(),
+		BackupChunks: o.backupChunks, ResealKMSKeys: o.ResealKMSKeys, Endpoints: o.endpoints(),
 
 		Metrics:  promhttp.HandlerFor(o.cfg.Metrics, promhttp.HandlerOpts{}),
 		Access:   admin.Access{Token: settings.AdminToken, TokensFile: settings.AdminTokensFile, Own: o.cfg.Dir.AdminToken, Restricted: settings.Restricted},
@@ -62,5 +62,6 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.SourceBucketsEndpoint(), o.PlanMigrationEndpoint(), o.CatchUpEndpoint(), o.EndMigrationEndpoint(),
 		o.ShowTakeoverEndpoint(), o.FreeVolumeEndpoint(), o.ResyncVolumeEndpoint(),
 		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
+		o.ListKMSKeysEndpoint(), o.ShowKMSKeyEndpoint(), o.CreateKMSKeyEndpoint(), o.ChangeKMSKeyEndpoint(), o.RotateKMSKeyEndpoint(), o.DeleteKMSKeyEndpoint(),
 	}
 }
