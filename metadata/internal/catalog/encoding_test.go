@@ -96,6 +96,12 @@ func samples() []txn.Command {
 			Node: testNodeID(1), Now: time.Unix(1700000000, 0).UTC(), Others: []layout.NodeID{testNodeID(2)}, Until: time.Unix(1700014400, 0).UTC(),
 		}},
 		&topology.AddStore{Store: topology.Store{ID: layout.StoreID{1, 9}, Node: testNodeID(1), CapacityBytes: 20e12}},
+		&objects.DeleteKMSKey{Request: testRequest(195), Name: "k", Was: [16]byte{1, 2}},
+		&access.ChangeItem{Request: testRequest(20), Was: [16]byte{1, 2}, Item: &access.KMSKey{
+			Name: "k", Disabled: true, Access: access.KMSAllUsers, Users: []string{"usr-1"}, Transit: "transit/t",
+			Versions: []access.KMSKeyVersion{{ID: [8]byte{7}, Created: created, Sealed: []byte{8, 9}}},
+			Deletion: access.KMSKeyDeletion{Scan: testRequest(3), Cursor: "u", AllowDataLoss: true},
+		}},
 		&topology.ResizeStore{Store: layout.StoreID{1, 2}, From: 200 << 20, To: 20 << 40},
 		&topology.SetDuty{Request: testRequest(15), Duty: topology.Duty{Store: layout.StoreID{1, 2}, State: topology.DutyOut, Version: 300, Auto: true, Reason: "absent for 10m"}},
 		&topology.MoveSlotCommand{Request: testRequest(16), MoveSlot: topology.MoveSlot{Group: 300, Slot: 5, Epoch: 7, To: layout.StoreID{1, 7}, Reason: "out"}},
