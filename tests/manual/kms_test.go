@@ -1,0 +1,14 @@
+package manual
+
+import "testing"
+
+func TestKMS(t *testing.T) {
+	t.Parallel()
+	need(t, "aws")
+	m := cluster(t, 1, 0)[0]
+	m.follow("guides/kms.md#encrypt-with-named-keys-sse-kms")
+	m.follow("guides/kms.md#encrypt-a-bucket-with-a-key")
+	m.follow("guides/kms.md#rotate-or-change-a-key")
+	m.follow("guides/kms.md#disable-or-delete-a-key")
+	m.wantStatus(200, "GET /invoices/hello.txt", signedAsRoot)
+}
