@@ -144,7 +144,7 @@ func TestBucketEncryption(t *testing.T) {
 		return request{method: "PUT", target: "/mybucket?encryption", body: body}
 	}
 	s.refuses(setting, 404, "ServerSideEncryptionConfigurationNotFoundError")
-	s.refuses(set(strings.Replace(encryptAll, "AES256", "aws:kms", 1)), 501, "NotImplemented")
+	s.refuses(set(strings.Replace(encryptAll, "AES256", "aws:kms:dsse", 1)), 501, "NotImplemented")
 	s.refuses(set("<ServerSideEncryptionConfiguration/>"), 400, "MalformedXML")
 	s.refuses(set(strings.Replace(encryptAll, "AES256", "", 1)), 400, "MalformedXML")
 	s.must(set(encryptAll), 200)
