@@ -138,8 +138,12 @@ func printMissingDefaults(w io.Writer, bucket string, d *admin.SourceDefaults) {
 			d.Retention, terminal.Command([]string{"partctl", "bucket", "set", bucket, "--object-lock", "--default-retention", d.Retention.String()}))
 	}
 	if d.LacksEncryption {
-		const rule = `{"Rules":[{"ApplyServerSideEncryptionByDefault":{"SSEAlgorithm":"AES256"}}]}`
-		fmt.Fprintf(w, "Warning: the source has default encryption, but this bucket does not. To encrypt new objects, run against this site:\n  %s\n",
+		what, setting := "default encryption", `"SSEAlgorithm":"AES256"`
+		if d.KMSKey != "" {
+			what, setting = "default encryption with SSE-KMS", fmt.Sprintf(`"SSEAlgorithm":"aws:kms","KMSMasterKeyID":%q`, d.KMSKey)
+		}
+		rule := `{"Rules":[{"ApplyServerSideEncryptionByDefault":{` + setting + `}}]}`
+		fmt.Fprintf(w, "Warning: the source has %s, but this bucket does not. To encrypt new objects, run against this site:\n  %s\n", what,
 			terminal.Command([]string{"aws", "s3api", "put-bucket-encryption", "--bucket", bucket, "--server-side-encryption-configuration", rule}))
 	}
 }

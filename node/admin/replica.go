@@ -64,7 +64,8 @@ func (h *handler) promoteReplica(ctx context.Context, req replicaRequest) error 
 type SourceDefaults struct {
 	Retention  Retention `json:"default_retention"`
 	Encryption bool      `json:"default_encryption"`
+	KMSKey     string    `json:"default_kms_key,omitempty"` // the key ID, if the default encryption is SSE-KMS
 
-	LacksRetention  bool `json:"replica_lacks_retention"` // it has none, or a shorter or weaker one
-	LacksEncryption bool `json:"replica_lacks_encryption"`
+	LacksRetention  bool `json:"replica_lacks_retention"`  // it has none, or a shorter or weaker one
+	LacksEncryption bool `json:"replica_lacks_encryption"` // it has none, or SSE-S3 in place of SSE-KMS
 }

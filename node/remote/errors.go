@@ -68,6 +68,13 @@ func Code(err error) string {
 // every response to HEAD.
 func FromS3(err error) bool { return Code(err) != "" }
 
+// AboutKMSKey reports whether the store has failed a request because of an object's KMS key or its key service.
+// The codes start with "KMS." at Amazon and with "kms:" in MinIO. Partstore's 403 and 503 have general codes.
+func AboutKMSKey(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && (strings.HasPrefix(strings.ToLower(e.Code), "kms") || strings.Contains(e.Message, "KMS key"))
+}
+
 func (c *Client) newError(resp *http.Response, document []byte) *Error {
 	var body struct{ Code, Message string }
 	_ = xml.Unmarshal(document, &body) // a proxy may respond with anything

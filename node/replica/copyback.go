@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -53,6 +54,7 @@ func parsePart(line string) (storedPart, error) {
 // times. It never replaces or hides a version that was written later, and reports a conflict instead.
 // It does not change the replica. With dryRun it changes nothing.
 func (s *Sender) CopyBack(ctx context.Context, dest *remote.Client, c metadata.Consumer, key string, dryRun bool, report func(Effect)) error {
+	ctx = kms.WithUser(ctx, c.Owner)
 	from := client{dest: dest, source: c.Feed}
 	has, err := from.versions(ctx, key, 0)
 	for i := len(has) - 1; i >= 0 && err == nil; i-- { // oldest first, so that each supersedes the one before
@@ -99,14 +101,21 @@ func (s *Sender) copyBack(ctx context.Context, from client, c metadata.Consumer,
 	v, parts, err := from.describe(ctx, e)
 	action := ActionCopy
 	switch {
+	case remote.AboutKMSKey(err):
+		return ActionConflict, "the replica cannot decrypt it: " + err.Error(), nil
 	case err != nil:
 		return "", "", err
-	case v.Encrypt && !from.dest.Secure():
-		return ActionConflict, "it is encrypted with SSE-S3, so the target's URL must use https", nil
+	case v.SSE.Encrypts() && !from.dest.Secure():
+		return ActionConflict, "it is encrypted with SSE-S3 or SSE-KMS, so the target's URL must use https", nil
 	case w.Seen != nil && !v.Modified.After(w.Seen.Modified):
 		return ActionConflict, "this bucket has a newer object in its place", nil
 	case w.Seen != nil:
 		action = ActionOverwrite
+	}
+	if v.SSE.IsKMS() {
+		if _, err := s.Objects.ResolveKMSKey(ctx, v.SSE); kms.Unusable(err) || errors.Is(err, metadata.ErrNotYet) {
+			return ActionConflict, fmt.Sprintf("the bucket's owner cannot use the KMS key %q here: %v", v.SSE.KeyName(), err), nil
+		}
 	}
 	if dryRun {
 		return action, "", nil
@@ -120,7 +129,8 @@ func (s *Sender) copyBack(ctx context.Context, from client, c metadata.Consumer,
 	switch err := s.fetch(ctx, from.dest, &v, parts, w); {
 	case errors.Is(err, metadata.ErrReplicaDiverged), errors.Is(err, metadata.ErrObjectChanged):
 		return ActionConflict, "it would replace or hide a newer version of this bucket", nil
-	case errors.Is(err, metadata.ErrObjectLocked), errors.Is(err, metadata.ErrLockNotEnabled), errors.Is(err, object.ErrBadDigest):
+	case errors.Is(err, metadata.ErrObjectLocked), errors.Is(err, metadata.ErrLockNotEnabled), errors.Is(err, object.ErrBadDigest),
+		kms.Unusable(err), remote.AboutKMSKey(err):
 		return ActionConflict, err.Error(), nil
 	default:
 		return action, "", err
@@ -130,7 +140,7 @@ func (s *Sender) copyBack(ctx context.Context, from client, c metadata.Consumer,
 // describe returns a version of the replica, and its parts.
 func (c client) describe(ctx context.Context, e entry) (v version, parts []storedPart, err error) {
 	resp, err := c.do(ctx, opDescribe, remote.Request{Method: http.MethodGet, Query: url.Values{KeyParameter: {e.Key}, VersionParameter: {string(e.ID)}}})
-	if remote.Status(err) == http.StatusForbidden {
+	if remote.Status(err) == http.StatusForbidden && !remote.AboutKMSKey(err) {
 		err = fmt.Errorf("%w; the target's key needs s3:GetObjectVersion", err)
 	}
 	if err != nil {
@@ -158,7 +168,7 @@ func (s *Sender) fetch(ctx context.Context, dest *remote.Client, v *version, par
 		w.Content = &c
 		return s.Registry.WriteReplica(ctx, w)
 	}
-	draft := object.ContentDraft{Bucket: v.Bucket, Key: v.Key, Encrypt: v.Encrypt}
+	draft := object.ContentDraft{Bucket: v.Bucket, Key: v.Key, SSE: v.SSE}
 	switch {
 	case v.DeleteMarker:
 		return s.Registry.WriteReplica(ctx, w)

@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -25,6 +27,9 @@ func (s *Sender) newDefaults(ctx context.Context, c metadata.Consumer, status St
 	encryption, settingErr := registry.Setting(ctx, c.Bucket, metadata.SettingEncryption)
 	b, err := registry.Bucket(ctx, c.Bucket)
 	d := metadata.SourceDefaults{Known: true, Retention: b.DefaultRetention, Encryption: len(encryption) > 0}
+	if m := metadata.ReadEncryption(encryption); m.IsKMS() {
+		d.KMSKey = cmp.Or(m.KeyID, sse.DefaultKey)
+	}
 	if err != nil || settingErr != nil || b.Feed != c.Feed || d == status.Defaults {
 		return none
 	}
@@ -37,6 +42,7 @@ func (f fields) defaults(d metadata.SourceDefaults) {
 	f.number("default-days", uint64(d.Retention.Days))
 	f.number("default-years", uint64(d.Retention.Years))
 	f.flag("default-encryption", d.Encryption)
+	f.text("default-kms-key", d.KMSKey)
 }
 
 func (f *form) defaults() metadata.SourceDefaults {
@@ -50,5 +56,9 @@ func (f *form) defaults() metadata.SourceDefaults {
 	if f.err == nil && !r.Valid() {
 		f.err = errors.New("a default retention needs a mode, and either days or years")
 	}
-	return metadata.SourceDefaults{Known: true, Retention: r, Encryption: f.Has("default-encryption")}
+	key := sse.Mode{Algorithm: sse.KMS, KeyID: f.Get("default-kms-key")}
+	if f.err == nil {
+		f.err = key.Validate()
+	}
+	return metadata.SourceDefaults{Known: true, Retention: r, Encryption: f.Has("default-encryption"), KMSKey: key.KeyID}
 }

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -27,6 +28,7 @@ type Listed struct {
 	Latest    bool
 	content   string
 	state     string
+	kms       string
 }
 
 // Matches reports whether the version has the size, ETag, time, checksum and metadata of o.
@@ -34,6 +36,9 @@ func (l Listed) Matches(o *metadata.Object) bool { return l.content == entryOf(o
 
 // MatchesState reports whether the version has the tags, ACL and lock of o.
 func (l Listed) MatchesState(o *metadata.Object) bool { return l.state == entryOf(o).State }
+
+// HasKMS reports whether the version has the KMS key and the encryption context of m, which is SSE-KMS.
+func (l Listed) HasKMS(m sse.Mode) bool { return l.kms == kmsDigest(m) }
 
 // Key yields the versions of one key, newest first.
 func (v Inventory) Key(ctx context.Context, key string) iter.Seq2[Listed, error] {
@@ -110,6 +115,6 @@ func (v Inventory) read(ctx context.Context, op string, query url.Values, visit 
 	return readListing(resp.Body, func(e entry) bool {
 		latest := e.Key != previous
 		previous = e.Key
-		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content, state: e.State})
+		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content, state: e.State, kms: e.KMS})
 	})
 }

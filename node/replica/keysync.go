@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -40,6 +41,7 @@ func (s *Session) newKeySync(dest *remote.Client, c metadata.Consumer, key strin
 }
 
 func (k *keySync) run(ctx context.Context, changed []metadata.VersionID) (err error) {
+	ctx = kms.WithUser(ctx, k.consumer.Owner)
 	if k.bucket, err = k.sourceBucket(ctx, k.consumer); err != nil {
 		return err
 	}
@@ -143,7 +145,7 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 	if _, err := feedBucket(ctx, k.Objects, k.bucket.Name, k.source); err != nil {
 		return err
 	}
-	v := &version{Object: listed.Object, Superseded: listed.Superseded, Versioning: k.bucket.Versioning, Encrypt: len(listed.DataKey) > 0}
+	v := &version{Object: listed.Object, Superseded: listed.Superseded, Versioning: k.bucket.Versioning, SSE: k.rule.encryption(&listed.Object)}
 	if want := entryOf(&v.Object); has.Content == want.Content {
 		if k.preview != nil && has.State == want.State || k.previewed(v.Version(), ActionUpdate) {
 			return nil

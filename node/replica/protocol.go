@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -83,7 +84,7 @@ type version struct {
 	metadata.Object
 	Superseded time.Time                // zero if it is current at the source
 	Versioning metadata.VersioningState // of the source bucket
-	Encrypt    bool                     // the source encrypts it with SSE-S3
+	SSE        sse.Mode                 // the encryption that the receiver must give it
 }
 
 // fields builds a form in which zero values are left out.
@@ -159,7 +160,10 @@ func (v *version) encode() string {
 	f.flag("appendable", v.Appendable)
 	f.time("superseded", v.Superseded)
 	f.number("versioning", uint64(v.Versioning))
-	f.flag("encrypt", v.Encrypt)
+	f.flag("encrypt", v.SSE.Encrypts())
+	f.text("kms-key", v.SSE.KeyID) // a release without SSE-KMS refuses the version because of this field
+	f.text("kms-context", v.SSE.Context)
+	f.flag("kms-bucket-key", v.SSE.BucketKey)
 	return f.encode()
 }
 
@@ -208,6 +212,26 @@ func (f *form) each(prefix string) (values map[string]string) {
 	return values
 }
 
+func (f *form) encryption() (m sse.Mode) {
+	if f.Has("kms-key") {
+		m = sse.Mode{Algorithm: sse.KMS, KeyID: f.Get("kms-key"), Context: f.Get("kms-context"), BucketKey: f.Has("kms-bucket-key")}
+	} else if f.Has("encrypt") {
+		m.Algorithm = sse.S3
+	}
+	if f.err == nil {
+		f.err = m.Validate()
+	}
+	return m
+}
+
+// kmsDigest identifies the key and the context of SSE-KMS. It is "" for any other encryption.
+func kmsDigest(m sse.Mode) string {
+	if !m.IsKMS() {
+		return ""
+	}
+	return fields{"key": {m.KeyName()}, "context": {m.Context}}.digest()
+}
+
 // maxSeq leaves a promoted replica enough change numbers of its own.
 const maxSeq = 1 << 62
 
@@ -223,7 +247,7 @@ func parseVersion(text string) (v version, err error) {
 	v.Headers, v.Tags, v.PublicRead = f.each("h."), f.each("t."), f.Has("public")
 	v.Lock.Mode, v.Lock.Until = metadata.LockMode(f.number("mode", uint64(metadata.Compliance))), f.time("until")
 	v.Lock.Hold = metadata.LegalHold(f.number("hold", uint64(metadata.HoldOff)))
-	v.Appendable, v.Superseded, v.Encrypt = f.Has("appendable"), f.time("superseded"), f.Has("encrypt")
+	v.Appendable, v.Superseded, v.SSE = f.Has("appendable"), f.time("superseded"), f.encryption()
 	v.Versioning = metadata.VersioningState(f.number("versioning", uint64(metadata.VersioningSuspended)))
 	if f.err == nil && v.encode() != f.Encode() {
 		f.err = errors.New("it has unknown or repeated fields; upgrade the replica's cluster")
@@ -246,6 +270,10 @@ type entry struct {
 	Size int64
 	ETag string
 
+	// KMS is the kmsDigest of the replica's version. It is not part of Content, because a replica may have other
+	// keys than its source, and may encrypt what the source does not.
+	KMS string
+
 	settled bool // only in a comparison: it needs no Sync just to set Retained
 }
 
@@ -259,6 +287,7 @@ const damagedContent = "damaged"
 // listedEntry is entryOf for a version of the replica.
 func listedEntry(o *metadata.Object) entry {
 	e := entryOf(o)
+	e.KMS = kmsDigest(sse.Of(o.DataKey))
 	if e.Marker, e.Retained = o.DeleteMarker, !o.Retained.IsZero(); o.Damaged {
 		e.Content = damagedContent
 	}
@@ -275,6 +304,7 @@ func (e entry) encode() string {
 	f.flag("retained", e.Retained)
 	f.number("size", uint64(e.Size))
 	f.text("etag", e.ETag)
+	f.text("kms", e.KMS)
 	return f.encode()
 }
 
@@ -282,7 +312,7 @@ func parseEntry(line string) (entry, error) {
 	f := parseForm(line)
 	e := entry{Key: f.Get("key"), ID: metadata.VersionID(f.Get("id")), Seq: f.number("seq", maxSeq), Content: f.Get("content"), State: f.Get("state")}
 	e.Marker, e.Retained = f.Has("marker"), f.Has("retained")
-	e.Size, e.ETag = int64(f.number("size", metadata.MaxObjectSize)), f.Get("etag")
+	e.Size, e.ETag, e.KMS = int64(f.number("size", metadata.MaxObjectSize)), f.Get("etag"), f.Get("kms")
 	if f.err == nil && (e.Key == "" || e.ID == "" || e.Content == "") {
 		f.err = fmt.Errorf("the line %.80q is not a version", line)
 	}

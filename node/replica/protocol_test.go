@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -22,7 +23,7 @@ func sampleVersion() version {
 				Lock: metadata.Lock{Retention: metadata.Retention{Mode: metadata.Compliance, Until: at}, Hold: metadata.HoldOn},
 			},
 		},
-		Superseded: at, Versioning: metadata.VersioningSuspended, Encrypt: true,
+		Superseded: at, Versioning: metadata.VersioningSuspended, SSE: sse.Mode{Algorithm: sse.KMS, KeyID: "alias/a", Context: `{"a": "ü&"}`, BucketKey: true},
 	}
 }
 
@@ -35,7 +36,8 @@ func TestVersionsKeepEveryByte(t *testing.T) {
 }
 
 func TestUnknownFieldsAreRefused(t *testing.T) {
-	for _, text := range []string{"future=1", "seq=1&seq=2", "seq=x", "mode=3", "size=-1", "until=tomorrow", "marker=0", "%zz"} {
+	for _, text := range []string{"future=1", "seq=1&seq=2", "seq=x", "mode=3", "size=-1", "until=tomorrow", "marker=0", "%zz",
+		"kms-key=a", "encrypt=1&kms-context=%7B%7D", "encrypt=1&kms-key=%3F"} {
 		if v, err := parseVersion(text); err == nil {
 			t.Errorf("%q is accepted as %+v", text, v)
 		}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -169,7 +170,10 @@ func (x *exchange) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	x.w.Header().Set(versionHeader, (&version{Object: o, Versioning: x.bucket.Versioning, Encrypt: len(o.DataKey) > 0}).encode())
+	if err := x.Objects.CheckKMSKey(ctx, &o); err != nil { // only a key's users may learn its name
+		return err
+	}
+	x.w.Header().Set(versionHeader, (&version{Object: o, Versioning: x.bucket.Versioning, SSE: sse.Of(o.DataKey)}).encode())
 	lines := bufio.NewWriter(x.w)
 	for i := range parts {
 		fmt.Fprintln(lines, encodePart(&parts[i]))
@@ -192,6 +196,8 @@ func explain(err error) error {
 		return object.Refuse(object.ErrInvalid, "The version is locked, but the replica has no object lock; enable it with partctl bucket set")
 	case errors.Is(err, metadata.ErrNotAppendable):
 		return object.Refuse(object.ErrInvalid, "The replica cannot reuse the data that it has; send the whole version")
+	case errors.Is(err, metadata.ErrKMSKeyNotFound):
+		return object.Refuse(metadata.ErrKMSKeyNotFound, "The replica's cluster lacks the version's KMS key, or has not granted it to the target's user; see partctl kms there")
 	case errors.Is(err, metadata.ErrInvalid):
 		return object.Refuse(object.ErrInvalid, "The description of the version is not valid")
 	}
@@ -248,6 +254,9 @@ func (x *exchange) described() (version, error) {
 	if err == nil && object.Attributes(v.Headers).Encrypted() {
 		err = errors.New("it is encrypted with SSE-C")
 	}
+	if err == nil && v.SSE.IsKMS() && (x.guard == nil || !x.guard.Knows(metadata.Version9)) { // a 503 would hold back the other keys
+		err = errors.New("it is encrypted with SSE-KMS; finish the upgrade of the replica's cluster")
+	}
 	if err != nil {
 		return v, object.Refuse(object.ErrInvalid, "The description of the version is not valid: %v", err)
 	}
@@ -303,7 +312,7 @@ func (x *exchange) put(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return x.changed(ctx, x.Objects.PutContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt}, p, adopt))
+	return x.changed(ctx, x.Objects.PutContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, SSE: v.SSE}, p, adopt))
 }
 
 func (x *exchange) update(ctx context.Context) error {
@@ -346,7 +355,7 @@ func (x *exchange) begin(ctx context.Context) error {
 	if v.Lock != (metadata.Lock{}) && !x.bucket.ObjectLock {
 		return metadata.ErrLockNotEnabled // before the transfer, which would be in vain
 	}
-	u, err := x.Objects.BeginContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt})
+	u, err := x.Objects.BeginContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, SSE: v.SSE})
 	if err == nil {
 		x.w.Header().Set(uploadHeader, u.ID.String())
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"maps"
 	"net/url"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/remote"
 )
 
 // OldKey is a key that an object had before it was renamed.
@@ -37,6 +39,9 @@ func (k *keySync) reuse(ctx context.Context, v *version, data *object.Snapshot, 
 	for i := 0; i < len(oldKeys) && count == 0 && err == nil; i++ {
 		count, has, err = k.link(ctx, v, data, was, oldKeys[i])
 	}
+	if count == 0 && err == nil {
+		count, has, err = k.rekey(ctx, v, data, was)
+	}
 	for count > 0 && count < len(data.Parts) && err == nil {
 		count, has, err = k.append(ctx, v, data, has, count)
 	}
@@ -44,6 +49,54 @@ func (k *keySync) reuse(ctx context.Context, v *version, data *object.Snapshot, 
 		return false, has, nil
 	}
 	return count > 0, has, err
+}
+
+// rekey sends a change of the KMS key without data. Such a version has the data of an earlier one of its object
+// key. It returns what link returns.
+func (k *keySync) rekey(ctx context.Context, v *version, data *object.Snapshot, was entry) (int, entry, error) {
+	if !v.SSE.Encrypts() || v.Appendable || len(data.Parts) == 0 {
+		return 0, was, nil
+	}
+	from := was
+	if v.VersionID != "" { // the replica has not listed the earlier versions
+		earlier, err := k.sharesData(ctx, &v.Object)
+		if err != nil || earlier == nil {
+			return 0, was, err
+		}
+		listed, err := k.versions(ctx, k.key, earlier.Seq)
+		i := slices.IndexFunc(listed, func(e entry) bool { return e.ID == earlier.Version() })
+		if i < 0 {
+			return 0, was, err
+		}
+		from = listed[i]
+	}
+	if from.KMS == "" && !v.SSE.IsKMS() || leadingParts(data, from) != len(data.Parts) {
+		return 0, was, nil
+	}
+	r := linkRequest(v, was, k.key, from, data.Parts)
+	r.Query.Set("rekey", "1")
+	if err := k.writeVersion(ctx, opLink, r, v); err != nil {
+		return 0, was, err
+	}
+	return len(data.Parts), reusedEntry(v), nil
+}
+
+// sharesData returns the source's version before o, if both have the same stored data.
+func (k *keySync) sharesData(ctx context.Context, o *metadata.Object) (*metadata.Object, error) {
+	page, err := k.Objects.ListVersions(ctx, k.bucket.Name, metadata.VersionQuery{
+		ListQuery: metadata.ListQuery{Prefix: o.Key, Marker: o.Key, Limit: 1}, VersionMarker: o.Version(),
+	})
+	if err != nil || len(page.Versions) == 0 || page.Versions[0].Key != o.Key || page.Versions[0].ID != o.ID {
+		return nil, err
+	}
+	return &page.Versions[0].Object, nil
+}
+
+// linkRequest asks for a version that has the parts of the replica's version from, of the key fromKey.
+func linkRequest(v *version, was entry, fromKey string, from entry, parts []metadata.Part) remote.Request {
+	r := change(v, was)
+	maps.Copy(r.Query, url.Values{"from": {fromKey}, "from-id": {string(from.ID)}, "from-was": {from.digest()}, "data": {partsDigest(parts)}})
+	return r
 }
 
 // leadingParts returns how many parts of the snapshot a version of the replica has, or 0 unless the
@@ -98,8 +151,7 @@ func (k *keySync) link(ctx context.Context, v *version, data *object.Snapshot, w
 			return 0, was, err // parts that grow cannot be shared
 		}
 		next := v.shortened(from.Size, from.ETag, data.Parts[count-1].Modified)
-		r := change(next, was)
-		maps.Copy(r.Query, url.Values{"from": {old.Key}, "from-id": {string(from.ID)}, "from-was": {from.digest()}, "data": {partsDigest(data.Parts[:count])}})
+		r := linkRequest(next, was, old.Key, from, data.Parts[:count])
 		fields(r.Query).text("mode", mode)
 		if err := k.write(ctx, opLink, r, max(number, v.Seq, v.Changed)); err != nil {
 			return 0, was, err

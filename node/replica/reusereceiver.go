@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -21,7 +23,7 @@ func (x *exchange) reusable(ctx context.Context, key string, id metadata.Version
 	if err != nil {
 		return o, nil, err
 	}
-	dataKey, err := x.Objects.ReuseContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, Encrypt: v.Encrypt}, o)
+	dataKey, err := x.Objects.ReuseContent(ctx, object.ContentDraft{Bucket: x.Bucket, Key: x.key, SSE: v.SSE}, o)
 	return o, dataKey, err
 }
 
@@ -42,9 +44,12 @@ func (x *exchange) append(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o, _, err := x.reusable(ctx, x.key, v.Version(), &v)
+	o, dataKey, err := x.reusable(ctx, x.key, v.Version(), &v)
 	if err != nil {
 		return err
+	}
+	if sse.Of(dataKey) != sse.Of(o.DataKey) { // an append keeps the stored data key
+		return metadata.ErrNotAppendable
 	}
 	if w.Seen == nil || w.Seen.ID != o.ID || w.Seen.Size != o.Size {
 		return metadata.ErrObjectChanged
@@ -104,11 +109,14 @@ func (x *exchange) link(ctx context.Context) error {
 	if listedEntry(&from).digest() != x.Query["from-was"] {
 		return metadata.ErrObjectChanged
 	}
+	if x.Query["rekey"] != "" && (from.Checksum.Algorithm != v.Checksum.Algorithm || !bytes.Equal(from.Checksum.Sum, v.Checksum.Sum)) {
+		return metadata.ErrNotAppendable // it is a new upload of the same data, and its parts have other checksums
+	}
 	if w.From, err = metadata.NewLinkSource(from, dataKey, remove); err != nil {
 		return err
 	}
 	if w.From.Swap = mode == modeSwap; w.From.Swap && w.Seen != nil {
-		draft := object.ContentDraft{Bucket: x.Bucket, Key: key, Encrypt: len(w.Seen.DataKey) > 0}
+		draft := object.ContentDraft{Bucket: x.Bucket, Key: key, SSE: sse.Of(w.Seen.DataKey)}
 		if w.From.SwappedKey, err = x.Objects.ReuseContent(ctx, draft, *w.Seen); err != nil {
 			return err
 		}

@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -28,6 +30,26 @@ type Rule struct {
 	OldKeys func(context.Context) ([]OldKey, error)
 	// Guard is asked before the replica's object is replaced, hidden or deleted. Optional.
 	Guard feed.Guard
+
+	// Encryption returns the encryption that a version gets in the replica. If it is nil, a version keeps its own.
+	Encryption func(*metadata.Object) sse.Mode
+	// MayRead is asked before a version is sent. If it is nil, the bucket's owner must be able to use the version's
+	// KMS key.
+	MayRead func(context.Context, *metadata.Object) error
+}
+
+func (r Rule) encryption(o *metadata.Object) sse.Mode {
+	if r.Encryption == nil {
+		return sse.Of(o.DataKey)
+	}
+	return r.Encryption(o)
+}
+
+func (r Rule) mayRead(ctx context.Context, objects *object.Service, o *metadata.Object) error {
+	if r.MayRead == nil {
+		return objects.CheckKMSKey(ctx, o)
+	}
+	return r.MayRead(ctx, o)
 }
 
 // needs reports whether the replica needs a request for a version. has is what it has under that ID.
@@ -144,8 +166,14 @@ func isAbsent(err error) bool {
 	return errors.Is(err, metadata.ErrVersionNotFound) || errors.Is(err, metadata.ErrInvalidVersionID)
 }
 
-// classify marks the replica's refusals of one key.
+// classify marks the replica's refusals of one key, and the failures of a KMS key at either side.
 func classify(err error) error {
+	if errors.Is(err, feed.ErrRejected) {
+		return err
+	}
+	if kms.Unusable(err) || remote.AboutKMSKey(err) {
+		return fmt.Errorf("%w: %w", feed.ErrRejected, err)
+	}
 	if refusal := new(remote.Error); errors.As(err, &refusal) && refusal.Status >= http.StatusBadRequest && refusal.Status < http.StatusInternalServerError &&
 		refusal.Header.Get(modeHeader) != "" && !errors.Is(err, ErrChanged) {
 		return fmt.Errorf("%w: %w", feed.ErrRejected, err)

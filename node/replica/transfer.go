@@ -27,8 +27,11 @@ func (k *keySync) put(ctx context.Context, v *version, data *object.Snapshot, wa
 		return k.writeVersion(ctx, opPut, change(v, was), v)
 	case object.Attributes(v.Headers).Encrypted():
 		return fmt.Errorf("%w: version %s is encrypted with SSE-C, so it cannot be read", feed.ErrRejected, v.Version())
-	case v.Encrypt && !k.dest.Secure():
-		return fmt.Errorf("%w: version %s is encrypted with SSE-S3, so the target's URL must use https", feed.ErrRejected, v.Version())
+	case v.SSE.Encrypts() && !k.dest.Secure():
+		return fmt.Errorf("%w: version %s is encrypted with SSE-S3 or SSE-KMS, so the target's URL must use https", feed.ErrRejected, v.Version())
+	}
+	if err := k.rule.mayRead(ctx, k.Objects, &v.Object); err != nil {
+		return err
 	}
 	done, was, err := k.reuse(ctx, v, data, was)
 	switch {

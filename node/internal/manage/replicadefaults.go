@@ -15,7 +15,8 @@ func (o *Operator) describeSourceDefaults(ctx context.Context, replica metadata.
 	return &admin.SourceDefaults{
 		Retention:       admin.Retention{Mode: nameOf(retentionModes, there.Mode), Days: there.Days, Years: there.Years},
 		Encryption:      d.Encryption,
+		KMSKey:          d.KMSKey,
 		LacksRetention:  here.Mode < there.Mode || days(here) < days(there),
-		LacksEncryption: d.Encryption && len(encryption) == 0,
+		LacksEncryption: d.Encryption && len(encryption) == 0 || d.KMSKey != "" && !metadata.ReadEncryption(encryption).IsKMS(),
 	}, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -64,6 +65,7 @@ type SourceDefaults struct {
 	Known      bool // if false, the other fields are not set
 	Retention  objects.DefaultRetention
 	Encryption bool
+	KMSKey     string // the key ID, if the default encryption is SSE-KMS
 }
 
 func (d *SourceDefaults) Code(c *codec.Coder) {
@@ -71,6 +73,7 @@ func (d *SourceDefaults) Code(c *codec.Coder) {
 	c.Bool(&d.Known)
 	d.Retention.Code(c)
 	c.Bool(&d.Encryption)
+	txn.CodeEnd(c, &d.KMSKey, func(id *string, c *codec.Coder) { c.String(id, sse.MaxKeyID) })
 }
 
 func ReplicaStateKey(bucket string) []byte { return txn.RowKey(txn.RowReplica, []byte(bucket)) }
