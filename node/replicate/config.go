@@ -16,6 +16,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -84,6 +85,7 @@ type Rule struct {
 	Markers      Switch        `json:"markers,omitempty"`  // delete markers
 	Deletes      Switch        `json:"deletes,omitempty"`  // permanent deletes
 	Existing     Switch        `json:"existing,omitempty"` // on unless disabled
+	KMSKeyID     string        `json:"kms_key,omitempty"`  // the destination's key for SSE-KMS versions, if not their own
 
 	// Since is the bucket's change number when a rule that skips existing objects was enabled.
 	Since uint64 `json:"since,omitempty"`
@@ -91,7 +93,8 @@ type Rule struct {
 	Shown `json:"shown,omitzero"`
 }
 
-// Shown is what a rule needs only to be read back as it was written.
+// Shown is what a rule needs only to be read back as it was written. The exception is KMSObjects: if it is
+// disabled, SSE-KMS versions are not replicated.
 type Shown struct {
 	Form                 FilterForm `json:"form,omitempty"`
 	ARN                  string     `json:"arn,omitempty"`    // unless it is arn:aws:s3:::TARGET
@@ -168,6 +171,9 @@ func (r Rule) problem() string {
 		return "has a negative priority"
 	case r.StorageClass != "" && !slices.Contains(storageClasses, strings.ToUpper(r.StorageClass)):
 		return fmt.Sprintf("has the unknown storage class %.32q", r.StorageClass)
+	}
+	if err := (sse.Mode{Algorithm: sse.KMS, KeyID: r.KMSKeyID}).Validate(); err != nil {
+		return fmt.Sprintf("has an invalid ReplicaKmsKeyID: %v", err)
 	}
 	return ""
 }

@@ -21,13 +21,12 @@ import (
 )
 
 const (
-	metaPrefix       = "X-Amz-Meta-"
-	classHeader      = "X-Amz-Storage-Class"
-	encryptionHeader = "X-Amz-Server-Side-Encryption"
-	modeHeader       = "X-Amz-Object-Lock-Mode"
-	untilHeader      = "X-Amz-Object-Lock-Retain-Until-Date"
-	taggingHeader    = "X-Amz-Tagging"
-	holdHeader       = "X-Amz-Object-Lock-Legal-Hold"
+	metaPrefix    = "X-Amz-Meta-"
+	classHeader   = "X-Amz-Storage-Class"
+	modeHeader    = "X-Amz-Object-Lock-Mode"
+	untilHeader   = "X-Amz-Object-Lock-Retain-Until-Date"
+	taggingHeader = "X-Amz-Tagging"
+	holdHeader    = "X-Amz-Object-Lock-Legal-Hold"
 
 	namespace  = "http://s3.amazonaws.com/doc/2006-03-01/"
 	timeLayout = "2006-01-02T15:04:05.000Z"
@@ -95,7 +94,7 @@ func (l link) head(ctx context.Context, key string, certain bool) (*remoteObject
 	if remote.Status(err) == http.StatusBadRequest || absent && (certain || refusal.Header.Get("X-Amz-Request-Id") == "") {
 		look.Method = http.MethodGet // only its response says why
 		_, why := l.do(ctx, "look up the copy", look)
-		ofKey := remote.FromS3(why) && !slices.Contains(destinationCodes, remote.Code(why))
+		ofKey := remote.FromS3(why) && !slices.Contains(destinationCodes, remote.Code(why)) && !remote.AboutKMSKey(why)
 		switch {
 		case ofKey && remote.Status(why) == refusal.Status:
 			return nil, nil // 400: the store cannot have this key, or a client wrote it with SSE-C
@@ -144,7 +143,7 @@ func (l link) isCopy(have *remoteObject, want goal) bool {
 		}
 	}
 	return object.Unquote(have.header.Get("Etag")) == o.ETag && maps.EqualFunc(stored, metadataHeaders(o), slices.Equal) &&
-		(len(o.DataKey) == 0 || have.header.Get(encryptionHeader) != "")
+		have.encryptsAs(l.plan.ordinaryEncryption(o))
 }
 
 // metadataHeaders returns the standard headers and the user metadata of an object.
@@ -175,9 +174,7 @@ func (l link) creationHeaders(want goal) http.Header {
 	} else if class := object.Attributes(o.Headers).StorageClass(); class != object.Standard {
 		h.Set(classHeader, class)
 	}
-	if len(o.DataKey) > 0 {
-		h.Set(encryptionHeader, object.KeyAlgorithm)
-	}
+	l.plan.ordinaryEncryption(o).SetHeader(h)
 	if len(o.Tags) > 0 {
 		tags := url.Values{}
 		for key, value := range o.Tags {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 	"github.com/partstore/partstore/node/replica"
@@ -65,7 +66,7 @@ func (l link) decide(ctx context.Context, key string, why feed.Changes) (s step,
 	case s.have == nil:
 		s.action = replica.ActionCopy
 	case l.isCopy(s.have, s.want):
-		s.action = replica.ActionUpdate
+		s.action, err = replica.ActionUpdate, checkEncrypted(s.have, s.want.object)
 	default:
 		s.action, err = replica.ActionOverwrite, l.checkOlder(ctx, s.have, s.want.object, why)
 	}
@@ -75,6 +76,7 @@ func (l link) decide(ctx context.Context, key string, why feed.Changes) (s step,
 // sync makes an ordinary bucket match the present state of a key. It returns what it has changed
 // there, if that was the object itself.
 func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, error) {
+	ctx = kms.WithUser(ctx, l.consumer.Owner)
 	l.abortAbandoned(ctx, key)
 	s, err := l.decide(ctx, key, why)
 	if err != nil || s.action == "" {

@@ -26,10 +26,14 @@ func (c Config) subscriptions() ([]metadata.Subscription, error) {
 	byTarget := map[string][]Rule{}
 	for _, r := range ordered {
 		if r = r.Effective(); r.Status.On() {
-			byTarget[r.Target] = append(byTarget[r.Target], Rule{
+			planned := Rule{
 				Prefix: r.Prefix, Tags: r.Tags, StorageClass: strings.ToUpper(r.StorageClass),
-				Markers: r.Markers, Deletes: r.Deletes, Existing: r.Existing, Since: r.Since,
-			})
+				Markers: r.Markers, Deletes: r.Deletes, Existing: r.Existing, Since: r.Since, KMSKeyID: r.KMSKeyID,
+			}
+			if r.KMSObjects.Off() {
+				planned.KMSObjects = Disabled
+			}
+			byTarget[r.Target] = append(byTarget[r.Target], planned)
 		}
 	}
 	var subs []metadata.Subscription
@@ -45,6 +49,14 @@ func (c Config) subscriptions() ([]metadata.Subscription, error) {
 
 // ruleFor returns the rule that replicates a version, or nil.
 func (p *plan) ruleFor(o *metadata.Object) *Rule {
+	if r := p.matching(o); r != nil && !r.skipsKMS(o) {
+		return r
+	}
+	return nil
+}
+
+// matching returns the first rule whose filter selects a version, or nil.
+func (p *plan) matching(o *metadata.Object) *Rule {
 	for i := range p.Rules {
 		r := &p.Rules[i]
 		if strings.HasPrefix(o.Key, r.Prefix) && (o.DeleteMarker || r.matchesTags(o.Tags)) && (!r.Existing.Off() || o.Changed > r.Since) {

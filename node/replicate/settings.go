@@ -49,6 +49,9 @@ func (s *Settings) Put(ctx context.Context, by Caller, c Config) error {
 	if err := s.Registry.Require(metadata.Version7); err != nil {
 		return object.Refuse(metadata.ErrNotYet, "Replication needs a finished upgrade. Upgrade every node; see partctl upgrade status.")
 	}
+	if slices.ContainsFunc(c.Rules, func(r Rule) bool { return r.KMSObjects.On() || r.KMSKeyID != "" }) && s.Registry.Require(metadata.Version9) != nil {
+		return object.Refuse(metadata.ErrNotYet, "SseKmsEncryptedObjects and ReplicaKmsKeyID need a finished upgrade. Upgrade every node; see partctl upgrade status.")
+	}
 	b, err := s.Registry.Bucket(ctx, by.Bucket.Name)
 	if err != nil {
 		return err

@@ -138,7 +138,7 @@ func (l link) snapshot(ctx context.Context, want *goal) error {
 	if want.object, want.data, want.rule = &data.Object, data, l.plan.ruleFor(&data.Object); want.rule == nil {
 		return errReplaced
 	}
-	return l.checkEncryption(want.object)
+	return cmp.Or(l.checkEncryption(want.object), l.mayRead(ctx, want.object))
 }
 
 // open returns some bytes of a version.

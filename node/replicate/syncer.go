@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 	"github.com/partstore/partstore/node/replica"
@@ -155,7 +156,7 @@ func (l link) replicaRule(from source, key string) (replica.Rule, bool) {
 		return replica.Rule{}, false
 	}
 	wanted := func(o metadata.Object) bool { return l.plan.ruleFor(&o) != nil }
-	return replica.Rule{Markers: !r.Markers.Off(), Deletes: r.removes(from.unversioned), Wanted: wanted}, true
+	return replica.Rule{Markers: !r.Markers.Off(), Deletes: r.removes(from.unversioned), Wanted: wanted, Encryption: l.plan.encryption, MayRead: l.mayRead}, true
 }
 
 // rejection is a failure of one key, which says nothing about the other keys.
@@ -172,6 +173,9 @@ var destinationCodes = []string{
 
 // classify marks the errors that are about one key.
 func classify(err error) error {
+	if kms.Unusable(err) || remote.AboutKMSKey(err) {
+		return rejection{err}
+	}
 	status := remote.Status(err)
 	refused := status/100 == 4 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests || status == http.StatusNotImplemented
 	if errors.Is(err, remote.ErrNotS3) || errors.Is(err, replica.ErrChanged) || status == http.StatusNotFound && !remote.FromS3(err) {

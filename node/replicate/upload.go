@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/object"
@@ -35,8 +37,8 @@ func (l link) checkEncryption(o *metadata.Object) error {
 	switch {
 	case object.Attributes(o.Headers).Encrypted():
 		return reject("the object is encrypted with a customer-provided key (SSE-C), so it cannot be read")
-	case len(o.DataKey) > 0 && !l.dest.Secure():
-		return reject("the object is encrypted (SSE-S3), so it is sent only to a target with an https URL")
+	case sse.Of(o.DataKey).Encrypts() && !l.dest.Secure():
+		return reject("the object is encrypted (SSE-S3 or SSE-KMS), so it is sent only to a target with an https URL")
 	}
 	return nil
 }
@@ -60,6 +62,9 @@ func (l link) upload(ctx context.Context, want goal) (err error) {
 			withoutChecksums(pieces)
 		case remote.Status(err) == http.StatusNotImplemented && header.Get(taggingHeader) != "":
 			header.Del(taggingHeader)
+		case err == nil && sse.Of(o.DataKey).IsKMS():
+			have, err := l.head(ctx, o.Key, false)
+			return cmp.Or(err, checkEncrypted(have, o))
 		default:
 			return err
 		}
@@ -168,6 +173,9 @@ func (l link) checkKey(ctx context.Context, want goal) error {
 	key := want.object.Key
 	if name := "/" + strings.TrimSuffix(key, "/"); path.Clean(name) == name && key != "/" {
 		return nil
+	}
+	if err := l.mayRead(ctx, want.object); err != nil {
+		return err
 	}
 	create := subresource(http.MethodPost, key, "uploads")
 	create.Header = l.creationHeaders(want) // a policy may require them

@@ -58,13 +58,15 @@ type replicationDestination struct {
 	Bucket       string
 	StorageClass string `xml:",omitempty"`
 	Metrics      *timedStatus
-	TimeControl  *timedStatus `xml:"ReplicationTime"`
+	TimeControl  *timedStatus       `xml:"ReplicationTime"`
+	Encryption   *replicaEncryption `xml:"EncryptionConfiguration"`
 
 	// These are refused.
-	Account     string                            `xml:",omitempty"`
-	Translation *struct{ Owner string }           `xml:"AccessControlTranslation"`
-	Encryption  *struct{ ReplicaKmsKeyID string } `xml:"EncryptionConfiguration"`
+	Account     string                  `xml:",omitempty"`
+	Translation *struct{ Owner string } `xml:"AccessControlTranslation"`
 }
+
+type replicaEncryption struct{ ReplicaKmsKeyID string }
 
 type statusElement struct{ Status replicate.Switch }
 
@@ -97,7 +99,7 @@ func (c *call) putReplication(ctx context.Context) error {
 func (r replicationRule) read() (replicate.Rule, error) {
 	to, criteria := orZero(r.Destination), orZero(r.Criteria)
 	rule := replicate.Rule{
-		ID: r.ID, Status: r.Status, Priority: r.Priority, StorageClass: to.StorageClass,
+		ID: r.ID, Status: r.Status, Priority: r.Priority, StorageClass: to.StorageClass, KMSKeyID: orZero(to.Encryption).ReplicaKmsKeyID,
 		Markers: orZero(r.Markers).Status, Deletes: orZero(r.Deletes).Status, Existing: orZero(r.Existing).Status,
 		Shown: replicate.Shown{
 			ReplicaModifications: orZero(criteria.ReplicaModifications).Status, KMSObjects: orZero(criteria.KMSObjects).Status,
@@ -113,8 +115,6 @@ func (r replicationRule) read() (replicate.Rule, error) {
 		}
 	}
 	switch {
-	case rule.KMSObjects.On() || orZero(to.Encryption).ReplicaKmsKeyID != "":
-		return rule, object.Refuse(signature.NotImplemented, "SSE-KMS is not supported. Remove SseKmsEncryptedObjects and EncryptionConfiguration.")
 	case rule.TimeControl.On() || rule.Metrics.On() && to.Metrics.EventThreshold != nil:
 		return rule, object.Refuse(signature.NotImplemented, "Replication Time Control is not supported. Remove ReplicationTime and EventThreshold.")
 	case to.Account != "" || orZero(to.Translation).Owner != "":
@@ -202,6 +202,9 @@ func replicationRuleOf(r replicate.Rule) replicationRule {
 	}
 	if criteria := (sourceCriteria{statusOf(r.KMSObjects), statusOf(r.ReplicaModifications)}); criteria != (sourceCriteria{}) {
 		rule.Criteria = &criteria
+	}
+	if r.KMSKeyID != "" {
+		to.Encryption = &replicaEncryption{r.KMSKeyID}
 	}
 	if r.Metrics != "" {
 		to.Metrics = &timedStatus{statusElement: *statusOf(r.Metrics)}

@@ -94,7 +94,7 @@ func badReplicationIsRefused(t *testing.T, s site) {
 		with("<StorageClass>COLD</StorageClass>"):                                                       "InvalidRequest",
 		with("<Account>1</Account>"):                                                                    "NotImplemented",
 		with("<ReplicationTime><Status>Enabled</Status></ReplicationTime>"):                             "NotImplemented",
-		with("<EncryptionConfiguration><ReplicaKmsKeyID>k</ReplicaKmsKeyID></EncryptionConfiguration>"): "NotImplemented",
+		with("<EncryptionConfiguration><ReplicaKmsKeyID>?</ReplicaKmsKeyID></EncryptionConfiguration>"): "InvalidRequest",
 	} {
 		if _, err := b.try("PUT", "", "replication", replicationOf(rules)); remote.Code(err) != want {
 			t.Errorf("%.200s: %v, want %s", rules, err, want)
