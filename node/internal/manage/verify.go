@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/verify"
 	"github.com/partstore/partstore/node/migrate/source"
+	"github.com/partstore/partstore/node/replicate"
 )
 
 // maxVerifying limits the comparisons that run on one node at a time.
@@ -74,7 +75,15 @@ func (o *Operator) prepareVerify(ctx context.Context, q admin.VerifyRequest) (cf
 		Registry: o.Registry, Objects: o.Objects, Bucket: b, Request: q,
 		Target: source.MarkLoops(client, o.Cluster.String(), b.Name), Reader: source.New(client, o.Cluster.String(), b.Name),
 	}
-	cfg.Origin, cfg.Destination, err = o.roleOfTarget(ctx, b, q.Target)
+	if cfg.Origin, cfg.Destination, err = o.roleOfTarget(ctx, b, q.Target); err != nil {
+		return cfg, err
+	}
+	consumers, err := o.Registry.BucketConsumers(b.Name)
+	for _, c := range consumers {
+		if c.Kind == metadata.ConsumerReplication && c.Target == q.Target {
+			cfg.CopyEncryption, err = replicate.CopyEncryption(c)
+		}
+	}
 	return cfg, err
 }
 

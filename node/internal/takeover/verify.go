@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -162,7 +163,7 @@ func (t *Takeover) compareData(ctx context.Context, there miniovolume.Version, h
 	reader, err := t.cfg.Manager.Objects.OpenParts(here, parts)
 	var ours []byte
 	if err == nil {
-		ours, err = digestOf(reader.Range(ctx, 0, here.Size))
+		ours, err = digestOf(reader.Range(kms.WithUser(ctx, metadata.RootUser), 0, here.Size))
 	}
 	if err != nil {
 		return fmt.Sprintf("its copy cannot be read: %v", err)

@@ -60,9 +60,13 @@ func (c *comparison) compareAttributes(ctx context.Context, p *pair) error {
 // readAttributes makes one attempt. A difference outweighs a missing permission.
 func (c *comparison) readAttributes(ctx context.Context, p *pair) (verdict, error) {
 	ours := &p.ours.Object
+	wanted, _ := c.copyEncryption(p)
 	if listed := p.theirs.digest; listed != nil {
 		if !listed.MatchesState(ours) {
 			return verdict{admin.FoundAttributesDiffer, "the tags, ACL or lock are different"}, nil
+		}
+		if wanted.IsKMS() && !listed.HasKMS(wanted) {
+			return verdict{admin.FoundAttributesDiffer, fmt.Sprintf("the target does not encrypt it with the KMS key %q and the same context", wanted.KeyName())}, nil
 		}
 		return equal, nil
 	}
@@ -70,12 +74,17 @@ func (c *comparison) readAttributes(ctx context.Context, p *pair) (verdict, erro
 	switch {
 	case needsCustomerKey(err):
 		return notCompared("the target encrypts it with SSE-C"), nil
+	case remote.AboutKMSKey(err):
+		return keyUnusable(false, err), nil
 	case denied(err):
 		return notCompared("to compare its metadata, the target's key needs " + c.action("s3:GetObject", "s3:GetObjectVersion")), nil
 	case err != nil:
 		return equal, err
 	}
 	found := differentNames("metadata", ourMetadata(ours), theirMetadata(h))
+	if wanted.IsKMS() && !usesKMS(h) { // stores rewrite key IDs, so those are not compared
+		found = append(found, "it uses SSE-KMS only here")
+	}
 	var needed []string
 
 	switch tags, err := c.Reader.Tags(ctx, *ours, h); {

@@ -10,8 +10,10 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -85,7 +87,7 @@ func (c *comparison) readBoth(ctx context.Context, p *pair) (verdict, error) {
 		return c.refused(p, err)
 	}
 	defer theirs.Body.Close()
-	if !c.Request.Bytes && strings.HasPrefix(theirs.Header.Get("X-Amz-Server-Side-Encryption"), "aws:kms") {
+	if !c.Request.Bytes && usesKMS(theirs.Header) {
 		return incomparable(p, "the target encrypts it with SSE-KMS"), nil // so all ETags there differ
 	}
 	reader, err := c.Objects.OpenParts(o, parts)
@@ -118,6 +120,8 @@ func (c *comparison) refused(p *pair, err error) (verdict, error) {
 	switch status, code := remote.Status(err), remote.Code(err); {
 	case needsCustomerKey(err):
 		return notCompared("the target encrypts it with SSE-C"), nil
+	case remote.AboutKMSKey(err):
+		return keyUnusable(false, err), nil
 	case denied(err) && !c.Request.Bytes:
 		return incomparable(p, "the target's key may not read it"), nil
 	case denied(err) && c.Versions:
@@ -136,7 +140,17 @@ func needsCustomerKey(err error) bool {
 	return ok && e.Status < http.StatusInternalServerError && (strings.Contains(e.Message, "SSE-C") || strings.Contains(e.Message, "form of Server Side Encryption"))
 }
 
-func unreadable(kind string, err error) verdict { return verdict{kind, fmt.Sprintf("%.300s", err)} }
+// usesKMS is also true for aws:kms:dsse.
+func usesKMS(h http.Header) bool {
+	return strings.HasPrefix(h.Get(sse.AlgorithmHeader), string(sse.KMS))
+}
+
+func unreadable(kind string, err error) verdict {
+	if kms.Unusable(err) { // the key was disabled during the read
+		return keyUnusable(true, err)
+	}
+	return verdict{kind, fmt.Sprintf("%.300s", err)}
+}
 
 // compareStreams expects size bytes from both.
 func (c *comparison) compareStreams(ours, theirs io.Reader, size int64) verdict {

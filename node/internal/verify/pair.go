@@ -6,8 +6,10 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -34,7 +36,16 @@ func missing(kind string, marker bool) verdict {
 func (c *comparison) comparePair(ctx context.Context, p *pair) (err error) {
 	defer c.advance(func(p *admin.VerifyProgress) { p.Here++ })
 	if p.verdict = compareListed(p); p.verdict != equal || p.ours.DeleteMarker {
+		if _, skipped := c.copyEncryption(p); skipped && p.verdict.kind == admin.FoundMissingAtTarget {
+			p.verdict.detail = "it uses SSE-KMS, and its replication rule has SseKmsEncryptedObjects disabled"
+		}
 		return nil
+	}
+	if err := c.Objects.CheckKMSKey(ctx, &p.ours.Object); kms.Unusable(err) {
+		p.verdict = keyUnusable(true, err)
+		return nil
+	} else if err != nil {
+		return err
 	}
 	sameETag := p.theirs.digest != nil || p.ours.Size == 0 || p.ours.ETag != "" && strings.EqualFold(p.ours.ETag, p.theirs.etag)
 	switch {
@@ -52,6 +63,19 @@ func (c *comparison) comparePair(ctx context.Context, p *pair) (err error) {
 		p.verdict = incomparable(p, "they are computed in different ways")
 	}
 	return err
+}
+
+// copyEncryption returns the encryption that replication gives the copy of a version, and whether it leaves the
+// version out. The result is zero unless the bucket replicates to the target.
+func (c *comparison) copyEncryption(p *pair) (m sse.Mode, skipped bool) {
+	if c.CopyEncryption == nil {
+		return m, false
+	}
+	return c.CopyEncryption(&p.ours.Object)
+}
+
+func keyUnusable(here bool, err error) verdict {
+	return notCompared(fmt.Sprintf("its KMS key cannot be used %s: %.300s", side(here), err))
 }
 
 // compareListed compares everything that the listings have, except for the ETags.

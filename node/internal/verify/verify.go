@@ -22,8 +22,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -57,8 +59,10 @@ type Config struct {
 	Origin bool
 	// Destination says that the target is only a copy of the bucket, so it may be locked more strictly.
 	Destination bool
-	Request     admin.VerifyRequest
-	Observer    admin.VerifyObserver // Progress may be called from any goroutine
+	// CopyEncryption is set if the bucket replicates to the target; see replicate.CopyEncryption.
+	CopyEncryption func(*metadata.Object) (m sse.Mode, skipped bool)
+	Request        admin.VerifyRequest
+	Observer       admin.VerifyObserver // Progress may be called from any goroutine
 }
 
 // Result is what a complete comparison has found.
@@ -86,6 +90,7 @@ type comparison struct {
 
 // Run compares the two buckets. Errors of the target wrap admin.ErrTargetFailed.
 func Run(ctx context.Context, cfg Config) (Result, error) {
+	ctx = kms.WithUser(ctx, metadata.RootUser)
 	c := &comparison{Config: cfg}
 	for _, step := range []func(context.Context) error{c.plan, c.compareBucket, c.compareTarget} {
 		if err := step(ctx); err != nil {
