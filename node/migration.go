@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
@@ -18,6 +20,9 @@ func (c *core) newMigrator(objects *object.Service) *migrate.Migrator {
 	m := migrate.New(migrate.Config{
 		Registry: c.registry, Store: objects, Source: c.migrationSource, Leads: c.registry.Leads, TellLeader: c.sendMigrationHint,
 		Interval: c.cfg.FeedInterval, Logger: c.log.With("component", "migration"), Memory: c.memory,
+		Warn: func(reason string) {
+			c.events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventKey, Reason: reason})
+		},
 	})
 	objects.SetSource(m)
 	return m

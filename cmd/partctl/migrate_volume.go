@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -91,7 +92,7 @@ func (s volumeServer) run(cmd *cobra.Command, e *env, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.announce(e, dir, address); err != nil {
+	if err := s.announce(e, dir, address, key); err != nil {
 		return err
 	}
 	server := &http.Server{
@@ -158,7 +159,7 @@ func (s volumeServer) secret(cmd *cobra.Command) (string, error) {
 	return secret, err
 }
 
-func (s volumeServer) announce(e *env, dir, address string) error {
+func (s volumeServer) announce(e *env, dir, address, kmsKey string) error {
 	return e.print(struct {
 		URL         string `json:"url"`
 		AccessKeyID string `json:"access_key_id"`
@@ -166,6 +167,10 @@ func (s volumeServer) announce(e *env, dir, address string) error {
 		add := []string{"partctl", "target", "add", "old", "--type", "s3", "--url", address, "--access-key-id", volumeAccessKeyID, "--secret-file", s.secretFile}
 		fmt.Fprintf(w, "Serving %s read-only. Keep this running until the migration is finished.\nCopy the secret file to a node, and run there:\n  %s\n",
 			terminal.Word(dir), terminal.Command(add))
+		if name, _, ok := strings.Cut(kmsKey, ":"); ok {
+			fmt.Fprintf(w, "To keep public SSE-KMS objects readable for anonymous clients, run this too before you start:\n  %s\n",
+				terminal.Command([]string{"partctl", "kms", "create", name, "--public"}))
+		}
 		if s.certFile == "" {
 			fmt.Fprintln(w, "Objects cross the network unencrypted. To prevent that, use --tls-cert and --tls-key.")
 		}

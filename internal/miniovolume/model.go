@@ -68,6 +68,9 @@ type Version struct {
 	LegalHold     string // ON, OFF or empty
 
 	Encryption string // AES256 for SSE-S3, aws:kms for SSE-KMS, SSE-C, or empty
+	// With SSE-KMS, these are the name of the key and the encryption context in base64, if it has one.
+	KMSKey, KMSContext string
+
 	Compressed bool
 	Multipart  bool
 	Parts      []Part // at least one, unless the version is a delete marker or unreadable

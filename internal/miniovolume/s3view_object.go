@@ -127,6 +127,10 @@ func versionHeaders(v Version) http.Header {
 	set("ETag", `"`+v.ETag+`"`)
 	set("Last-Modified", v.ModTime.UTC().Format(http.TimeFormat))
 	set("X-Amz-Server-Side-Encryption", v.Encryption)
+	if v.KMSKey != "" {
+		set("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", "arn:aws:kms:"+strings.TrimPrefix(v.KMSKey, "arn:aws:kms:")) // as MinIO spells it
+	}
+	set("X-Amz-Server-Side-Encryption-Context", v.KMSContext)
 	set("X-Amz-Object-Lock-Legal-Hold", v.LegalHold)
 	if v.ID != NullVersion {
 		set("X-Amz-Version-Id", v.ID)

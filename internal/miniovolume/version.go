@@ -27,7 +27,9 @@ func (v *Volume) describe(bucket, key string, s *storedVersion) Version {
 	version.ETag = strings.Trim(cmp.Or(s.metadata["etag"], s.metadata["md5sum"]), `"`)
 	version.PlaceholderETag = version.ETag == placeholderETag
 	version.Multipart = len(s.parts) > 1 || len(s.parts) == 1 && strings.Contains(version.ETag, "-") && !version.PlaceholderETag
-	version.Encryption = s.encryption()
+	if version.Encryption = s.encryption(); version.Encryption == EncryptionKMS {
+		version.KMSKey, version.KMSContext = s.sse("s3-kms-key-id"), s.sse("context")
+	}
 	// Every step runs, so that an unreadable version is still described as well as possible.
 	if err := cmp.Or(s.err, s.checkTier(), v.unlock(&version), version.setHeaders(), version.setParts()); err != nil {
 		version.Unreadable = nameFailure(bucket, key, s.id, err)

@@ -12,9 +12,11 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -34,11 +36,13 @@ type transfer struct {
 	from   source.Bucket // set by retry
 	stub   metadata.Object
 	facts  source.Facts
-	seen   []byte // the MD5 of the previous read of the whole object
+	sse    sse.Mode // of the copy
+	seen   []byte   // the MD5 of the previous read of the whole object
 }
 
 // fill copies and verifies a stub, and turns it into an ordinary version.
 func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub metadata.Object, urgent bool) error {
+	ctx = kms.WithUser(ctx, metadata.RootUser) // also if a client has caused the copy
 	t := &transfer{Migrator: m, job: job, urgent: urgent, stub: stub}
 	err := t.retry(ctx, func() (err error) {
 		t.facts, err = t.from.Describe(ctx, stub)
@@ -47,6 +51,10 @@ func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub
 	if err != nil {
 		return err
 	}
+	if t.sse, err = m.localSSE(ctx, stub.Bucket, t.facts.SSE); err != nil {
+		return err
+	}
+	m.noteReplacedKey(stub.Bucket, t.facts.SSE, t.sse)
 	if source.PartCount(stub) > 0 && stub.Size > 0 {
 		if err := t.inUpload(ctx, t.facts.Checksum, t.copyParts); !errors.Is(err, source.ErrNoParts) {
 			return err
@@ -95,7 +103,7 @@ func (t *transfer) eachPart(ctx context.Context, n int, step func(ctx context.Co
 
 // draft keeps an object encrypted that is encrypted at the source.
 func (t *transfer) draft() object.ContentDraft {
-	return object.ContentDraft{Bucket: t.stub.Bucket, Key: t.stub.Key, Encrypt: t.facts.Encrypted}
+	return object.ContentDraft{Bucket: t.stub.Bucket, Key: t.stub.Key, SSE: t.sse}
 }
 
 // adopt leaves out the source's checksum, which may be wrong. The content has one of its own bytes.

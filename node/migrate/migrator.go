@@ -63,7 +63,7 @@ type Store interface {
 	Abort(ctx context.Context, ref metadata.UploadRef) error
 }
 
-// Config says what a Migrator works with. Everything but Memory is required.
+// Config says what a Migrator works with. Everything but Memory and Warn is required.
 type Config struct {
 	Registry Registry
 	Store    Store
@@ -77,6 +77,8 @@ type Config struct {
 	Logger   *slog.Logger
 	// Memory pays for the transfers from a target beyond 16 at a time. Without it, there are none.
 	Memory *shares.Pool
+	// Warn records an event for the operator, and must not block.
+	Warn func(reason string)
 }
 
 // Migrator is one node's part in all migrations.
@@ -85,6 +87,7 @@ type Migrator struct {
 	maxPart int64     // a larger object is copied in ranges
 	hints   chan Hint // on their way to the leader
 	meter   meter
+	warned  sync.Map // the buckets and keys that noteReplacedKey has reported
 
 	mu    sync.Mutex
 	jobs  map[string]*job        // by bucket; only on the leader

@@ -52,7 +52,14 @@ func (m *Migrator) PreviewStub(ctx context.Context, stub metadata.Object) (objec
 		return object.StubPreview{}, err
 	}
 	facts, err := from.Preview(ctx, stub)
-	return object.StubPreview{Checksum: facts.Checksum, Parts: source.PartCount(stub), Encrypted: facts.Encrypted}, err
+	if err != nil {
+		return object.StubPreview{}, err
+	}
+	p := object.StubPreview{Checksum: facts.Checksum, Parts: source.PartCount(stub), Encrypted: facts.Encrypted}
+	if facts.Encrypted {
+		p.SSE, err = m.localSSE(ctx, stub.Bucket, facts.SSE)
+	}
+	return p, err
 }
 
 // Open implements object.Source. The last bytes of a whole single-part object follow only when its
@@ -66,6 +73,9 @@ func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, lengt
 	if err != nil {
 		m.Queue(stub)
 		return nil, err
+	}
+	if err := m.admitRead(ctx, stub.Bucket, body.SSE); err != nil {
+		return nil, errors.Join(err, body.Close())
 	}
 	if length < stub.Size || source.PartCount(stub) > 0 {
 		return body, nil

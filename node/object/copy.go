@@ -118,7 +118,11 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 
 // SSEOfCopy returns the server-side encryption that a copy of source gets.
 func (s *Service) SSEOfCopy(ctx context.Context, c Copy, source metadata.Object) (sse.Mode, error) {
-	return s.chooseSSE(ctx, c.Bucket, requestedSSE(c.SSE, c.Encrypt), sse.Of(source.DataKey), c.Encryption)
+	inherited, err := s.inheritedSSE(ctx, source)
+	if err != nil {
+		return inherited, err
+	}
+	return s.chooseSSE(ctx, c.Bucket, requestedSSE(c.SSE, c.Encrypt), inherited, c.Encryption)
 }
 
 // attributes returns the attributes of the copy. The argument `itself` is true if the object is copied onto

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/kms"
 )
 
 // Source gives access to the stores that buckets are being migrated from. A stub is an object version that a
@@ -132,6 +133,52 @@ func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPrevie
 	return StubPreview{}
 }
 
+// MigratedSSE returns the encryption for the copy of an object that has the encryption source in another store. An
+// SSE-KMS object keeps its key if this cluster has one of that name, even a disabled one. Otherwise it gets the
+// bucket's default KMS key, or else the cluster's. Before cluster version 9 it gets SSE-S3. An unencrypted object
+// gets the bucket's default encryption.
+func (s *Service) MigratedSSE(ctx context.Context, bucket string, source sse.Mode) (sse.Mode, error) {
+	switch {
+	case !source.Encrypts():
+		return s.bucketSSE(ctx, bucket)
+	case !source.IsKMS() || s.cfg.KMS == nil || s.cfg.Registry.Require(metadata.Version9) != nil:
+		return sse.Mode{Algorithm: sse.S3}, nil
+	}
+	if (sse.Mode{Algorithm: sse.KMS, Context: source.Context}).Validate() != nil {
+		source.Context = ""
+	}
+	if source.KeyID != "" && source.Validate() == nil {
+		switch _, err := s.cfg.KMS.Resolve(kms.WithUser(ctx, metadata.RootUser), source); {
+		case err == nil, errors.Is(err, metadata.ErrKMSKeyDisabled):
+			return source, nil
+		case !errors.Is(err, metadata.ErrKMSKeyNotFound):
+			return source, err
+		}
+	}
+	byDefault, err := s.bucketSSE(ctx, bucket)
+	source.KeyID = cmp.Or(byDefault.KeyID, s.cfg.KMS.DefaultKey())
+	return source, err
+}
+
+// encryptedSource is a Source that knows which encryption a stub will have.
+type encryptedSource interface {
+	StubSSE(ctx context.Context, stub metadata.Object) (sse.Mode, error)
+}
+
+// inheritedSSE returns the encryption that a copy inherits from o. A stub has no data key, so its source is asked.
+func (s *Service) inheritedSSE(ctx context.Context, o metadata.Object) (m sse.Mode, err error) {
+	if o.Stub == metadata.NoStub {
+		return sse.Of(o.DataKey), nil
+	}
+	err = s.askSource(ctx, &o, func(source Source) (err error) {
+		if encrypted, ok := source.(encryptedSource); ok {
+			m, err = encrypted.StubSSE(ctx, o)
+		}
+		return err
+	})
+	return m, err
+}
+
 // lookup reads a version from the registry, and fetches its metadata if it is a stub. It checks no permissions.
 func (s *Service) lookup(ctx context.Context, t Target) (metadata.Object, error) {
 	return s.described(ctx, func() (metadata.Object, error) { return s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID) })
@@ -197,13 +244,17 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 // stubRange implements Range for a stub.
 func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	r := &stubReader{left: length, fail: func(err error) error { return o.service.sourceError(ctx, &o.info, err) }}
+	var refused error // by the KMS key that the copy will have, which is no failure of the source
 	err := o.service.askSource(ctx, &o.info, func(source Source) (err error) {
-		if r.body, err = source.Open(ctx, o.info, offset, length); err == nil {
+		switch r.body, err = source.Open(ctx, o.info, offset, length); {
+		case err == nil:
 			source.Queue(o.info)
+		case errors.Is(err, kms.ErrDenied), errors.Is(err, metadata.ErrKMSKeyDisabled):
+			refused, err = err, nil
 		}
 		return err
 	})
-	if err != nil {
+	if err = cmp.Or(err, refused); err != nil {
 		return nil, err
 	}
 	return r, nil

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/object"
 )
 
 // MigratedTags returns the stored form of another store's bucket tags.
@@ -40,9 +40,12 @@ func MigratedCORS(document []byte) ([]byte, error) {
 	return migratedXML(d)
 }
 
-// MigratedEncryption returns the stored form of SSE-S3, which replaces any default encryption of another store.
-func MigratedEncryption() ([]byte, error) {
-	return migratedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
+// MigratedEncryption returns the stored form of the default encryption SSE-S3.
+func MigratedEncryption() ([]byte, error) { return MigratedSSE(sse.Mode{Algorithm: sse.S3}) }
+
+// MigratedSSE returns the stored form of the default encryption m.
+func MigratedSSE(m sse.Mode) ([]byte, error) {
+	return migratedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}))
 }
 
 // MigratedLifecycle returns the stored form of another store's lifecycle rules, or nil if none is

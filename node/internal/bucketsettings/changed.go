@@ -42,10 +42,11 @@ func namedDigest(subresource string, document []byte) string {
 	return subresource + "=" + digest(document)
 }
 
-// same compares two stored forms.
+// same compares two stored forms. For the default encryption, b may be SSE-KMS where a is SSE-S3.
 func same(setting metadata.Setting, a, b []byte) bool {
-	if setting == metadata.SettingEncryption { // there is only SSE-S3
-		return (len(a) == 0) == (len(b) == 0)
+	if setting == metadata.SettingEncryption {
+		wanted := metadata.ReadEncryption(a)
+		return (len(a) == 0) == (len(b) == 0) && (!wanted.IsKMS() || metadata.ReadEncryption(b).Satisfies(wanted))
 	}
 	return digest(a) == digest(b)
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/s3"
@@ -28,7 +29,9 @@ type Destination struct {
 	Now        time.Time
 	Current    func(metadata.Setting) ([]byte, error) // nil if it is not set
 	CanEncrypt func() error
-	Websites   bool // the cluster version has website configurations
+	// MigratedSSE is object.Service.MigratedSSE. If it is nil, SSE-KMS becomes SSE-S3.
+	MigratedSSE func(ctx context.Context, bucket string, source sse.Mode) (sse.Mode, error)
+	Websites    bool // the cluster version has website configurations
 }
 
 // Plan is what a migration does with the settings.
@@ -139,17 +142,7 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		}
 		return c.convert(document)
 	case metadata.SettingEncryption:
-		if bytes.Contains(document, []byte("aws:kms")) {
-			warnings = []string{"SSE-KMS becomes SSE-S3"}
-		}
-		if bytes.Contains(document, []byte(">SSE-C<")) {
-			warnings = append(warnings, "SSE-C is not blocked here")
-		}
-		if bytes.Contains(document, []byte("BlockedEncryptionTypes")) && !bytes.Contains(document, []byte("SSEAlgorithm")) {
-			return nil, warnings, nil // the rule has no default encryption
-		}
-		stored, err = s3.MigratedEncryption()
-		return stored, warnings, errors.Join(err, to.CanEncrypt())
+		return to.convertEncryption(ctx, document, current)
 	case metadata.SettingLifecycle:
 		stored, warnings, err = s3.MigratedLifecycle(document, current, to.Locked, to.Now)
 	case metadata.SettingTags:
@@ -163,4 +156,34 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		return nil, []string{err.Error()}, nil
 	}
 	return stored, warnings, nil
+}
+
+func (to Destination) convertEncryption(ctx context.Context, document, current []byte) (stored []byte, warnings []string, err error) {
+	if bytes.Contains(document, []byte(">SSE-C<")) {
+		warnings = []string{"SSE-C is not blocked here"}
+	}
+	if bytes.Contains(document, []byte("BlockedEncryptionTypes")) && !bytes.Contains(document, []byte("SSEAlgorithm")) {
+		return nil, warnings, nil // the rule has no default encryption
+	}
+	there, here := sse.OfBucket(bytes.ReplaceAll(document, []byte("aws:kms:dsse"), []byte(sse.KMS))), sse.Mode{Algorithm: sse.S3}
+	if there.IsKMS() && to.MigratedSSE != nil {
+		if here, err = to.MigratedSSE(ctx, to.Bucket, there); err != nil {
+			return nil, nil, err
+		}
+	}
+	switch {
+	case !here.IsKMS():
+		if err = to.CanEncrypt(); there.IsKMS() {
+			warnings = slices.Insert(warnings, 0, "SSE-KMS becomes SSE-S3")
+		}
+	case there.KeyID == "":
+		here.KeyID = ""
+	case here.KeyName() != there.KeyName():
+		warnings = slices.Insert(warnings, 0, fmt.Sprintf("the KMS key %.60q does not exist here, so %.60q is used; check who may use that key", there.KeyName(), here.KeyName()))
+		if own := metadata.ReadEncryption(current); own.IsKMS() {
+			here = own
+		}
+	}
+	stored, encodeErr := s3.MigratedSSE(here)
+	return stored, warnings, errors.Join(err, encodeErr)
 }

@@ -115,7 +115,7 @@ func (o *Operator) refuseChangedSettings(ctx context.Context, row metadata.Migra
 		return err
 	}
 	names, err := bucketsettings.Changed(ctx, from, bucketsettings.Destination{
-		Bucket: row.Bucket, Locked: row.ObjectLock, Now: o.Now(), CanEncrypt: o.Objects.CanEncrypt,
+		Bucket: row.Bucket, Locked: row.ObjectLock, Now: o.Now(), CanEncrypt: o.Objects.CanEncrypt, MigratedSSE: o.Objects.MigratedSSE,
 		Current: func(s metadata.Setting) ([]byte, error) { return o.Registry.Setting(ctx, row.Bucket, s) },
 	}, digests)
 	if there.DefaultRetention != row.DefaultRetention && there.DefaultRetention != here.DefaultRetention {

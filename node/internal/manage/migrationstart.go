@@ -129,7 +129,7 @@ func (o *Operator) planSettings(ctx context.Context, p *migrationPlan) error {
 		return err
 	}
 	p.settings, err = bucketsettings.Read(ctx, from, bucketsettings.Destination{
-		Bucket: q.Bucket, Locked: q.ObjectLock, Now: o.Now(), CanEncrypt: o.Objects.CanEncrypt, Websites: o.Registry.Knows(metadata.Version8),
+		Bucket: q.Bucket, Locked: q.ObjectLock, Now: o.Now(), CanEncrypt: o.Objects.CanEncrypt, MigratedSSE: o.Objects.MigratedSSE, Websites: o.Registry.Knows(metadata.Version8),
 		Current: func(s metadata.Setting) ([]byte, error) {
 			if p.create {
 				return nil, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -21,7 +22,8 @@ var keptClasses = []string{object.InfrequentAccess, "REDUCED_REDUNDANCY", "ONEZO
 // Facts are what the source says about a version beyond its listing.
 type Facts struct {
 	metadata.Description
-	Encrypted bool // at rest, so its ETag need not be an MD5
+	SSE       sse.Mode // at the source; it is not validated
+	Encrypted bool     // SSE.Encrypts(), so its ETag need not be an MD5
 }
 
 // Describe returns the facts of a stub. If the stub is described already, it does not ask for its tags and lock.
@@ -30,7 +32,8 @@ func (b Bucket) Describe(ctx context.Context, stub metadata.Object) (f Facts, er
 	if err != nil {
 		return f, err
 	}
-	f.Headers, f.Checksum, f.Encrypted = attributes(h), checksumOf(h, stub), encrypted(h)
+	f = factsOf(h, stub)
+	f.Headers = attributes(h)
 	if stub.Stub == metadata.StubDescribed {
 		return f, nil
 	}
@@ -48,8 +51,19 @@ func (b Bucket) Preview(ctx context.Context, stub metadata.Object) (f Facts, err
 		return f, nil
 	}
 	h, err := b.headers(ctx, stub)
-	f.Checksum, f.Encrypted = checksumOf(h, stub), encrypted(h)
-	return f, err
+	return factsOf(h, stub), err
+}
+
+// Encryption returns the encryption of a stub at the source.
+func (b Bucket) Encryption(ctx context.Context, stub metadata.Object) (sse.Mode, error) {
+	h, err := b.headers(ctx, stub)
+	return encryption(h), err
+}
+
+// factsOf returns the checksum and the encryption in a response.
+func factsOf(h http.Header, stub metadata.Object) Facts {
+	m := encryption(h)
+	return Facts{Description: metadata.Description{Checksum: checksumOf(h, stub)}, SSE: m, Encrypted: m.Encrypts()}
 }
 
 // headers falls back to GET, because the response to HEAD has no error message, and because some
@@ -81,7 +95,17 @@ func (b Bucket) DetectsDamage(ctx context.Context, stub metadata.Object) bool {
 	return err == nil && h.Get(miniovolume.HeaderDetectsDamage) == "true"
 }
 
-func encrypted(h http.Header) bool { return h.Get("X-Amz-Server-Side-Encryption") != "" }
+// encryption takes aws:kms:dsse for SSE-KMS, and any other unknown algorithm for SSE-S3.
+func encryption(h http.Header) sse.Mode {
+	switch m, _ := sse.FromHeader(h); { // object.Service.MigratedSSE drops what is not valid
+	case strings.HasPrefix(string(m.Algorithm), string(sse.KMS)):
+		m.Algorithm = sse.KMS
+		return m
+	case m.Encrypts():
+		return sse.Mode{Algorithm: sse.S3}
+	}
+	return sse.Mode{}
+}
 
 func attributes(h http.Header) metadata.Headers {
 	kept := object.Attributes{}

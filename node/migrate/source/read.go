@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -124,7 +125,8 @@ func spanOf(resp *http.Response, stub metadata.Object) (s object.Span, size int6
 // Body is the data of a response.
 type Body struct {
 	io.ReadCloser
-	Encrypted bool // as in Facts
+	SSE       sse.Mode // as in Facts
+	Encrypted bool     // as in Facts
 }
 
 // Open returns a span of a stub, which must not be empty.
@@ -140,7 +142,8 @@ func (b Bucket) Open(ctx context.Context, stub metadata.Object, s object.Span) (
 	if got, _ := spanOf(resp, stub); got != s {
 		return nil, errors.Join(failedf("the request for %d bytes at offset %d returned %d bytes at offset %d", s.Length, s.Offset, got.Length, got.Offset), resp.Body.Close())
 	}
-	return &Body{resp.Body, encrypted(resp.Header)}, nil
+	m := encryption(resp.Header)
+	return &Body{ReadCloser: resp.Body, SSE: m, Encrypted: m.Encrypts()}, nil
 }
 
 // OpenPart returns the nth part of a multipart stub, or ErrNoParts.
