@@ -21,6 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
 )
@@ -204,6 +205,7 @@ func (l *Log) write(ctx context.Context, f *file) error {
 		Bucket: t.Bucket, Key: fmt.Sprintf("%s%s-%s-%s.log", t.Prefix, f.bucket, time.Unix(f.hour, 0).UTC().Format("2006-01-02-15"), f.unique),
 		Attributes: object.Attributes{"content-type": "text/plain"}, If: metadata.Condition{Kind: metadata.IfAbsent},
 	}
+	ctx = kms.WithUser(ctx, f.owner)
 	_, err = l.objects.Put(metadata.WithOrigin(ctx, metadata.Origin{User: f.owner}), draft, object.Payload{Body: bytes.NewReader(f.text), Size: int64(len(f.text))})
 	if errors.Is(err, object.ErrPrecondition) {
 		return nil // an earlier attempt succeeded, although it returned an error
@@ -215,7 +217,8 @@ func (l *Log) write(ctx context.Context, f *file) error {
 // not retried, so that one user cannot fill the buffer with files that will never be written.
 func (l *Log) finish(f *file, err error) {
 	f.attempts++
-	retry := err != nil && f.attempts < maxAttempts && !errors.Is(err, ErrInvalidTarget) && !errors.Is(err, metadata.ErrQuotaExceeded)
+	retry := err != nil && f.attempts < maxAttempts && !errors.Is(err, ErrInvalidTarget) && !errors.Is(err, metadata.ErrQuotaExceeded) &&
+		!errors.Is(err, metadata.ErrKMSKeyNotFound) && !errors.Is(err, metadata.ErrKMSKeyDisabled)
 	if err != nil {
 		l.logger.Warn("cannot write a bucket log", "bucket", f.bucket, "retry", retry, "err", err)
 	}

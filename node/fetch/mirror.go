@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -123,6 +124,7 @@ func (f *Fetcher) store(ctx context.Context, objects *object.Service, r Read, so
 		return object.Refuse(ErrUpstream, "The object at the mirror source is larger than 5 GiB")
 	}
 	draft := object.Draft{Bucket: r.Target.Bucket, Key: r.Target.Key, Attributes: attributes(body.Header), If: metadata.Condition{Kind: metadata.IfAbsent}}
+	ctx = kms.WithUser(ctx, r.Bucket.Owner)
 	switch _, err := objects.Put(metadata.WithOrigin(ctx, metadata.Origin{User: r.Bucket.Owner}), draft, object.Payload{Body: body, Size: body.Size}); {
 	case err == nil, errors.Is(err, object.ErrPrecondition):
 		return nil
