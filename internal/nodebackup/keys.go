@@ -72,7 +72,7 @@ func (d *Dir) findMissingKeys(ctx context.Context, m *Manifest) error {
 	}})
 	m.MissingKeys = slices.Sorted(maps.Keys(needed))
 	for _, id := range m.MissingKeys {
-		m.Omissions = append(m.Omissions, fmt.Sprintf("%d objects, uploads, access keys or targets cannot be decrypted, because the node lacked key-encryption key %s. "+
+		m.Omissions = append(m.Omissions, fmt.Sprintf("%d objects, uploads, access keys, KMS key versions or targets cannot be decrypted, because the node lacked key-encryption key %s. "+
 			"Add it to sealing_keys. To get it from an earlier backup, restore that with --data-dir and read secrets.json", needed[id], id))
 	}
 	return err

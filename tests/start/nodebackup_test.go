@@ -530,6 +530,7 @@ func TestANodeWithoutChunksInItsDataDirectoryIsRestoredWithItsSettings(t *testin
 	p := m.partd("serve", "--config", settings, "--zone", "it's here").ready()
 	root := m.root()
 	root.ok(http.MethodPut, "/probes/secret", "text", "x-amz-server-side-encryption", "AES256")
+	root.ok(http.MethodPut, "/probes/kms", "text", "x-amz-server-side-encryption", "aws:kms")
 	m.ctl(0, words("repair", "pause"))
 	running, err := os.ReadFile(keys)
 	must(t, errors.Join(err, os.WriteFile(keys, []byte(datadir.NewSecrets().SealingKeys), 0o600)))
@@ -548,6 +549,7 @@ func TestANodeWithoutChunksInItsDataDirectoryIsRestoredWithItsSettings(t *testin
 	}
 	m.start(exec.Command("sh", "-c", `exec "$0/partd" serve `+line(out, "partd serve"), m.bin)).ready()
 	root.want("/probes/secret", "text")
+	root.want("/probes/kms", "text")
 }
 
 func TestEveryCommandSaysThatABackupLacksUnmigratedObjects(t *testing.T) {
@@ -584,7 +586,7 @@ func TestTheLastBackupWithALostKeyIsKept(t *testing.T) {
 	p.Stop(syscall.SIGTERM)
 
 	p = serve(datadir.NewSecrets().SealingKeys)
-	m.ctl(3, words("backup", "create", dir), "4 objects, uploads, access keys or targets cannot be decrypted", "INCOMPLETE")
+	m.ctl(3, words("backup", "create", dir), "4 objects, uploads, access keys, KMS key versions or targets cannot be decrypted", "INCOMPLETE")
 	m.ctl(3, words("backup", "create", dir), "Deleted the old backup 2")
 	m.ctl(3, words("backup", "verify", dir), "cannot be decrypted")
 	m.ctl(3, words("backup", "restore", dir, "--data-dir", filepath.Join(t.TempDir(), "keyless")), "cannot be decrypted")
