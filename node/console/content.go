@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -76,9 +78,31 @@ func (h *handler) checkReadable(w http.ResponseWriter, r *http.Request, s *sts.C
 // tryRead gets status 304 if a request may read its object. It sends a conditional GET, which reads
 // no data, because QingStor policies treat HEAD separately.
 func (h *handler) tryRead(w http.ResponseWriter, inner *http.Request) *relay {
-	inner.Method = http.MethodGet
-	inner.Header.Set("If-None-Match", "*")
-	inner.Header.Set("Range", "bytes=0-0") // looks up only the first part
+	const firstByte = "bytes=0-0" // looks up only the first part
+	response := h.probe(w, inner, http.MethodGet, http.Header{"If-None-Match": {"*"}, "Range": {firstByte}})
+	if response.status != http.StatusNotModified {
+		return response
+	}
+	// A KMS key is checked only when data is read, so read one byte of an object that has one.
+	head := h.probe(w, inner, http.MethodHead, nil).header
+	if m, _ := sse.FromHeader(head); !m.IsKMS() {
+		return response
+	}
+	header := http.Header{"Range": {firstByte}}
+	if head.Get("Content-Length") == "0" { // has no first byte
+		header = http.Header{"If-Match": {head.Get("ETag")}}
+	}
+	if read := h.probe(w, inner, http.MethodGet, header); read.status >= http.StatusBadRequest {
+		return read
+	}
+	return response
+}
+
+// probe sends a copy of a request with another method and more headers. Nothing reaches the client.
+func (h *handler) probe(w http.ResponseWriter, inner *http.Request, method string, header http.Header) *relay {
+	inner = inner.Clone(inner.Context())
+	inner.Method = method
+	maps.Copy(inner.Header, header)
 	response := newRelay(w, func(int, http.Header) bool { return false })
 	h.S3.ServeHTTP(response, inner)
 	return response

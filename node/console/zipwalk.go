@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -137,10 +138,13 @@ func (j *zipJob) walkFolder(prefix string, visit func(key string, folder bool) e
 	}
 }
 
+// omittedCodes are the errors besides status 403 for which a file is left out. InvalidRequest means SSE-C.
+var omittedCodes = []string{"NoSuchKey", "InvalidRequest", "KMS.DisabledException", "KMS.NotFoundException"}
+
 // omitIfRefused notes an error that affects only one key and would not go away on a retry. It returns any other.
 func (j *zipJob) omitIfRefused(key string, err error) error {
 	why, ok := errors.AsType[*refusal](err)
-	if !ok || why.status != http.StatusForbidden && why.Code != "NoSuchKey" && why.Code != "InvalidRequest" { // the last is SSE-C
+	if !ok || why.status != http.StatusForbidden && !slices.Contains(omittedCodes, why.Code) {
 		return err
 	}
 	j.omitted = append(j.omitted, omission{key, why.Message})
