@@ -28,6 +28,12 @@ const publicFact = (object, signal) => publicURL(object, signal).then(
   url => url && ['Public URL', el('div.object-key', el('span', url), copyButton(url, 'Copy public URL'))],
   () => ['Public URL', el('span.muted', 'Could not check whether this object is public.')]);
 
+function encryption(header) {
+  const algorithm = header('x-amz-server-side-encryption'), keyID = header('x-amz-server-side-encryption-aws-kms-key-id');
+  if (algorithm !== 'aws:kms') return algorithm ? 'SSE-S3 (AES-256)' : 'None';
+  return keyID ? ['SSE-KMS with the key ', el('code', userText(keyID))] : 'SSE-KMS with a key that you may not use, or that was deleted';
+}
+
 function properties({key}, {size: bytes, header, stored}, publicRow) {
   const optional = (label, name, show = userText) => header(name) && [label, show(header(name))];
   const expiry = header('x-amz-expiration')?.match(/expiry-date="([^"]+)"/)?.[1];
@@ -40,7 +46,7 @@ function properties({key}, {size: bytes, header, stored}, publicRow) {
     optional('ETag', 'ETag', etag => el('code', userText(etag.replaceAll('"', '')))),
     optional('Version ID', 'x-amz-version-id', id => el('code', id)),
     optional('Storage class', 'x-amz-storage-class'),
-    ['Encryption', header('x-amz-server-side-encryption') ? 'SSE-S3 (AES-256)' : 'None'],
+    ['Encryption', encryption(header)],
     optional('Retention', 'x-amz-object-lock-mode', mode =>
       [mode === 'COMPLIANCE' ? 'Compliance' : 'Governance', ' mode until ', isoTime(header('x-amz-object-lock-retain-until-date'))]),
     optional('Legal hold', 'x-amz-object-lock-legal-hold', hold => hold === 'ON' ? badge('On', 'warn') : 'Off'),
