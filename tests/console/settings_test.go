@@ -387,7 +387,7 @@ func (p settingsPage) testQingStor() {
 func (p settingsPage) testLimitedKey() {
 	key := p.s.newKey(admin.KeyRequest{BucketScope: admin.BucketScope{Bucket: p.bucket}})
 	p.signIn(p.s.console(1)+"#/settings?bucket="+p.bucket, key)
-	p.awaitText("Objects 0", "Only an administrator", "It needs versioning", "(SSE-S3). Access denied")
+	p.awaitText("Objects 0", "Only an administrator", "It needs versioning", "SSE-KMS. Access denied")
 	p.checkView("settings-limited")
 	p.click("Enable versioning")
 	p.click("Enable versioning")

@@ -1,4 +1,4 @@
-// Versioning, Object Lock and default encryption.
+// Versioning and Object Lock.
 
 import {s3} from '../../lib/api.js';
 import {formDialog} from '../../lib/dialog.js';
@@ -86,28 +86,3 @@ export function versioningSections(view) {
   ];
   return sections;
 }
-
-async function encryption(view, reload) {
-  const setting = await loadDocument(view, 'encryption');
-  if (child(setting.xml, 'Rule', 'ApplyServerSideEncryptionByDefault')) {
-    async function disable() {
-      await setting.save(''); // this also unblocks SSE-C
-      if (text(setting.xml, 'Rule', 'BlockedEncryptionTypes', 'EncryptionType') !== 'SSE-C') return;
-      const body = tag('ServerSideEncryptionConfiguration', tag('Rule', tag('BlockedEncryptionTypes', tag('EncryptionType', 'SSE-C'))));
-      await s3('PUT', {bucket: view.bucket, query: {encryption: ''}, body: String(body)});
-    }
-    return row(state('Enabled', 'good'), change('Disable encryption', reload, {
-      done: 'Default encryption disabled', danger: true, onSubmit: disable,
-      content: () => el('p', 'New objects are stored unencrypted unless the client asks for encryption. Encrypted objects stay encrypted.'),
-    }));
-  }
-  const rule = tag('Rule', tag('ApplyServerSideEncryptionByDefault', tag('SSEAlgorithm', 'AES256')));
-  return row(state('Off'), change('Enable encryption', reload, {
-    done: 'Default encryption enabled', onSubmit: () => setting.save(tag('ServerSideEncryptionConfiguration', rule)),
-    content: () => el('p', 'Existing objects stay as they are, and unfinished unencrypted uploads must start again. '
-      + 'Back up the server’s key-encryption key: without it, encrypted objects cannot be read.'),
-  }));
-}
-
-export const encryptionSection = view =>
-  section('Default encryption', 'Encrypt new objects with keys that the server manages (SSE-S3).', reload => encryption(view, reload));
