@@ -1,4 +1,4 @@
-// Access keys, users, groups and policies, and the explanation of a decision.
+// Access keys, users, groups, policies and KMS keys, and the explanation of a decision.
 
 import {el, fill} from '../../lib/dom.js';
 import {shellWord} from '../../lib/format.js';
@@ -7,6 +7,7 @@ import {empty, pageHeader, snippet, tabs} from '../../lib/ui.js';
 import explain, {explainCommand} from './explain.js';
 import groups from './groups.js';
 import keys from './keys.js';
+import kms from './kms.js';
 import policies from './policies.js';
 import users from './users.js';
 
@@ -15,12 +16,14 @@ const parts = new Map([
   ['users', ['Users', users]],
   ['groups', ['Groups', groups]],
   ['policies', ['Policies', policies]],
+  ['kms', ['KMS keys', kms]],
   ['explain', ['Why was this denied?', explain]],
 ]);
 
 function notPermitted({session, params}, tab) {
   const needs = tab === 'keys' ? 'admin:ManageOwnKeys or admin:ManageAccess' : 'admin:ManageAccess';
-  const title = {keys: 'You cannot manage access keys', explain: 'An administrator can explain this'}[tab] ?? `You cannot manage ${tab}`;
+  const title = {keys: 'You cannot manage access keys', kms: 'You cannot manage KMS keys', explain: 'An administrator can explain this'}[tab]
+    ?? `You cannot manage ${tab}`;
   const command = tab === 'explain' && explainCommand(params, session);
   const help = command ? [
     el('p', 'Send your administrator this command. It shows which policy decides the request:'), snippet(command, 'Copy command'),
