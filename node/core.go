@@ -157,7 +157,9 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
 	})
 	minioKey, _, _ := strings.Cut(cfg.MinIOKMSSecretKey, ":")
-	c.kms = kms.New(kms.Config{Registry: c.registry, Ring: c.ring, Transit: c.transit, MinIOKey: minioKey, Now: cfg.Now, Logger: c.log})
+	c.kms = kms.New(kms.Config{
+		Registry: c.registry, Ring: c.ring, Transit: c.transit, MinIOKey: minioKey, External: provision.ExternalKMSKeys(cfg.Provision), Now: cfg.Now, Logger: c.log,
+	})
 	c.objects = object.New(object.Config{
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.Avoid.Add, GiveUp: c.driveManager.AbandonIfHung, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
@@ -189,7 +191,7 @@ func (c *core) createManagement() {
 	cfg := c.cfg
 	consoleURL, s3URL, _ := cfg.publicURLs() // Config.Validate has already checked the URLs
 	naming := configured.NamingRegistry{Raft: c.registry, Hosts: cfg.hosts()}
-	provisioner := provision.Service{Registry: naming, Now: cfg.Now}
+	provisioner := provision.Service{Registry: naming, Now: cfg.Now, KMS: c.kms}
 	c.manager = &manage.Operator{
 		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,
 		FeedLimits: feed.Limits{Bucket: int64(cfg.FeedBucketLimit), Total: int64(cfg.FeedTotalLimit)},
@@ -206,7 +208,7 @@ func (c *core) createManagement() {
 	})
 	c.status = status.NewCluster(c.reporter, status.ClusterConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
-		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, Configured: c.configured, Manager: c.manager, Objects: c.objects,
+		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events,
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
 	})

@@ -107,9 +107,18 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The named nodes lack a key-encryption key that SSE-S3 objects, access keys or the credentials of targets were encrypted with."
+          summary: "The named nodes lack a key-encryption key that SSE-S3 objects, KMS keys, access keys or the credentials of targets were encrypted with."
           description: "Impact: requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either. Fix: add the key to sealing_keys, or restore secrets.json, and restart the node. If sealing_keys was not set, list the keys in secrets.json first, because the setting overrides them. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again."
           runbook: docs/reference/health-codes.md#encryption_key_missing
+      - alert: PartstoreKmsUnavailable
+        expr: max by (job) (max_over_time(partstore_finding{code="kms_unavailable",severity="critical"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Vault or OpenBao does not decrypt a KMS key for the named nodes. The message names the key and the cause."
+          description: "Impact: downloads and uploads with this key get 503 from those nodes. Other objects and sign-ins are not affected. Fix: fix the cause: start or unseal the server, renew the node's credentials, or restore the transit key and its policy. The nodes retry automatically. Restart a node only if you change its vault_address or another setting. If the key is no longer needed, run partctl kms disable NAME."
+          runbook: docs/reference/health-codes.md#kms_unavailable
       - alert: PartstoreBucketRestoreStalled
         expr: max by (job) (max_over_time(partstore_finding{code="bucket_restore_stalled",severity="critical"}[2m])) > 0
         for: 3m

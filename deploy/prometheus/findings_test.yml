@@ -218,6 +218,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
+  - name: kms_unavailable, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="kms_unavailable",severity="critical",job="partstore",instance="node1"}'
+        values: '1x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 1}]
+  - name: kms_unavailable, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="kms_unavailable",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x4'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 4m
+        exp_samples: [{value: 0}]
   - name: bucket_restore_stalled, critical, lasts
     interval: 1m
     input_series:

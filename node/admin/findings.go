@@ -86,6 +86,7 @@ const (
 	ReasonRestoreHold         = "restore_hold"
 	ReasonGCPaused            = "gc_paused"
 	ReasonKeyMissing          = "encryption_key_missing"
+	ReasonKMSUnavailable      = "kms_unavailable"
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
@@ -252,12 +253,20 @@ var findings = []finding{
 	},
 	{
 		code: ReasonKeyMissing, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
-		means: "the named nodes lack a key-encryption key that SSE-S3 objects, access keys or the credentials of targets were encrypted with",
+		means: "the named nodes lack a key-encryption key that SSE-S3 objects, KMS keys, access keys or the credentials of targets were encrypted with",
 		risk:  "requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either",
 		do:    "add the key to `sealing_keys`, or restore `secrets.json`, and restart the node. If `sealing_keys` was not set, list the keys in `secrets.json` first, because the setting overrides them. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again",
 		found: func(s *Status) string { return s.Upkeep.KeysMissing.message("a key-encryption key is missing") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.KeysMissing.nodes() },
 		cure:  askDoctor,
+	},
+	{
+		code: ReasonKMSUnavailable, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
+		means: "Vault or OpenBao does not decrypt a KMS key for the named nodes. The message names the key and the cause",
+		risk:  "downloads and uploads with this key get 503 from those nodes. Other objects and sign-ins are not affected",
+		do:    "fix the cause: start or unseal the server, renew the node's credentials, or restore the transit key and its policy. The nodes retry automatically. Restart a node only if you change its `vault_address` or another setting. If the key is no longer needed, run `partctl kms disable NAME`",
+		found: func(s *Status) string { return s.Upkeep.KMSUnavailable.message("a KMS key is unavailable") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.KMSUnavailable.nodes() },
 	},
 	{
 		code: ReasonBucketRestoreStalled, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,

@@ -107,6 +107,9 @@ type Node struct {
 	// MissingKeys are the IDs of key-encryption keys that records need and the node lacks.
 	MissingKeys []string `json:"missing_keys,omitempty"`
 
+	// KMSProblems names the first KMS keys that Vault or OpenBao does not decrypt for the node, with the causes.
+	KMSProblems string `json:"kms_problems,omitempty"`
+
 	// OverdueTasks names the background tasks that are far behind their schedule.
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 

@@ -17,6 +17,7 @@ type Upkeep struct {
 	RestoreHolds         Lapses `json:"restore_holds,omitempty"`
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
+	KMSUnavailable       Lapses `json:"kms_unavailable,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
 	PartsLost            Lapses `json:"parts_lost,omitempty"`
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
@@ -47,6 +48,7 @@ func (u *Upkeep) Add(n Node) {
 	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
+	u.KMSUnavailable.addIf(n.KMSProblems != "", n, n.KMSProblems)
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
 	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))

@@ -31,7 +31,11 @@ type bucketPlan struct {
 func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 	p := &bucketPlan{Bucket: b, owner: userID(cmp.Or(b.Owner, identity.Root))}
 	it := item{Item: b.Item, id: bucketID(b.Name), needs: []metadata.ProvisionID{p.owner}, merge: p.merge}
-	it.encrypted = b.Encryption != nil && *b.Encryption
+	if m := encryptionOf(b); m != nil && m.IsKMS() {
+		it.encryptionNeeds = metadata.Version9
+	} else if m != nil && m.Encrypts() {
+		it.encryptionNeeds = metadata.Version8
+	}
 	if !object.IsBucketName(b.Name) {
 		return it, errors.New("invalid bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end")
 	}

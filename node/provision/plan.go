@@ -31,8 +31,9 @@ type item struct {
 
 	needs []metadata.ProvisionID // must exist
 	reads []metadata.ProvisionID // may exist
+	sees  []metadata.ProvisionID // may exist, and may have a conflict
 
-	encrypted bool // a bucket that must not be created without its encryption
+	encryptionNeeds metadata.Version // for a bucket that must not be created without its encryption; otherwise 0
 
 	// merge returns what the item should be, given its current state. An error is a conflict.
 	merge func(*edit) (metadata.ProvisionItem, error)
@@ -42,12 +43,16 @@ type item struct {
 type edit struct {
 	state map[metadata.ProvisionID]metadata.Provisioned
 	id    metadata.ProvisionID
+	line  int
 	now   time.Time
+	kms   KMS // nil while the document is compiled
 
 	fields  []string // that differ
 	note    string
 	creates bool // a setting that the bucket did not have
 	review  review
+	// hazard is a conflict, except for a starting node, which reports it and still writes the item.
+	hazard error
 }
 
 // current returns a copy of an item, or fallback if it does not exist.
@@ -100,6 +105,7 @@ func Compile(d *manifest.Document, keys *iam.Service) (*Plan, error) {
 		add(&c, "quota", usersWithQuota(d.Users), c.userQuota),
 		add(&c, "role", d.Roles, c.role),
 		add(&c, "target", d.Targets, c.target),
+		add(&c, "kms_key", d.KMSKeys, c.kmsKey),
 		add(&c, "bucket", d.Buckets, c.bucket),
 		c.settings(),
 		add(&c, "key", d.Keys, c.key),
@@ -134,7 +140,7 @@ func (it item) invalid(err error) error {
 func (c *compiler) contradictions() (errs []error) {
 	state := map[metadata.ProvisionID]metadata.Provisioned{}
 	for _, it := range c.items {
-		row, err := it.merge(&edit{state: state, id: it.id, now: time.Now(), review: review{warnings: &c.Warnings}})
+		row, err := it.merge(&edit{state: state, id: it.id, line: it.Line, now: time.Now(), review: review{warnings: &c.Warnings}})
 		if err != nil {
 			errs = append(errs, it.invalid(err))
 			continue
@@ -147,7 +153,7 @@ func (c *compiler) contradictions() (errs []error) {
 // ids returns every item that the plan reads.
 func (p *Plan) ids() (ids []metadata.ProvisionID) {
 	for _, it := range p.items {
-		ids = append(append(append(ids, it.id), it.needs...), it.reads...)
+		ids = append(append(ids, it.id), slices.Concat(it.needs, it.reads, it.sees)...)
 	}
 	return ids
 }

@@ -30,6 +30,7 @@ type nameChecker interface {
 type Service struct {
 	Registry Registry
 	Now      func() time.Time
+	KMS      KMS // needed only to create KMS keys
 }
 
 // Preview returns what Apply would do.
@@ -61,7 +62,10 @@ func (s Service) Converge(ctx context.Context, p *Plan) (written []admin.Provisi
 			problems = append(problems, fmt.Sprintf("%s %q: %s", it.Kind, it.Name, it.Note))
 		}
 	}
-	return written, problems, err
+	if err == nil && r.keyFailed {
+		err = ErrKeyService
+	}
+	return written, append(problems, r.hazards...), err
 }
 
 // mode says which items a run writes.
@@ -83,6 +87,11 @@ type run struct {
 	state     map[metadata.ProvisionID]metadata.Provisioned // includes what a preview would write
 	conflicts map[metadata.ProvisionID]bool
 	result    admin.Provisioned
+
+	// These are used only by Converge.
+	hazards     []string  // see edit.hazard
+	keyFailed   bool      // see ErrKeyService
+	keyDeadline time.Time // see keyServiceTime
 }
 
 func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
@@ -140,6 +149,14 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 			r.state[it.id] = metadata.Provisioned{Item: row}
 			return outcome, nil
 		}
+		if key, ok := row.(*metadata.KMSKey); ok && was.Item == nil {
+			if err := r.addVersion(ctx, key); err != nil && r.mode == byRevision {
+				r.keyFailed = true
+				return conflict(it, err), nil
+			} else if err != nil {
+				return outcome, err
+			}
+		}
 		err := r.Registry.Provision(ctx, was, r.result.Revision, row)
 		switch {
 		case err == nil:
@@ -166,7 +183,7 @@ var refusals = []error{
 
 // decide returns the row to write, or nil, and the outcome that writing it has.
 func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
-	was, e := r.state[it.id], edit{state: r.state, id: it.id, now: r.Now(), review: review{r.Registry, &r.result.Warnings}}
+	was, e := r.state[it.id], edit{state: r.state, id: it.id, line: it.Line, now: r.Now(), kms: r.KMS, review: review{r.Registry, &r.result.Warnings}}
 	due := was.Revision < r.result.Revision
 	outcome := admin.ProvisionedItem{Kind: it.kind, Name: it.Name}
 	if was.Item == nil && !due && r.mode == byRevision {
@@ -176,12 +193,17 @@ func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 	if v := it.id.Kind.Since(); r.Registry.Require(v) != nil {
 		return nil, conflict(it, errors.New("it needs a finished upgrade; see partctl upgrade status"))
 	}
-	if it.encrypted && was.Item == nil && r.Registry.Require(metadata.Version8) != nil {
+	if it.encryptionNeeds != 0 && was.Item == nil && r.Registry.Require(it.encryptionNeeds) != nil {
 		return nil, conflict(it, errors.New("its encryption needs a finished upgrade; see partctl upgrade status"))
 	}
 	row, err := it.merge(&e)
 	if err == nil {
 		err = r.checkReferences(it)
+	}
+	if err == nil && r.mode != byRevision {
+		err = e.hazard
+	} else if err == nil && e.hazard != nil {
+		r.hazards = slices.Compact(append(r.hazards, fmt.Sprintf("%s %q: %v", it.kind, it.Name, e.hazard)))
 	}
 	switch outcome.Note = e.note; {
 	case err != nil:

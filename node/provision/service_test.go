@@ -77,7 +77,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, v metadata.Version) fixture {
 	f := fixture{T: t, registry: metadatatest.New(t, v), iam: keySettings(t)}
-	f.Service, f.iam.Registry = Service{f.registry, time.Now}, f.registry
+	f.Service, f.iam.Registry = Service{Registry: f.registry, Now: time.Now}, f.registry
 	return f
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/identity"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -17,7 +18,7 @@ import (
 // manifest.Bucket, a row here, and a function that stores it.
 func (c *compiler) settings() []error {
 	return slices.Concat(
-		addSetting(c, "encryption", metadata.SettingEncryption, func(b manifest.Bucket) *bool { return b.Encryption }, c.encryption),
+		addSetting(c, "encryption", metadata.SettingEncryption, encryptionOf, c.encryption),
 		addSetting(c, "lifecycle", metadata.SettingLifecycle, func(b manifest.Bucket) *[]byte { return b.Lifecycle }, lifecycle),
 		addSetting(c, "notifications", metadata.SettingNotification, func(b manifest.Bucket) *[]manifest.Notification { return b.Notifications }, notifications),
 		addSetting(c, "replication", metadata.SettingReplication, func(b manifest.Bucket) *[]manifest.Replication { return b.Replication }, replication),
@@ -27,7 +28,7 @@ func (c *compiler) settings() []error {
 
 // setting is what the document says about one setting of a bucket. The zero value removes it.
 type setting struct {
-	needs []metadata.ProvisionID
+	needs, sees []metadata.ProvisionID
 	// store replaces the current document in row by the one that the bucket should have.
 	store func(e *edit, row *metadata.BucketDocument) error
 }
@@ -37,7 +38,7 @@ func addSetting[T any](c *compiler, kind string, name metadata.Setting, field fu
 	buckets := slices.DeleteFunc(slices.Clone(c.buckets), func(b manifest.Bucket) bool { return field(b) == nil })
 	return add(c, kind, buckets, func(b manifest.Bucket) (item, error) {
 		s, unset := compile(*field(b)), metadata.BucketDocument{Bucket: b.Name, Setting: name}
-		it := item{Item: b.Item, id: unset.ProvisionID(), needs: append(s.needs, bucketID(b.Name))}
+		it := item{Item: b.Item, id: unset.ProvisionID(), needs: append(s.needs, bucketID(b.Name)), sees: s.sees}
 		it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 			row, _ := current(e, e.id, unset)
 			was := row.Document
@@ -65,15 +66,18 @@ func withoutCode(err error) error {
 	return err
 }
 
-func (c *compiler) encryption(enabled bool) setting {
-	if !enabled {
+func (c *compiler) encryption(m sse.Mode) setting {
+	if !m.Encrypts() {
 		return setting{}
+	}
+	if m.IsKMS() {
+		return kmsEncryption(m)
 	}
 	return setting{store: func(_ *edit, row *metadata.BucketDocument) (err error) {
 		if c.keys.Ring.First() == "" {
 			return errors.New("encryption needs a key-encryption key; set sealing_keys (PARTSTORE_SEALING_KEYS), the same on every node")
 		}
-		if len(row.Document) == 0 { // all documents have the same effect
+		if metadata.ReadEncryption(row.Document).Algorithm != sse.S3 { // all SSE-S3 documents have the same effect
 			row.Document, err = s3.StoredEncryption()
 		}
 		return err

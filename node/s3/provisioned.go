@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
@@ -97,6 +98,11 @@ func StoredLifecycle(body, was []byte, now time.Time) ([]byte, error) {
 // StoredEncryption returns the stored form of default encryption with SSE-S3.
 func StoredEncryption() ([]byte, error) {
 	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
+}
+
+// StoredKMSEncryption returns the stored form of default encryption with SSE-KMS. keyID is "" for the default key.
+func StoredKMSEncryption(keyID string) ([]byte, error) {
+	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(sse.KMS), KeyID: keyID}}))
 }
 
 // CheckObjectTags validates the tags that a rule selects objects by.

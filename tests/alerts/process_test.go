@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -75,6 +76,7 @@ var inProcess = []scenario{
 	{"the registry of a single node is damaged", "RegistryDamaged!", damagedLoneRegistry},
 	{"a recovered registry is not released", "RestoreHold", recoveredRegistry},
 	{"a node starts with another key-encryption key", "EncryptionKeyMissing!", otherSealingKey},
+	{"the key service is sealed", "KmsUnavailable!", sealedKeyService},
 	{"a node starts from yesterday's disk", "RegistrySplit!", yesterdaysDisk},
 	{"a certificate ends in ten days", "CertificateExpires", func(x *trial) func() {
 		return otherCertificate(x, testcert.New(x, 10*24*time.Hour))
@@ -378,6 +380,14 @@ func otherSealingKey(x *trial) func() {
 	}
 	restart(true)
 	return func() { restart(false) }
+}
+
+func sealedKeyService(x *trial) func() {
+	vault := transittest.New(x)
+	x.nodes(1, func(cfg *node.Config) { cfg.Vault = vault.Config() })
+	x.partctl("kms", "create", "invoices", "--transit", vault.CreateKey("partstore").String())
+	vault.SetDown(true)
+	return func() { vault.SetDown(false) }
 }
 
 // Nodes 1 and 2 acknowledge a bucket. Node 2 forgets it, and goes on with node 3.

@@ -25,8 +25,8 @@ const (
 
 // provision applies the provisioning document and then calls serveClients. It calls serveClients even if some
 // items cannot be applied, because an item may need a newer cluster version, and waiting for that version would
-// block a rolling upgrade. provision then applies the document again whenever the registry has changed, until ctx
-// is done.
+// block a rolling upgrade. provision then applies the document again whenever the registry has changed or a KMS key
+// is still to be created, until ctx is done.
 func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	plan, err := provision.Compile(ap.cfg.Provision, ap.cfg.IAM)
 	if err != nil {
@@ -35,7 +35,10 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	for _, warning := range plan.Warnings {
 		ap.cfg.Logger.Warn("the provisioning document may have a mistake", "warning", warning)
 	}
-	for ap.converge(ctx, plan) != nil {
+	for {
+		if err := ap.converge(ctx, plan); err == nil || errors.Is(err, provision.ErrKeyService) {
+			break
+		}
 		if tick.Sleep(ctx, calls.StartRetry) != nil {
 			return nil
 		}
@@ -52,7 +55,8 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 
 // converge applies plan, the compiled document. It writes each item that is missing from the registry, or that was
 // last written from an older revision of the document. It saves a summary of the remaining differences, which
-// Problems returns. It returns an error only if ctx is done or the caller should retry (see registryIsStarting).
+// Problems returns. It returns an error only if ctx is done or the caller should retry (see registryIsStarting
+// and provision.ErrKeyService).
 func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	topology, _ := ap.cfg.Registry.LocalTopology()
 	written, problems, err := ap.cfg.Provisioner.Converge(ctx, plan)
@@ -64,14 +68,14 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 		return ctx.Err()
 	case ap.registryIsStarting(err, topology):
 		return err
-	case err != nil:
-		problems = append([]string{err.Error()}, problems...)
+	case err != nil && !errors.Is(err, provision.ErrKeyService):
+		problems, err = append([]string{err.Error()}, problems...), nil
 	}
 	finding := summarizeProblems(plan.Revision, problems)
 	if old := ap.finding.Swap(&finding); finding != "" && (old == nil || *old != finding) {
 		ap.cfg.Logger.Warn("the provisioning document differs from the registry", "revision", plan.Revision, "problems", strings.Join(problems, "; "))
 	}
-	return nil
+	return err
 }
 
 // registryIsStarting reports whether a write that failed with err may succeed soon. The second argument is the

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/sse"
@@ -41,6 +42,9 @@ type Config struct {
 	// MinIOKey is the name in MINIO_KMS_SECRET_KEY, or "". Clients that come from MinIO expect a key with this name
 	// to exist, to be the default, and to be usable by anyone who may access the object.
 	MinIOKey string
+	// External names the keys that provisioning creates in the key service. A built-in key among them is never
+	// created on first use, which would make it a local key.
+	External []string
 	Now      func() time.Time
 	Logger   *slog.Logger
 }
@@ -113,6 +117,9 @@ func (k *Keys) DefaultKey() string {
 // createBuiltin creates a key that clients expect to exist, when it is first used. It returns ErrKMSKeyNotFound
 // for any other name.
 func (k *Keys) createBuiltin(ctx context.Context, name string) (*metadata.KMSKey, error) {
+	if slices.Contains(k.cfg.External, name) {
+		return nil, metadata.ErrKMSKeyNotFound
+	}
 	key := metadata.KMSKey{Name: name}
 	switch name {
 	case k.cfg.MinIOKey:

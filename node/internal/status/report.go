@@ -2,7 +2,9 @@ package status
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -11,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/holds"
+	"github.com/partstore/partstore/node/internal/kms"
 )
 
 // Report is a node's description of its own state. Nodes request it from each other as JSON, and combine the
@@ -60,6 +63,7 @@ type Report struct {
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	MissingKeys   []string  `json:"missing_keys,omitempty"`
+	KMSProblems   string    `json:"kms_problems,omitempty"`
 
 	Provisioning string `json:"provisioning,omitempty"`
 
@@ -106,6 +110,7 @@ func (cl *Cluster) Own() Report {
 	}
 	s.RestoreHold = s.RestoreHold || holds.VersionsHeld(cl.open.Registry)
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
+	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
 	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubStatus(), admin.Lifecycle(cl.open.Lifecycle.Status())
@@ -116,6 +121,20 @@ func (cl *Cluster) Own() Report {
 		s.OverdueTasks = cl.open.Background.OverdueTasks()
 	}
 	return s
+}
+
+// summarizeKMS returns one line with the first problems. Names are in double quotes, so that a support bundle hides
+// them.
+func summarizeKMS(problems []kms.Problem) string {
+	const listed = 3
+	var lines []string
+	for _, p := range problems[:min(len(problems), listed)] {
+		lines = append(lines, fmt.Sprintf("key %q: %v", p.Key, p.Err))
+	}
+	if more := len(problems) - listed; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(lines, "; ")
 }
 
 // Spaces returns, for each drive, the name of the file system or storage pool that provides its free space. Drives

@@ -28,6 +28,7 @@ import (
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/events"
 	"github.com/partstore/partstore/node/internal/keycheck"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/internal/manage"
 	"github.com/partstore/partstore/node/internal/membership"
 	"github.com/partstore/partstore/node/internal/servers"
@@ -80,6 +81,7 @@ type ClusterConfig struct {
 	Load       *clientload.Monitor
 	Clock      *clock.Clock
 	Keys       *keycheck.Scanner
+	KMS        *kms.Keys
 	Configured *configured.Applier
 	Manager    *manage.Operator
 	Objects    *object.Service

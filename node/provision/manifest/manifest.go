@@ -31,6 +31,7 @@ type Document struct {
 	Users     []User
 	Roles     []Role
 	Targets   []Target
+	KMSKeys   []KMSKey
 	Buckets   []Bucket
 	Keys      []Key
 }
@@ -106,6 +107,9 @@ type Bucket struct {
 	Notifications   *[]Notification
 	Replication     *[]Replication
 	Website         *Website
+
+	// KMSKey is the key ID if Encryption is SSE-KMS, and "" for the default key. It is nil for SSE-S3.
+	KMSKey *string
 }
 
 // Key is an access key. Its name is the access key ID.

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/units"
 )
 
@@ -35,6 +36,7 @@ func Parse(text string, src Source) (*Document, error) {
 		"users":     section(&d.Users, readUser),
 		"roles":     section(&d.Roles, readRole),
 		"targets":   section(&d.Targets, readTarget),
+		"kms_keys":  namedSection(&d.KMSKeys, readKMSKey, sse.CheckKeyName),
 		"buckets":   section(&d.Buckets, readBucket),
 		"keys":      section(&d.Keys, readKey),
 	})
@@ -62,6 +64,18 @@ func (v value) revision() uint64 {
 }
 
 func section[T any](items *[]T, read func(Item, value) T) func(value) {
+	return namedSection(items, read, checkItemName)
+}
+
+func checkItemName(name string) error {
+	if !printableName.MatchString(name) {
+		return errors.New("a name must have 1 to 128 ASCII letters, digits or characters of +=,.@_- and be followed by a colon and a space")
+	}
+	return nil
+}
+
+// namedSection is section with its own rule for names.
+func namedSection[T any](items *[]T, read func(Item, value) T, checkName func(string) error) func(value) {
 	return func(v value) {
 		if v.node.Kind == yaml.SequenceNode {
 			v.node = v.byName()
@@ -71,8 +85,8 @@ func section[T any](items *[]T, read func(Item, value) T) func(value) {
 			case v.items == MaxItems+1:
 				member.fail("the document has more than %d items", MaxItems)
 			case v.items > MaxItems:
-			case !printableName.MatchString(name):
-				member.fail("a name must have 1 to 128 ASCII letters, digits or characters of +=,.@_- and be followed by a colon and a space")
+			case checkName(name) != nil:
+				member.fail("%v", checkName(name))
 			default:
 				*items = append(*items, read(Item{name, member.line}, member))
 			}
@@ -212,7 +226,7 @@ func readBucket(item Item, v value) Bucket {
 
 		"cors":          optional(&b.CORS, value.cors),
 		"lifecycle":     optional(&b.Lifecycle, value.lifecycle),
-		"encryption":    optional(&b.Encryption, value.encryption),
+		"encryption":    func(v value) { v.encryption(&b) },
 		"notifications": optional(&b.Notifications, rules(readNotification)),
 		"replication":   optional(&b.Replication, rules(readReplication)),
 		"website":       optional(&b.Website, value.website),

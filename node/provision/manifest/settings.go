@@ -45,18 +45,6 @@ func rules[T any](read func(value) T) func(value) []T {
 	}
 }
 
-func (v value) encryption() bool {
-	text := v.text()
-	if slices.Contains([]string{"sse-s3", "aes256"}, strings.ToLower(text)) {
-		return true
-	}
-	enabled, err := units.ParseBool(text)
-	if err != nil && text != "" && !isNone(text) {
-		v.fail("expected true, sse-s3 or false; SSE-KMS is not supported")
-	}
-	return enabled
-}
-
 func (v value) cors() []byte { return v.s3Rules("CORSConfiguration", "CORSRule", readCORSRule) }
 
 func readCORSRule(v value) element {
