@@ -95,7 +95,7 @@ func (v value) shown() string {
 	switch {
 	case v.text == "":
 		return "-"
-	case v.secret, strings.Contains(v.text, "PRIVATE KEY-----"): // given in place of its path
+	case v.secret, strings.Contains(v.text, "PRIVATE KEY-----"), v.misplacesVaultSecret(): // given in place of its path
 		return "(hidden)"
 	default:
 		return v.text

@@ -12,7 +12,8 @@ func (c *serveConfig) recordOrigin(v value) {
 		c.node.SettingsFile = fullPath(v.settingsFile)
 	}
 	for _, u := range v.usedPaths() {
-		if !u.write {
+		// A backup with Vault credentials would give its reader the keys that are meant to stay outside it.
+		if !u.write && !isVaultCredential(v.key) {
 			c.recordFile(u.path)
 		}
 	}

@@ -21,7 +21,8 @@ const minElectionTimeout = 5 * time.Millisecond
 // changes nothing and takes none of the node's ports, because the node may be running.
 func checkStartup(c node.Config) (warnings []string, err error) {
 	c = c.WithDefaults()
-	errs := []error{checkListeners(c)}
+	warnings, err = checkVault(c.Vault)
+	errs := []error{checkListeners(c), err}
 	for _, s := range []struct {
 		key, text string
 		limit     int
@@ -34,7 +35,7 @@ func checkStartup(c node.Config) (warnings []string, err error) {
 		errs = append(errs, fmt.Errorf("election_timeout %s is shorter than %s", c.ElectionTimeout, minElectionTimeout))
 	}
 	if c.DataDir == "" {
-		return nil, errors.Join(errs...)
+		return warnings, errors.Join(errs...)
 	}
 	if _, err := datadir.Load(c.DataDir, ""); err != nil && !errors.Is(err, syscall.ENOTDIR) { // no setting would fix it
 		warnings = append(warnings, fmt.Sprintf("the node will not start until its data directory is repaired: %v", err))
