@@ -35,6 +35,7 @@ func TestAccessCommands(t *testing.T) {
 		{"policy files", testPolicyFiles}, {"explain agrees with requests", testExplainAgrees}, {"explain output", testExplainOutput},
 		{"providers and roles", testProvidersAndRoles}, {"targets", testTargets},
 		{"import from MinIO", testUserImport}, {"keys of a disabled user", testKeysOfADisabledUser},
+		{"KMS keys", testKMSKeys},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(realNode{t, cluster}) })
 	}
