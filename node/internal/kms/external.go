@@ -111,11 +111,11 @@ func (s *externalSecrets) failure(id sse.VersionID) error {
 	return nil
 }
 
-// dropExpired removes expired secrets from memory. It keeps errors, which the health check reports.
+// dropExpired removes expired secrets from memory. It keeps errors longer, because Problems reports them.
 func (s *externalSecrets) dropExpired() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.entries, func(_ sse.VersionID, e *externalSecret) bool {
-		return e.call == nil && e.err == nil && time.Now().After(e.expires)
+		return e.call == nil && time.Now().After(e.expires) && (e.err == nil || time.Since(e.expires) > time.Hour)
 	})
 }

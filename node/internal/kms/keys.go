@@ -162,11 +162,13 @@ func (k *Keys) Visible(ctx context.Context, m sse.Mode) bool {
 // Revoked returns an error if the key of m, which the user was able to use, has since been disabled, deleted or
 // taken from the user. It does not wait for the registry, so a download survives the loss of the quorum.
 func (k *Keys) Revoked(ctx context.Context, m sse.Mode) error {
-	key, err := k.cfg.Registry.LocalKMSKey(m.KeyName())
-	if err != nil {
+	switch key, err := k.cfg.Registry.LocalKMSKey(m.KeyName()); {
+	case err == nil:
+		return usable(ctx, key)
+	case errors.Is(err, metadata.ErrKMSKeyNotFound):
 		return err
 	}
-	return usable(ctx, key)
+	return nil // the registry cannot be read now, which ends no other download either
 }
 
 func unavailable(key *metadata.KMSKey, cause error) error {
