@@ -58,7 +58,7 @@ func serviceToJoin(cmd *cobra.Command, environ []string) *service {
 	return s
 }
 
-func samePath(a, b string) bool { return fullPath(a) == fullPath(b) || sameFile(a, b) }
+func samePath(a, b string) bool { return fullPath(a) == fullPath(b) || vfs.SameFile(a, b) }
 
 // join makes the service a member of the cluster. It can be repeated after any failure.
 func (s *service) join(cmd *cobra.Command, environ []string, address, token string) error {

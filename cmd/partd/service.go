@@ -92,13 +92,7 @@ func readEnvironmentFile(path string) (environ []string, _ error) {
 
 // reads reports whether there is a service, and path is its settings file.
 func (s *service) reads(path string) bool {
-	return s != nil && sameFile(settingsPath(s.flags, s.environ), path)
-}
-
-func sameFile(a, b string) bool {
-	one, errOne := os.Stat(a)
-	other, errOther := os.Stat(b)
-	return errOne == nil && errOther == nil && os.SameFile(one, other)
+	return s != nil && vfs.SameFile(settingsPath(s.flags, s.environ), path)
 }
 
 // stopped is false for a service that is about to be restarted.

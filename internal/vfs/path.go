@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 )
@@ -20,4 +21,11 @@ func Resolve(path string) string {
 		return filepath.Join(Resolve(up), filepath.Base(path))
 	}
 	return path
+}
+
+// SameFile reports whether two paths of the real file system lead to the same existing file.
+func SameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -51,7 +52,7 @@ func (t *Takeover) free(ctx context.Context, discard bool) error {
 		_ = os.Remove(filepath.Join(t.cfg.DataDir, datadir.TakeoverList)) // the next verification replaces it
 		return err
 	}
-	t.signal()
+	tick.Wake(t.wake)
 	return nil
 }
 
@@ -116,7 +117,7 @@ func (t *Takeover) restartFree() error {
 	err := t.update(func(s *state) {
 		s.Phase, s.Refusal = "", "nothing was deleted, because the volume may have changed after the verification; repeat the command"
 	})
-	t.signal()
+	tick.Wake(t.wake)
 	return err
 }
 

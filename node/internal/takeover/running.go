@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 func systemPath(dir string, names ...string) string {
@@ -57,7 +58,7 @@ func refuseRunningMinIO(dir string) error {
 func servesVolume(process, dir string) bool {
 	// The link names the real program, so it is not minio for a partd that was started under that name.
 	program, err := os.Readlink(filepath.Join(process, "exe"))
-	if err != nil || !strings.HasPrefix(filepath.Base(program), "minio") || sameFile(filepath.Join(process, "exe"), "/proc/self/exe") {
+	if err != nil || !strings.HasPrefix(filepath.Base(program), "minio") || vfs.SameFile(filepath.Join(process, "exe"), "/proc/self/exe") {
 		return false
 	}
 	line, _ := os.ReadFile(filepath.Join(process, "cmdline")) // empty if the process has ended
@@ -67,12 +68,6 @@ func servesVolume(process, dir string) bool {
 		if filepath.IsAbs(arg) {
 			base = "/root"
 		}
-		return arg != "" && sameFile(process+base+arg, dir)
+		return arg != "" && vfs.SameFile(process+base+arg, dir)
 	})
-}
-
-func sameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

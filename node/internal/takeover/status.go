@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/calls"
@@ -121,20 +122,13 @@ func (t *Takeover) request(request string) (refused error) {
 			t.verified, t.problem = admin.Volume{}, ""
 		}
 	})
-	if t.signal(); err != nil {
+	if tick.Wake(t.wake); err != nil {
 		return err
 	}
 	return refused
 }
 
 // signal makes Run take its next step at once.
-func (t *Takeover) signal() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
-
 const (
 	progressInterval = 30 * time.Second
 	maxLogged        = 20 // failures or differences of one bucket
