@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"net/http"
@@ -106,6 +108,22 @@ func TestAnExternalKeyStaysOutsideAndItsOutageCostsOnlyItsObjects(t *testing.T) 
 	}
 }
 
+// discardBodies reads each response without keeping it, because collecting that garbage would dominate a download.
+type discardBodies struct{}
+
+func (discardBodies) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	_, err = io.Copy(io.Discard, resp.Body)
+	if err := errors.Join(err, resp.Body.Close()); err != nil {
+		return nil, err
+	}
+	resp.Body = http.NoBody
+	return resp, nil
+}
+
 // BenchmarkSSEKMS compares SSE-KMS with SSE-S3 on one node. Each iteration sends one request of each kind, in random
 // order, so that all see the same noise. The ratios are of the total time, which includes calls to the key service.
 func BenchmarkSSEKMS(b *testing.B) {
@@ -113,6 +131,8 @@ func BenchmarkSSEKMS(b *testing.B) {
 	login := vault.Config()
 	c := testcluster.Start(b, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.Vault = login })
 	createKMSKeys(b, c, vault)
+	client := c.S3(1)
+	client.HTTP = &http.Client{Transport: discardBodies{}}
 	kinds := []string{"s3", "local", "vault"}
 	for _, size := range []int{4 << 10, 16 << 20} {
 		for _, method := range []string{http.MethodPut, http.MethodGet} {
@@ -123,7 +143,7 @@ func BenchmarkSSEKMS(b *testing.B) {
 					if method == http.MethodGet {
 						body, header = "", nil
 					}
-					_, err := c.S3(1).OK(b.Context(), method, "/"+bucket+"/"+kind, body, header...)
+					_, err := client.OK(b.Context(), method, "/"+bucket+"/"+kind, body, header...)
 					c.Must(err)
 				}
 				for _, kind := range kinds {
