@@ -25,8 +25,8 @@ func (c *call) getObject(ctx context.Context) error {
 	if err := c.unlock(o, ownKey); err != nil {
 		return err
 	}
-	wanted, done, err := c.describe(ctx, o.Info(), o)
-	if done || err != nil {
+	wanted, describe, err := c.evaluate(ctx, o.Info(), o)
+	if describe == nil {
 		return err
 	}
 	body, err := o.Range(ctx, wanted.Offset, wanted.Length)
@@ -34,6 +34,7 @@ func (c *call) getObject(ctx context.Context) error {
 		return err
 	}
 	defer body.Close()
+	describe()
 	// The first stripe is in hand: from here on there is a status, and an
 	// error can only cut the connection.
 	c.w.Gather(wanted.Length)
@@ -65,52 +66,55 @@ func (c *call) headObject(ctx context.Context) error {
 	if _, err := c.keyOf(info, ownKey); err != nil {
 		return err
 	}
-	wanted, done, err := c.describe(ctx, info, o)
-	if done || err != nil {
+	wanted, describe, err := c.evaluate(ctx, info, o)
+	if describe == nil {
 		return err
 	}
+	describe()
 	c.w.WriteHeader(wanted.status())
 	return nil
 }
 
-// describe evaluates the conditions on an object, and writes the headers for the object and for the requested
-// piece. done means that it has sent a 304 response.
-func (c *call) describe(ctx context.Context, info metadata.Object, o *object.Reader) (wanted piece, done bool, err error) {
+// evaluate checks the conditions on an object, and returns the requested piece. describe is nil after an error, or
+// if evaluate has sent a 304 response. Otherwise it writes the headers for the object and the piece. Call it only
+// when the request can no longer fail: clients would apply the object's checksum and encoding to an error's body.
+func (c *call) evaluate(ctx context.Context, info metadata.Object, o *object.Reader) (wanted piece, describe func(), err error) {
 	overrides, err := c.readOverrides()
 	if err != nil {
-		return wanted, false, err
+		return wanted, nil, err
 	}
-	header := c.w.Header()
 	conditions := object.ReadConditions(c.r.Header, "")
 	switch conditions.Judge(info) {
 	case object.Fail:
-		return wanted, false, conditionFailed(decidingHeader(conditions, object.Fail))
+		return wanted, nil, conditionFailed(decidingHeader(conditions, object.Fail))
 	case object.Fresh:
 		c.writeAttributes(ctx, info)
 		c.tellVersion(info)
-		return wanted, true, c.empty(http.StatusNotModified)
+		return wanted, nil, c.empty(http.StatusNotModified)
 	}
 	preview := c.Objects.PreviewStub(ctx, info)
 	if len(preview.Checksum.Sum) > 0 {
 		info.Checksum, info.Parts = preview.Checksum, preview.Parts
 	}
 	if wanted, err = c.wantedPiece(info, o); err != nil {
-		return wanted, false, err
+		return wanted, nil, err
 	}
-	c.tellSSE(ctx, header, preview.SSE)
-	c.writeAttributes(ctx, info)
-	maps.Copy(header, overrides)
-	if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
-		tellChecksum(header, wanted.sum)
-	}
-	c.tellVersion(info)
-	c.tellLock(info.Lock)
-	c.tellReplication(info)
-	if c.version() == "" || c.bucket.Versioning == metadata.Unversioned { // the header is about the current version
-		c.tellExpiration(info)
-	}
-	wanted.describe(header, info.Size)
-	return wanted, false, nil
+	return wanted, func() {
+		header := c.w.Header()
+		c.tellSSE(ctx, header, preview.SSE)
+		c.writeAttributes(ctx, info)
+		maps.Copy(header, overrides)
+		if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
+			tellChecksum(header, wanted.sum)
+		}
+		c.tellVersion(info)
+		c.tellLock(info.Lock)
+		c.tellReplication(info)
+		if c.version() == "" || c.bucket.Versioning == metadata.Unversioned { // the header is about the current version
+			c.tellExpiration(info)
+		}
+		wanted.describe(header, info.Size)
+	}, nil
 }
 
 // piece is what is wanted of an object.
