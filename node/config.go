@@ -212,7 +212,7 @@ type Config struct {
 	// MinIOKMSSecretKey, MinIORootUser and MinIORootPassword decrypt a MinIO volume that the node reads through a
 	// target with a file:// URL. They are the values that MinIO had in MINIO_KMS_SECRET_KEY (NAME:BASE64),
 	// MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. They give no access to the node. Without the KMS key, the volume's
-	// SSE-S3 objects cannot be read.
+	// SSE-S3 objects cannot be read. Its NAME is also the default key for SSE-KMS.
 	MinIOKMSSecretKey, MinIORootUser, MinIORootPassword string
 
 	// MinIOAdminAPI serves the routes of MinIO's admin API for users, policies, keys and quotas on the S3 port.

@@ -84,6 +84,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	}
 	c, err := build(values)
 	if err == nil {
+		c.node.MinIOKMSSecretKey = cmp.Or(c.node.MinIOKMSSecretKey, server.KMSKey) // also without a volume: its name is the default KMS key
 		err = useVolume(&c.node, server, environ)
 	}
 	if err == nil {
@@ -142,7 +143,6 @@ func useVolume(cfg *node.Config, server *miniocompat.Server, environ []string) e
 		return nil
 	}
 	cfg.MinIOVolume = server.Volume
-	cfg.MinIOKMSSecretKey = cmp.Or(cfg.MinIOKMSSecretKey, server.KMSKey)
 	cfg.MinIORootUser, cfg.MinIORootPassword = cmp.Or(cfg.MinIORootUser, cfg.AccessKeyID), cmp.Or(cfg.MinIORootPassword, cfg.SecretAccessKey)
 	warnings, err := cfg.CheckMinIOVolume(environ)
 	server.Warnings = append(server.Warnings, warnings...)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/testnodes"
 	"github.com/partstore/partstore/internal/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
@@ -122,6 +123,15 @@ func TestServerAcrossRestarts(t *testing.T) {
 	url, _ = startServer(t, dir, folders)
 	expectS3(t, byDefault, "HEAD", url+"/registry", 200)
 	expectS3(t, byDefault, "GET", url+"/registry/a", 404)
+}
+
+func TestServerHasMinIOsKMSKeyWithoutAVolume(t *testing.T) {
+	url, _ := startServer(t, t.TempDir(), "photos", "MINIO_KMS_SECRET_KEY=my-key:"+strings.Repeat("A", 43)+"=")
+	client := testnodes.S3{URL: url}.As("minioadmin", "minioadmin")
+	r, err := client.OK(t.Context(), "PUT", "/photos/k", "text", "X-Amz-Server-Side-Encryption", "aws:kms")
+	if id := r.Header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id"); err != nil || id != "my-key" {
+		t.Errorf("key %q, %v", id, err)
+	}
 }
 
 func TestServerMovesOnlyTheDefaultAdminPort(t *testing.T) {
