@@ -7,7 +7,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// These types describe the named keys of SSE-KMS. They are documented where they are defined.
+// Types that describe the named keys of SSE-KMS.
+//
+//nolint:revive // each is documented at its declaration
 type (
 	KMSAccess          = access.KMSAccess
 	KMSKey             = access.KMSKey

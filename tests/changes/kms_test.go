@@ -376,19 +376,27 @@ func mirrorsAndLogsUseTheOwnersKey(s site, name, oldSite string) {
 
 func kmsKeysAreRestored(s, _ site, name string) {
 	b := s.newSource(name)
-	s.createKMSKeys(name)
+	s.createKMSKeys(name, name+"-deleted")
 	b.ok("PUT", "", "versioning", versioningOn)
 	b.ok("PUT", "k", "", "secret", withKey(name)...)
+	b.ok("PUT", "skipped", "", "secret", withKey(name+"-deleted")...)
 	before := time.Now()
 	s.Eventually("the clock has moved", func() bool { return time.Since(before) > 2*time.Millisecond })
 	b.changeKey("k", "b")
+	b.changeKey("skipped", "b")
 	s.disableKMSKey(name, true)
+	s.Eventually("the key is deleted", func() bool {
+		p, err := admin.DeleteKMSKey.Call(s.T.Context(), s.Admin(1), admin.KMSKeyDeletion{Name: name + "-deleted", AllowDataLoss: true})
+		s.Must(err)
+		return p.Deleted
+	})
 	_, err := s.Admin(1).BeginRestore(s.T.Context(), admin.RestoreRequest{Bucket: name, To: before, Inexact: true})
 	s.Must(err)
 	s.Eventually("the restore has ended", func() bool {
 		r, err := s.Admin(1).BucketRestore(s.T.Context(), name)
-		return err == nil && r.Ended()
+		return err == nil && r.Ended() && r.Skipped == 1
 	})
 	s.disableKMSKey(name, false)
 	b.wantKey("k", name)
+	b.wantKey("skipped", "b")
 }

@@ -30,37 +30,36 @@ func CodeDataKey(c *codec.Coder, dataKey *[]byte) {
 	}
 }
 
-// kmsKeyOf reads the KMS key that encrypts a data key. It returns nil if the data key is not for SSE-KMS, and then
-// isKMS is false, or if the key was deleted.
-func (m *Machine) kmsKeyOf(dataKey []byte) (k *access.KMSKey, isKMS bool, err error) {
+// KMSKeyOf reads the KMS key that encrypts a data key. k is nil if the data key is not for SSE-KMS, or if the key
+// was deleted.
+func KMSKeyOf(rows pebble.Reader, dataKey []byte) (k *access.KMSKey, deleted bool, err error) {
 	h, _, isKMS := sse.SplitDataKey(dataKey)
 	if !isKMS {
 		return nil, false, nil
 	}
 	k = &access.KMSKey{}
-	if _, err := m.Get(access.ItemKey(access.ItemKMSKey, h.KeyName()), k.Code); err != nil || k.Version(h.Version) == nil {
-		return nil, true, err
+	if _, err := txn.GetRow(rows, access.ItemKey(access.ItemKMSKey, h.KeyName()), k.Code); err != nil || k.Version(h.Version) == nil {
+		return nil, err == nil, err
 	}
-	return k, true, nil
+	return k, false, nil
 }
 
 // CheckKMSKey refuses new data whose data key is encrypted with a KMS key that is deleted or disabled.
 func (m *Machine) CheckKMSKey(dataKey []byte) (txn.Result, error) {
-	switch k, isKMS, err := m.kmsKeyOf(dataKey); {
-	case !isKMS || err != nil:
-		return txn.Result{}, err
-	case k == nil:
+	k, deleted, err := KMSKeyOf(m.Batch, dataKey)
+	switch {
+	case deleted:
 		return txn.Refuse(txn.ErrKMSKeyNotFound), nil
-	case k.Disabled:
+	case k != nil && k.Disabled:
 		return txn.Refuse(txn.ErrKMSKeyDisabled), nil
 	}
-	return txn.Result{}, nil
+	return txn.Result{}, err
 }
 
 // noteKMSKeyUse must be called whenever the row of a version or an upload is written. It cancels a deletion of the
 // row's KMS key, if the row could prevent that deletion.
 func (m *Machine) noteKMSKeyUse(o *Optional) error {
-	k, _, err := m.kmsKeyOf(o.DataKey)
+	k, _, err := KMSKeyOf(m.Batch, o.DataKey)
 	if k == nil || k.Deletion.Cursor == "" || k.Deletion.AllowDataLoss && o.Lock.Mode == 0 && o.Lock.Hold != HoldOn {
 		return err
 	}

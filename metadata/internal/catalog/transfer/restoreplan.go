@@ -54,7 +54,7 @@ func (x *RestoreChange) Code(c *codec.Coder) {
 // RestorePlan lists the changes for one step of a restore.
 type RestorePlan struct {
 	Changes []RestoreChange
-	Skipped []string // keys that cannot be restored, because their version at the target time was permanently deleted
+	Skipped []string // keys that cannot be restored, because their version at the target time, or its KMS key, was deleted
 	Checked int64    // number of keys that were compared, including unchanged ones
 	Next    string   // the last key that was compared; "" if no keys remain
 }
@@ -101,6 +101,14 @@ func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan 
 		version, thenSize, err := past.Noncurrent(cursor, current.Seq)
 		if err != nil {
 			return plan, err
+		}
+		if version != nil { // it must not replace a readable version
+			if _, deleted, err := objects.KMSKeyOf(rows, version.DataKey); err != nil {
+				return plan, err
+			} else if deleted {
+				plan.Skipped = append(plan.Skipped, current.Key)
+				continue
+			}
 		}
 		if plan.add(&current.Object, version, req.To) {
 			size += len(cursor.Current.Value()) + thenSize
