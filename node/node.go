@@ -232,7 +232,8 @@ func (n *Node) newLocalOperator() *operator.Local {
 			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: func() bool { return cfg.restrictsAdmin(n.dir.Cluster()) },
 			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings,
 			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,
-			Secrets: cfg.secrets(), ConfiguredKeys: cfg.configuredKeys,
+			OmittedFiles: cfg.Vault.CredentialFiles(),
+			Secrets:      cfg.secrets(), ConfiguredKeys: cfg.configuredKeys,
 		},
 	})
 }

@@ -32,7 +32,8 @@ func newBackupCreate(e *env) *cobra.Command {
 		Short: "Back up a running single node into a directory",
 		Long: `Back up a single node while it keeps serving clients. The backup has every object
 as of one instant, with versions, locks, users, secrets and settings. Keep DIR
-private, because its secrets decrypt all data.
+private, because its secrets decrypt all data that does not use SSE-C or a key in
+Vault or OpenBao.
 
 Repeat the command with the same DIR to copy only what is new. Each run reads the
 whole backup to verify it, and copies damaged data again. If it is interrupted,

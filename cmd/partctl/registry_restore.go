@@ -94,7 +94,7 @@ const revocationWarning = `
 Warning: access keys, users, sessions and permissions that were disabled, deleted or revoked after
 the backup work again after the restore. Check "partctl key list" and "partctl user list", and revoke
 them again before you let clients in. Lifecycle rules that were removed since apply again too;
-check "partctl lifecycle show BUCKET".`
+check "partctl lifecycle show BUCKET". KMS keys are as they were too; check "partctl kms list".`
 
 // restoreResult is a takeoverResult with what an operator must know about the backup.
 type restoreResult struct {

@@ -99,6 +99,9 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 		return done, err
 	}
 	done.Warnings = append(r.prepareUnit(), r.reportSavedKeys()...)
+	for _, path := range r.manifest.Node.Omitted {
+		done.Warnings = append(done.Warnings, fmt.Sprintf("the backup has no Vault credentials; the node needs %s for the KMS keys in Vault or OpenBao", path))
+	}
 	_, _ = CheckDestination(r.from.path, r.DataDir, nil) // records the backup's drive, which a new data directory does not know
 	if err := r.setOwner(); err != nil {
 		return done, err

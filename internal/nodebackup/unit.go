@@ -22,9 +22,9 @@ func isOverride(f admin.BackupFile) bool {
 }
 
 // unitPaths returns the plain absolute paths in the overrides' lines with one of the keys. An optional
-// path keeps its leading "-".
-func unitPaths(files []admin.BackupFile, keys ...string) (paths []string) {
-	for _, f := range files {
+// path keeps its leading "-". It skips the credentials that the node has omitted.
+func unitPaths(node *admin.BackupNode, keys ...string) (paths []string) {
+	for _, f := range node.Files {
 		if !isOverride(f) {
 			continue
 		}
@@ -34,7 +34,11 @@ func unitPaths(files []admin.BackupFile, keys ...string) (paths []string) {
 				continue
 			}
 			if key == "LoadCredential" {
-				_, value, _ = strings.Cut(value, ":")
+				var name string // of the file in which systemd passes the credential to the node
+				name, value, _ = strings.Cut(strings.TrimSpace(value), ":")
+				if slices.ContainsFunc(node.Omitted, func(path string) bool { return path == value || filepath.Base(path) == name }) {
+					continue
+				}
 			}
 			for _, word := range strings.Fields(value) {
 				if key == "Environment" { // other variables may name anything, and the node itself reports the files of its settings
@@ -52,7 +56,7 @@ func unitPaths(files []admin.BackupFile, keys ...string) (paths []string) {
 // addUnitFiles adds the files that systemd reads for the service, and that the node itself may not
 // be allowed to read. It can do so only on the node's machine.
 func addUnitFiles(node *admin.BackupNode, local bool) {
-	for _, word := range unitPaths(node.Files, "Environment", "EnvironmentFile", "LoadCredential") {
+	for _, word := range unitPaths(node, "Environment", "EnvironmentFile", "LoadCredential") {
 		path, optional := strings.CutPrefix(word, "-")
 		if slices.ContainsFunc(node.Files, func(f admin.BackupFile) bool { return f.Path == filepath.Clean(path) }) {
 			continue
@@ -76,7 +80,7 @@ func (r *Restore) prepareUnit() (notes []string) {
 	if !r.InPlace() || node.SettingsFile != systemd.SettingsFile {
 		return nil
 	}
-	for _, word := range unitPaths(node.Files, "ReadWritePaths") {
+	for _, word := range unitPaths(&node, "ReadWritePaths") {
 		dir, optional := strings.CutPrefix(word, "-")
 		if _, err := os.Stat(dir); !os.IsNotExist(err) {
 			continue

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -27,6 +28,11 @@ type Config struct {
 	KubernetesTokenFile string // defaults to the token of the pod's service account
 
 	AuthMount string // defaults to "approle" or "kubernetes"
+}
+
+// CredentialFiles returns the configured files with which a client signs in.
+func (c Config) CredentialFiles() []string {
+	return slices.DeleteFunc([]string{c.TokenFile, c.AppRoleSecretFile, c.KubernetesTokenFile}, func(path string) bool { return path == "" })
 }
 
 // Validate checks the settings without reading a file or contacting the service. It refuses a setting

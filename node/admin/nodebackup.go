@@ -46,6 +46,7 @@ type BackupNode struct {
 	SettingsFile string            `json:"settings_file,omitempty"`
 	Files        []BackupFile      `json:"files,omitempty"`       // the settings file and the files that settings name
 	Unreadable   []string          `json:"unreadable,omitempty"`  // what the settings lack, and why
+	Omitted      []string          `json:"omitted,omitempty"`     // files with Vault credentials, which a backup must not have
 	Environment  map[string]string `json:"environment,omitempty"` // the settings from flags and variables
 }
 

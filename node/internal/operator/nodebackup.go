@@ -79,6 +79,7 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 		b.AdminToken = strings.TrimSpace(string(token))
 	}
 	b.Notes = datadir.LoadNotes(b.DataDir)
+	b.Omitted = o.cfg.Settings.OmittedFiles
 	nodebackup.ReadSettings(&b, o.cfg.Settings.SettingFiles, o.cfg.Settings.SettingCopies)
 
 	saved, err := datadir.LoadSecrets(b.DataDir)

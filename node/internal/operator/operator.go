@@ -62,6 +62,7 @@ type Settings struct {
 	ShownSettings map[string]string
 	SettingsFile  string
 	SettingFiles  []string
+	OmittedFiles  []string // see admin.BackupNode.Omitted
 	OtherSettings map[string]string
 	SettingCopies []admin.BackupFile
 
