@@ -18,7 +18,7 @@ func newRegistryRelease(e *env) *cobra.Command {
 		Long: `Allow every node to free chunks again. After a restore or a recovery,
 nodes free no chunks, so that you can still restore a newer backup.
 Versions in buckets with object lock cannot be deleted during this hold either,
-and lifecycle rules and max_upload_age delete nothing.
+and lifecycle rules, max_upload_age and max_upload_idle delete nothing.
 
 Check first that the objects you expect are there, and apply lost retention and
 legal holds again. This command permanently deletes the data of every object

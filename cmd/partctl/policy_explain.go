@@ -107,7 +107,7 @@ func printExplanation(w io.Writer, x admin.Explanation) {
 	fmt.Fprintf(w, "%s: %s\n", outcome, terminal.Line(x.Reason))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, s := range x.Steps {
-		layer := strings.NewReplacer("_", " ", "acl", "ACL").Replace(s.Layer)
+		layer := strings.NewReplacer("_", " ", "acl", "ACL", "kms", "KMS").Replace(s.Layer)
 		if s.Name != "" {
 			layer += " (" + terminal.Line(s.Name) + ")"
 		}

@@ -124,7 +124,7 @@ var unsupported = []struct {
 	ignorable func(value string) bool
 	advice    string
 }{
-	{"MINIO_KMS_", isOff, "KES is not supported; use MINIO_KMS_SECRET_KEY or \"partctl kms create\", and PARTSTORE_VAULT_ADDRESS for keys in Vault or OpenBao; see docs/guides/encryption.md"},
+	{"MINIO_KMS_", isOff, "KES is not supported; use MINIO_KMS_SECRET_KEY or \"partctl kms create\", and PARTSTORE_VAULT_ADDRESS for keys in Vault or OpenBao; see docs/guides/kms.md"},
 	{"MINIO_SSE_", isOff, "use SSE-S3 or SSE-KMS; see docs/guides/encryption.md"},
 	{"MINIO_AUDIT_", isOff, "set PARTSTORE_ACCESS_LOG=all"},
 	{"MINIO_WORM", isOff, `use "partctl bucket create --object-lock"`},

@@ -21,6 +21,8 @@ const (
 	LayerOwnership    Layer = "ownership"
 	LayerACL          Layer = "acl"
 	LayerObjectACL    Layer = "object_acl"
+	// LayerKMSKey appears only in an Explanation, if the KMS key refuses a request that the other layers allow.
+	LayerKMSKey Layer = "kms_key"
 	// LayerDefault decides if no other layer does. It allows authenticated users to list and create buckets, and
 	// denies everything else.
 	LayerDefault Layer = "default"

@@ -73,6 +73,14 @@ func (s *Service) ResolveKMSKey(ctx context.Context, m sse.Mode) (sse.Mode, erro
 	return s.cfg.KMS.Resolve(ctx, m)
 }
 
+// checkKMSKey returns an error if m is SSE-KMS and the caller cannot use its key. It does not call the key service.
+func (s *Service) checkKMSKey(ctx context.Context, m sse.Mode) error {
+	if !m.IsKMS() || s.cfg.KMS == nil {
+		return nil
+	}
+	return s.cfg.KMS.Revoked(ctx, m)
+}
+
 // VisibleSSE returns m as the caller may see it: without the key ID, unless the caller may use the key. As at
 // Amazon, only the response to a write has the encryption context, so it is always removed.
 func (s *Service) VisibleSSE(ctx context.Context, m sse.Mode) sse.Mode {

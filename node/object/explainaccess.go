@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/policy"
 )
 
@@ -81,7 +83,37 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 		return Explanation{}, err
 	}
 	x.Reason, x.Missing = x.Decided.reason(action, q.User == ""), sim.Who.Trace.Missing
-	return x, nil
+	if x.Allowed && s.cfg.KMS != nil {
+		err = s.explainKMSKey(kms.WithUser(ctx, sim.Who.Grantee()), &x, sim, b.Name)
+	}
+	return x, err
+}
+
+// explainKMSKey denies x if the request reads or writes with a KMS key that the caller cannot use.
+func (s *Service) explainKMSKey(ctx context.Context, x *Explanation, sim policy.Simulation, bucket string) (err error) {
+	var m sse.Mode
+	switch sim.Need.Action {
+	case GetObject:
+		var o metadata.Object
+		if o, err = s.versions().ObjectVersion(ctx, bucket, sim.Key, sim.Need.Version); isGone(err) || errors.Is(err, metadata.ErrInvalidVersionID) {
+			return nil
+		}
+		m = sse.Of(o.DataKey)
+	case CreateObject:
+		algorithm, _, _ := sim.Who.Values.Value(policy.KeySSE) // the values of a simulation have no errors
+		m.KeyID, _, _ = sim.Who.Values.Value(policy.KeySSEKMSKeyID)
+		if m.Algorithm = sse.Algorithm(algorithm); !m.Encrypts() {
+			m, err = s.bucketSSE(ctx, bucket)
+		}
+	}
+	if err != nil || !m.IsKMS() {
+		return err
+	}
+	if refusal := s.cfg.KMS.Explain(ctx, m); refusal != "" {
+		x.Decided = Step{Layer: LayerKMSKey, Name: m.KeyName(), Verdict: policy.Deny}
+		x.Allowed, x.Reason, x.Steps = false, refusal, append(x.Steps, x.Decided)
+	}
+	return nil
 }
 
 func (g layerDecision) step() Step {

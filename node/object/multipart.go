@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -52,7 +53,8 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
 	if err == nil {
-		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
+		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()),
+			s.checkKMSKey(ctx, sse.Of(u.DataKey)))
 	}
 	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may have been completed already; CompleteUpload recognizes such a retry
 		return metadata.Object{}, err

@@ -218,10 +218,8 @@ func (r *rangeReader) prefetch() {
 
 // take returns the next block, or io.EOF.
 func (r *rangeReader) take() ([]byte, error) {
-	if r.sse.IsKMS() { // a download can last for hours, and must end when its key is disabled
-		if err := r.object.service.cfg.KMS.Revoked(r.ctx, r.sse); err != nil {
-			return nil, err
-		}
+	if err := r.object.service.checkKMSKey(r.ctx, r.sse); err != nil { // a download can last for hours, and must end when its key is disabled
+		return nil, err
 	}
 	for {
 		if r.now == nil {

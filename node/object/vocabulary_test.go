@@ -49,7 +49,7 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 		ErrDomainTaken ErrTooManyDomains ErrDutyChanged ErrSlotChanged ErrClassChanged ErrMembersChanged ErrMembersUnsafe ErrRemoved ErrInvalid
 		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot
 		ErrNotReplica ErrOtherSource ErrReplicaDiverged ErrReplicated ErrHistoryDiverged
-		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists
+		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists ErrKMSKeyExists
 		ErrPrecondition`) // only the QingStor API has domains, and ErrPrecondition is in refusals
 	source, err := os.ReadFile("vocabulary.go")
 	if err != nil {

@@ -165,6 +165,9 @@ func TestADisabledKMSKeyEndsReadsAndWrites(t *testing.T) {
 	for _, r := range []request{{target: "/mybucket/k"}, {target: "/mybucket/empty"}, putTo("new", "x").kms(name), putTo("new", "").copies("mybucket/k").encrypted()} {
 		s.refuses(r, 400, "KMS.DisabledException")
 	}
+	if a := s.must(request{target: "/mybucket/k"}.with("X-Amz-Checksum-Mode: ENABLED"), 400); a.header.Get("ETag")+a.header.Get("X-Amz-Checksum-Crc64nvme") != "" {
+		t.Errorf("the error has the object's headers: %v", a.header)
+	}
 	if a := s.askQingStor(request{target: "/mybucket/k"}); a.status != 400 || !strings.Contains(a.body, "disabled") {
 		t.Errorf("QingStor: %d %.200s", a.status, a.body)
 	}
@@ -198,6 +201,8 @@ func TestATenantCannotUseOrLearnAboutAnotherKMSKey(t *testing.T) {
 	s.must(putTo("foreign", "secret").kms(foreign), 200)
 	s.must(tenant(putTo("own", "x").kms(own)), 200)
 	foreignUpload := "u?partNumber=1&uploadId=" + decode[createdUpload](t, s.must(request{method: "POST", target: "/mybucket/u?uploads"}.kms(foreign), 200)).ID
+	completeForeign := request{method: "POST", target: "/mybucket/" + strings.Replace(foreignUpload, "partNumber=1&", "", 1), body: "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" +
+		s.must(putTo(foreignUpload, "x"), 200).header.Get("ETag") + "</ETag></Part></CompleteMultipartUpload>"}
 	ownUpload := "u?partNumber=1&uploadId=" + decode[createdUpload](t, s.must(tenant(request{method: "POST", target: "/mybucket/u?uploads"}), 200)).ID
 
 	message := func(id string) string {
@@ -213,13 +218,22 @@ func TestATenantCannotUseOrLearnAboutAnotherKMSKey(t *testing.T) {
 		200: {{method: "HEAD", target: "/mybucket/foreign"}, {target: "/mybucket?list-type=2&metadata=true"}},
 		403: {
 			{target: "/mybucket/foreign"}, putTo("k", "").copies("mybucket/foreign").kms(own), putTo("k", "").copies("mybucket/foreign").encrypted(),
-			putTo(ownUpload, "").copies("mybucket/foreign"), putTo(foreignUpload, "x"), putTo("foreign", "x").with("X-Amz-Write-Offset-Bytes: 6"),
+			putTo(ownUpload, "").copies("mybucket/foreign"), putTo(foreignUpload, "x"), completeForeign,
+			putTo("foreign", "x").with("X-Amz-Write-Offset-Bytes: 6"),
 		},
 	} {
 		for _, r := range requests {
 			if a := s.must(tenant(r), status); a.header.Get(kmsKeyID) != "" || strings.Contains(a.body, foreign) {
 				t.Errorf("%s %s reveals the key: %v %s", r.method, r.target, a.header, a.body)
 			}
+		}
+	}
+
+	s.must(defaultKMSKey(foreign), 200)
+	for question, allowed := range map[[2]string]bool{{"s3:GetObject", "own"}: true, {"s3:GetObject", "foreign"}: false, {"s3:PutObject", "new"}: false, {"s3:DeleteObject", "foreign"}: true} {
+		x, err := cluster.Admin(1).Explain(t.Context(), admin.Question{User: user.ID, Action: question[0], Bucket: "mybucket", Object: question[1]})
+		if err != nil || x.Allowed != allowed || !allowed && !strings.Contains(x.Reason, foreign) {
+			t.Errorf("explain %q: %+v, %v", question, x, err)
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -97,7 +98,8 @@ var unprovoked = []error{
 	object.ErrTooCostly, object.ErrMayExist, object.ErrOtherChecksum, object.ErrTooManyParts, object.ErrTooManyBuckets,
 	object.ErrTooManyUploads, object.ErrNoSealingKey, front.ErrIncompleteBody, front.ErrBodyTooLarge,
 	metadata.ErrObjectTooLarge, metadata.ErrObjectChanged, metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrFull,
-	metadata.ErrBucketReplaced, // see held_test.go
+	metadata.ErrBucketReplaced,                                                                // see held_test.go
+	metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled, kms.ErrDenied, kms.ErrUnavailable, // see kms_test.go
 	metadata.ErrNotYet, metadata.ErrFeedFull, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum,

@@ -1,14 +1,13 @@
 package clients
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 )
 
-// kmsWork is what some of the programs do with the KMS keys "first" and "second", by program name. They have
-// already created the bucket and uploaded "file" to it.
+// kmsWork is what some of the programs do with the KMS keys "first", "second" and "third", by program name. They
+// have already created the bucket and uploaded "file" to it.
 var kmsWork = map[string]string{
 	"aws-cli": `
 		api() { aws s3api "$@" --bucket $NAME --output text; }
@@ -24,7 +23,10 @@ var kmsWork = map[string]string{
 		has small aws/s3 file
 		aws s3 mv --no-progress s3://$NAME/small s3://$NAME/moved
 		has moved aws/s3 file
-		aws s3 cp --no-progress file s3://$NAME/other --sse aws:kms --sse-kms-key-id missing 2>&1 | grep KMS.NotFoundException`,
+		aws s3 cp --no-progress file s3://$NAME/other --sse aws:kms --sse-kms-key-id missing 2>&1 | grep KMS.NotFoundException
+		aws s3 cp --no-progress file s3://$NAME/off --sse aws:kms --sse-kms-key-id third
+		$PARTCTL kms disable third
+		aws s3 cp s3://$NAME/off - 2>&1 | grep KMS.DisabledException`,
 	"boto3": `
 import base64, io, os, urllib.request
 bucket = {"Bucket": os.environ["NAME"]}
@@ -58,10 +60,12 @@ func TestSSEKMS(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("TREE", plantTree(t))
 	c := startCluster(t)
-	for _, command := range []string{"wait --for upgraded", "kms create first", "kms create second"} {
-		cmd := exec.CommandContext(t.Context(), built(t, "../..", "./cmd/partctl"), strings.Fields(command)...)
-		cmd.Env = append(os.Environ(), "PARTSTORE_ADMIN="+c.Nodes[0].Admin, "PARTSTORE_ADMIN_TOKEN="+c.SecretAccessKey)
-		if out, err := cmd.CombinedOutput(); err != nil {
+	partctl := built(t, "../..", "./cmd/partctl")
+	t.Setenv("PARTCTL", partctl)
+	t.Setenv("PARTSTORE_ADMIN", c.Nodes[0].Admin)
+	t.Setenv("PARTSTORE_ADMIN_TOKEN", c.SecretAccessKey)
+	for _, command := range []string{"wait --for upgraded", "kms create first", "kms create second", "kms create third"} {
+		if out, err := exec.CommandContext(t.Context(), partctl, strings.Fields(command)...).CombinedOutput(); err != nil {
 			t.Fatalf("partctl %s: %v\n%s", command, err, out)
 		}
 	}

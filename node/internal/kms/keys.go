@@ -2,6 +2,7 @@
 package kms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,19 +115,19 @@ func (k *Keys) DefaultKey() string {
 	return sse.DefaultKey
 }
 
-// createBuiltin creates a key that clients expect to exist, when it is first used. It returns ErrKMSKeyNotFound
-// for any other name.
-func (k *Keys) createBuiltin(ctx context.Context, name string) (*metadata.KMSKey, error) {
-	if slices.Contains(k.cfg.External, name) {
-		return nil, metadata.ErrKMSKeyNotFound
-	}
-	key := metadata.KMSKey{Name: name}
-	switch name {
-	case k.cfg.MinIOKey:
+// builtin returns a key, without versions, if clients expect one with this name to exist.
+func (k *Keys) builtin(name string) (key metadata.KMSKey, ok bool) {
+	key = metadata.KMSKey{Name: name, Access: metadata.KMSAllUsers}
+	if name == k.cfg.MinIOKey {
 		key.Access = metadata.KMSPublic
-	case sse.DefaultKey:
-		key.Access = metadata.KMSAllUsers
-	default:
+	}
+	return key, (name == k.cfg.MinIOKey || name == sse.DefaultKey) && !slices.Contains(k.cfg.External, name)
+}
+
+// createBuiltin creates a built-in key when it is first used. It returns ErrKMSKeyNotFound for any other name.
+func (k *Keys) createBuiltin(ctx context.Context, name string) (*metadata.KMSKey, error) {
+	key, ok := k.builtin(name)
+	if !ok {
 		return nil, metadata.ErrKMSKeyNotFound
 	}
 	key, err := k.Rotated(ctx, key, "")
@@ -159,8 +160,8 @@ func (k *Keys) Visible(ctx context.Context, m sse.Mode) bool {
 	return err == nil && key.Grants(userOf(ctx))
 }
 
-// Revoked returns an error if the key of m, which the user was able to use, has since been disabled, deleted or
-// taken from the user. It does not wait for the registry, so a download survives the loss of the quorum.
+// Revoked returns an error if the key of m, which stored data has, is now disabled, deleted or not granted to the
+// user. It does not wait for the registry, so a download survives the loss of the quorum.
 func (k *Keys) Revoked(ctx context.Context, m sse.Mode) error {
 	switch key, err := k.cfg.Registry.LocalKMSKey(m.KeyName()); {
 	case err == nil:
@@ -169,6 +170,28 @@ func (k *Keys) Revoked(ctx context.Context, m sse.Mode) error {
 		return err
 	}
 	return nil // the registry cannot be read now, which ends no other download either
+}
+
+// Explain tells an operator why the user cannot use the key of m. It returns "" if the user can. It changes nothing.
+func (k *Keys) Explain(ctx context.Context, m sse.Mode) string {
+	m.KeyID = cmp.Or(m.KeyID, k.DefaultKey())
+	name, err := m.KeyName(), k.Revoked(ctx, m)
+	if key, ok := k.builtin(name); ok && errors.Is(err, metadata.ErrKMSKeyNotFound) {
+		err = usable(ctx, &key)
+	}
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, metadata.ErrKMSKeyDisabled):
+		return fmt.Sprintf("the KMS key %q is disabled", name)
+	case errors.Is(err, metadata.ErrKMSKeyNotFound):
+		return fmt.Sprintf("the KMS key %q does not exist", name)
+	case userOf(ctx) == "":
+		return fmt.Sprintf("the KMS key %q is not public", name)
+	case userOf(ctx) == metadata.LimitedRoot:
+		return fmt.Sprintf("the KMS key %q is not granted to %s, which a limited key or session of root needs", name, metadata.RootUser)
+	}
+	return fmt.Sprintf("the KMS key %q is not granted to the user", name)
 }
 
 func unavailable(key *metadata.KMSKey, cause error) error {

@@ -158,6 +158,8 @@ func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) 
 	switch x, err := o.Explain(ctx, q); {
 	case errors.Is(err, metadata.ErrBucketNotFound):
 		return []string{fmt.Sprintf("the bucket %s does not exist yet; to create it, run: partctl bucket create %[1]s", k.Bucket)}
+	case err == nil && x.Decided.Layer == string(object.LayerKMSKey):
+		return []string{x.Reason + `; see "partctl kms list"`}
 	case err == nil && !x.Allowed && x.Decided.Layer == string(object.LayerDefault):
 		return []string{fmt.Sprintf("a scope only limits a key, and user %s may lack permissions in the bucket %s; check with: partctl policy explain --key %s %s %[2]s/OBJECT",
 			k.User, k.Bucket, k.ID, q.Action)}

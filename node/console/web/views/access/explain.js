@@ -16,7 +16,7 @@ const commonActions = [
 ];
 const layers = {
   credentials: 'Credentials', bucket_policy: 'Bucket policy', key_scope: 'Key scope', session_policy: 'Session policy', acl: 'Bucket ACL',
-  object_acl: 'Object ACL', default: 'Default',
+  object_acl: 'Object ACL', kms_key: 'KMS key', default: 'Default',
 };
 const verdicts = {allow: ['Allows', 'good'], deny: ['Denies', 'bad'], no_match: ['No match', 'neutral']};
 
