@@ -73,8 +73,17 @@ func (s *Service) ResolveKMSKey(ctx context.Context, m sse.Mode) (sse.Mode, erro
 	return s.cfg.KMS.Resolve(ctx, m)
 }
 
-// checkKMSKey returns an error if m is SSE-KMS and the caller cannot use its key. It does not call the key service.
-func (s *Service) checkKMSKey(ctx context.Context, m sse.Mode) error {
+// CheckKMSKey returns an error if o uses SSE-KMS, and the user of ctx cannot decrypt it now.
+func (s *Service) CheckKMSKey(ctx context.Context, o *metadata.Object) error {
+	if !sse.Of(o.DataKey).IsKMS() {
+		return nil
+	}
+	_, err := s.openDataKey(ctx, o.ID, o.DataKey)
+	return err
+}
+
+// checkRevoked is a cheaper CheckKMSKey for data that has the encryption m. It does not call the key service.
+func (s *Service) checkRevoked(ctx context.Context, m sse.Mode) error {
 	if !m.IsKMS() || s.cfg.KMS == nil {
 		return nil
 	}

@@ -54,7 +54,7 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
 	if err == nil {
 		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()),
-			s.checkKMSKey(ctx, sse.Of(u.DataKey)))
+			s.checkRevoked(ctx, sse.Of(u.DataKey)))
 	}
 	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may have been completed already; CompleteUpload recognizes such a retry
 		return metadata.Object{}, err

@@ -218,7 +218,7 @@ func (r *rangeReader) prefetch() {
 
 // take returns the next block, or io.EOF.
 func (r *rangeReader) take() ([]byte, error) {
-	if err := r.object.service.checkKMSKey(r.ctx, r.sse); err != nil { // a download can last for hours, and must end when its key is disabled
+	if err := r.object.service.checkRevoked(r.ctx, r.sse); err != nil { // a download can last for hours, and must end when its key is disabled
 		return nil, err
 	}
 	for {

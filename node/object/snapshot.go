@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -66,13 +65,4 @@ func (v *Snapshot) Open(ctx context.Context, offset, size int64) (io.ReadCloser,
 		return nil, fmt.Errorf("%w: %w", ErrReplaced, err)
 	}
 	return body, nil
-}
-
-// CheckKMSKey returns an error if o uses SSE-KMS, and the user of ctx cannot decrypt it now.
-func (s *Service) CheckKMSKey(ctx context.Context, o *metadata.Object) error {
-	if !sse.Of(o.DataKey).IsKMS() {
-		return nil
-	}
-	_, err := s.openDataKey(ctx, o.ID, o.DataKey)
-	return err
 }
