@@ -27,6 +27,9 @@ func FromHeader(h http.Header) (Mode, error) {
 	return m, m.Validate()
 }
 
+// ReportsKMS reports whether the response of another store describes SSE-KMS, including aws:kms:dsse.
+func ReportsKMS(h http.Header) bool { return strings.HasPrefix(h.Get(AlgorithmHeader), string(KMS)) }
+
 // SetHeader sets the headers that describe m.
 func (m Mode) SetHeader(h http.Header) {
 	if m.Encrypts() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
@@ -68,21 +67,16 @@ func (l link) mayRead(ctx context.Context, o *metadata.Object) error {
 
 // checkEncrypted returns errNotKMS if the destination has ignored a request for SSE-KMS. have may be nil.
 func checkEncrypted(have *remoteObject, o *metadata.Object) error {
-	if have != nil && sse.Of(o.DataKey).IsKMS() && !have.usesKMS() {
+	if have != nil && sse.Of(o.DataKey).IsKMS() && !sse.ReportsKMS(have.header) {
 		return errNotKMS
 	}
 	return nil
 }
 
-// usesKMS is also true for aws:kms:dsse.
-func (have *remoteObject) usesKMS() bool {
-	return strings.HasPrefix(have.header.Get(sse.AlgorithmHeader), string(sse.KMS))
-}
-
 // encryptsAs reports whether an object that replication did not write is encrypted at least as m asks.
 func (have *remoteObject) encryptsAs(m sse.Mode) bool {
 	if m.IsKMS() {
-		return have.usesKMS() && (m.KeyID == "" || sse.KeyName(have.header.Get(sse.KeyIDHeader)) == m.KeyName())
+		return sse.ReportsKMS(have.header) && (m.KeyID == "" || sse.KeyName(have.header.Get(sse.KeyIDHeader)) == m.KeyName())
 	}
 	return !m.Encrypts() || have.header.Get(sse.AlgorithmHeader) != ""
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -82,7 +83,7 @@ func (c *comparison) readAttributes(ctx context.Context, p *pair) (verdict, erro
 		return equal, err
 	}
 	found := differentNames("metadata", ourMetadata(ours), theirMetadata(h))
-	if wanted.IsKMS() && !usesKMS(h) { // stores rewrite key IDs, so those are not compared
+	if wanted.IsKMS() && !sse.ReportsKMS(h) { // stores rewrite key IDs, so those are not compared
 		found = append(found, "it uses SSE-KMS only here")
 	}
 	var needed []string

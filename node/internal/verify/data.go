@@ -87,7 +87,7 @@ func (c *comparison) readBoth(ctx context.Context, p *pair) (verdict, error) {
 		return c.refused(p, err)
 	}
 	defer theirs.Body.Close()
-	if !c.Request.Bytes && usesKMS(theirs.Header) {
+	if !c.Request.Bytes && sse.ReportsKMS(theirs.Header) {
 		return incomparable(p, "the target encrypts it with SSE-KMS"), nil // so all ETags there differ
 	}
 	reader, err := c.Objects.OpenParts(o, parts)
@@ -138,11 +138,6 @@ func (c *comparison) refused(p *pair, err error) (verdict, error) {
 func needsCustomerKey(err error) bool {
 	e, ok := errors.AsType[*remote.Error](err)
 	return ok && e.Status < http.StatusInternalServerError && (strings.Contains(e.Message, "SSE-C") || strings.Contains(e.Message, "form of Server Side Encryption"))
-}
-
-// usesKMS is also true for aws:kms:dsse.
-func usesKMS(h http.Header) bool {
-	return strings.HasPrefix(h.Get(sse.AlgorithmHeader), string(sse.KMS))
 }
 
 func unreadable(kind string, err error) verdict {

@@ -98,7 +98,7 @@ func (b Bucket) DetectsDamage(ctx context.Context, stub metadata.Object) bool {
 // encryption takes aws:kms:dsse for SSE-KMS, and any other unknown algorithm for SSE-S3.
 func encryption(h http.Header) sse.Mode {
 	switch m, _ := sse.FromHeader(h); { // object.Service.MigratedSSE drops what is not valid
-	case strings.HasPrefix(string(m.Algorithm), string(sse.KMS)):
+	case sse.ReportsKMS(h):
 		m.Algorithm = sse.KMS
 		return m
 	case m.Encrypts():
