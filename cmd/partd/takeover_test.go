@@ -88,7 +88,7 @@ func (s volumeServer) await(want string) (got admin.Takeover) {
 	s.Helper()
 	testwait.For(s, "the takeover to come to rest", func() (err error) {
 		got, err = admin.ShowTakeover.Call(s.Context(), s.admin, admin.None{})
-		if err == nil && got.Problem == "" && strings.HasSuffix(got.State, "ing") {
+		if err == nil && strings.HasSuffix(got.State, "ing") {
 			err = fmt.Errorf("%+v", got)
 		}
 		return err

@@ -34,10 +34,10 @@ func activity(dir string) string {
 }
 
 // minioHasRun reports whether MinIO has run since its changes were last looked for.
-func (t *Takeover) minioHasRun() bool {
-	s := t.snapshot()
-	return s.Phase == "" && activity(t.cfg.Dir) != s.Activity
-}
+func (t *Takeover) minioHasRun() bool { return t.snapshot().isOutdated(t.cfg.Dir) }
+
+// isOutdated reports whether MinIO has run on the volume dir since s.Changes was computed.
+func (s state) isOutdated(dir string) bool { return s.Phase == "" && activity(dir) != s.Activity }
 
 // refuseRunningMinIO returns an error if it can tell that MinIO is running on the volume. In FS mode, MinIO locks
 // format.json. Otherwise only its process shows, which is not visible from another container.

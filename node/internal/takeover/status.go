@@ -14,6 +14,8 @@ import (
 
 // Status returns the state of the takeover, from the local copy of the registry.
 func (t *Takeover) Status() admin.Takeover {
+	// Every case below uses this one snapshot. A mix of two could say "copied" when neither does.
+	started := t.Started()
 	t.mu.Lock()
 	s, problem, verified := t.state, t.problem, t.verified
 	t.mu.Unlock()
@@ -23,7 +25,7 @@ func (t *Takeover) Status() admin.Takeover {
 	}
 	copyState := t.describeBuckets(&status, s)
 	switch {
-	case !t.Started():
+	case !started:
 		status.State = admin.TakeoverCopying
 	case s.Phase == phaseFreed:
 		status.State = admin.TakeoverFreed
@@ -38,7 +40,7 @@ func (t *Takeover) Status() admin.Takeover {
 		status.State = admin.TakeoverResyncing
 	case s.Request != "":
 		status.State = admin.TakeoverVerifying
-	case t.minioHasRun():
+	case s.isOutdated(t.cfg.Dir):
 		status.State = admin.TakeoverChecking
 	case len(s.Changes) > 0:
 		status.State = admin.TakeoverChanged
