@@ -76,6 +76,19 @@ func (t *Takeover) mayFree(discard bool) error {
 // retiredFormat replaces MinIO's format.json. MinIO does not know the format, and refuses to start with its name.
 const retiredFormat = `{"version":"1","format":"moved-to-partstore","note":"The objects are now in ../` + datadir.VolumeDataDir + `, which only Partstore can read."}` + "\n"
 
+// retire replaces MinIO's format.json. It writes the new file outside MinIO's system folder, because after a crash
+// a temporary file in that folder would look like a run of MinIO.
+func retire(dir string) error {
+	const staged = ".partstore-format.json"
+	if err := datadir.SaveNote(dir, staged, retiredFormat); err != nil {
+		return err
+	}
+	if err := os.Rename(filepath.Join(dir, staged), systemPath(dir, "format.json")); err != nil {
+		return err
+	}
+	return vfs.OS{}.SyncDir(systemPath(dir))
+}
+
 func isRetired(dir string) bool {
 	text, _ := os.ReadFile(systemPath(dir, "format.json")) // opening the volume reports the error
 	return string(text) == retiredFormat
@@ -90,7 +103,7 @@ func (t *Takeover) deleteFiles(ctx context.Context) error {
 		if activity(t.cfg.Dir) != s.Activity || errList != nil {
 			return t.restartFree()
 		}
-		if err := datadir.SaveNote(systemPath(t.cfg.Dir), "format.json", retiredFormat); err != nil {
+		if err := retire(t.cfg.Dir); err != nil {
 			return fmt.Errorf("cannot change MinIO's files; check their owner: %w", err)
 		}
 	}
