@@ -46,7 +46,7 @@ func simulate(t *testing.T, in Input) Result {
 		t.Errorf("%+v: %v", in, err)
 	}
 	for _, p := range r.Problems {
-		t.Errorf("%d × %d in %d zones, unequal %t: %s", in.Nodes, in.DrivesPerNode, in.Zones, in.Unequal, p)
+		t.Errorf("seed %d, %d × %d in %d zones, unequal %t: %s", in.Seed, in.Nodes, in.DrivesPerNode, in.Zones, in.Unequal, p)
 	}
 	return r
 }
@@ -153,6 +153,9 @@ func TestRoutineEventsMeetTheTargets(t *testing.T) {
 // After several fill-ups, the slots of this fleet differ in size by a factor of 100. The forecast is then
 // right only if the controller makes exactly the moves that it predicts.
 func TestTheForecastHoldsForVeryUnequalSlots(t *testing.T) { simulate(t, randomFleet(672)) }
+
+// This fleet has a wide scheme, and balances slots between nodes that both hold slots of the group.
+func TestAMovingSlotIsLostOnlyOnce(t *testing.T) { simulate(t, randomFleet(308)) }
 
 func TestASeedGivesTheSameResult(t *testing.T) {
 	if a, b := simulate(t, randomFleet(2)), simulate(t, randomFleet(2)); !reflect.DeepEqual(a, b) {
