@@ -47,7 +47,8 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 // full drive may move only if the group keeps its fault tolerance.
 // ok is false if no group can be made writable. It is also false if the chosen slot is on a full drive and the
 // move has to wait for an earlier move in the same group, because running both at once would lower the group's
-// fault tolerance (see Plan.Keeps). The caller must have set Fleet.Bytes, the size of each slot.
+// level or the number of node failures that it survives. The caller must have set Fleet.Bytes, the size of each
+// slot.
 func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 	open := map[int32]int{} // for each node, the number of its takers that accept chunks
 	for i, c := range p.takers {
@@ -66,7 +67,7 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 			best, ok, most, least = c, true, writable, bytes
 		}
 	}
-	return best, ok && (use(best.Group.Slots[best.Slot]) == UseDown || p.Keeps(best.Group.ID, best.Slot, best.To))
+	return best, ok && (use(best.Group.Slots[best.Slot]) == UseDown || p.Keeps(best.Group.ID, best.Slot, best.To) && p.keepsNodesInTransit(best))
 }
 
 // mayOpen is a cheap test of whether g could get enough writable drives. It rules out most groups of a full

@@ -43,6 +43,25 @@ func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 	return levelInTransit(append(all, slotAt{slot, p.places[to]}), mayLose) >= min(g.Survives, levelInTransit(all, mayLose))
 }
 
+// keepsNodesInTransit reports whether a change may run together with the moves that its group has in progress. It
+// may if the group meanwhile survives as many node failures as it would once those moves had finished.
+func (p *Plan) keepsNodesInTransit(c Change) bool {
+	g := p.Groups[c.Group.ID]
+	if !g.AnyUnsettled() {
+		return true
+	}
+	var slots [][]StoreID
+	for slot, holder := range g.Slots {
+		if slot == int(c.Slot) {
+			slots = append(slots, append(g.storesOf(c.Slot), c.To))
+		} else if !holder.IsZero() {
+			slots = append(slots, g.storesOf(uint8(slot)))
+		}
+	}
+	byNode := slotsBy(slots, func(s StoreID) int32 { return p.places[p.index[s]].node })
+	return FailuresTolerated(byNode, int(g.Scheme.Parity)) >= p.tolerance(g.ID, 0, p.slots[g.ID][0]).nodes
+}
+
 // tolerance describes the failures that a group survives: its level, and the number of nodes that it can lose.
 type tolerance struct {
 	level Level

@@ -137,6 +137,30 @@ func TestRescue(t *testing.T) {
 	}
 }
 
+// While slot 0 leaves node 1, a second slot that arrives there would make that node cost two slots.
+func TestARescueWaitsIfTwoMovesWouldCostANodeFailure(t *testing.T) {
+	former, spare, holder := drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 100)
+	g := Group{Purpose: Purpose{Scheme: Scheme{2, 2}, Survives: LevelNode}, Slots: []StoreID{holder.Store}}
+	f := fleetOfDrives(spare, holder)
+	f.Places[former.Store] = former
+	for _, full := range []Candidate{drive(4, 3, 100), drive(5, 4, 100), drive(6, 5, 100)} {
+		g.Slots, f.Places[full.Store] = append(g.Slots, full.Store), full
+	}
+	use := func(s StoreID) StoreUse {
+		if s == holder.Store || s == spare.Store {
+			return UseWritable
+		}
+		return UseFull
+	}
+	for _, moves := range [][]Move{nil, {{Former: former.Store, Epoch: 1}, {}, {}, {}}} {
+		g.Moves = moves
+		f.Bytes = NewSlotBytes([]Group{g})
+		if _, ok := f.Plan([]Group{g}).Rescue(use); ok == g.AnyUnsettled() {
+			t.Errorf("another slot is moving: %t; the rescue starts: %t", g.AnyUnsettled(), ok)
+		}
+	}
+}
+
 func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
 	for zones, want := range map[string]Level{"a": LevelNone, "ab": LevelNone, "abc": LevelZone, "aab": LevelNode, "ab-": LevelZone, "abcd-": LevelZone} {
 		v, voters := &View{Nodes: map[NodeID]NodeState{}}, []NodeID{}
