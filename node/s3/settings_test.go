@@ -25,6 +25,16 @@ func (s *server) answers(what string, r request, status int) {
 	testwait.Until(s.T, what, func() bool { return s.do(r).status == status })
 }
 
+// applySetting stores a setting of mybucket and reads it back. Without that read, the node may authorize requests
+// with the old setting for up to metadata.RightsAge.
+func (s *server) applySetting(name, body string) {
+	s.T.Helper()
+	if a := s.do(setting(name, body)); a.status >= 300 {
+		s.T.Fatalf("PUT ?%s = %d %s", name, a.status, a.body)
+	}
+	s.must(request{target: "/mybucket?" + name}, 200)
+}
+
 func newBucket(t *testing.T) *server {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/mybucket"}, 200)
