@@ -68,6 +68,7 @@ func startSite(t *testing.T) *site {
 	cert, key := pair.Write(t, s.dir)
 	s.env = []string{
 		"PARTSTORE_SCHEME=2+2", "PARTSTORE_LOG_LEVEL=debug", "PARTSTORE_ACCESS_LOG=all", "PARTSTORE_HEAL_INTERVAL=2s",
+		"PARTSTORE_IGNORE_SHARED_HARDWARE=true",                          // each node stands for a machine
 		"PARTSTORE_ELECTION_TIMEOUT=2s", "PARTSTORE_REGISTRY_TIMEOUT=1m", // a busy machine is no fault
 		"PARTSTORE_ADMIN_TOKEN=" + s.secrets["admin_token"], "PARTSTORE_ADMIN_TOKENS_FILE=" + tokens,
 		"PARTSTORE_SEALING_KEYS=" + base64.StdEncoding.EncodeToString([]byte(s.secrets["sealing key"])),
