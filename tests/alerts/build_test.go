@@ -26,9 +26,9 @@ var inTestBuild = []scenario{
 	}},
 	{"all nodes write a wrong index row", "RegistryInconsistent!", func(x *trial) func() {
 		x.testBuild(3)
-		x.partctl("user", "create", "misindexed", "--id", "misindexed")
+		x.partctl("user", "create", "misindexed", "--id", "usr-misindexed")
 		return func() {
-			x.partctl("user", "delete", "misindexed", "--yes")
+			x.partctl("user", "delete", "usr-misindexed", "--yes")
 			x.follow(admin.ReasonInconsistent)
 		}
 	}},
