@@ -198,10 +198,12 @@ func (u *upgrade) checkAll(rnd *rand.Rand) {
 // killed while it starts.
 func (u *upgrade) give(rnd *rand.Rand, node int, partd string) {
 	u.T.Helper()
+	restore := u.slowClients() // slots move slowly while clients are busy
 	u.healthy(node%u.Count() + 1)
 	for old := range u.waiting {
 		u.healthy(old) // the releases refuse writes until gossip tells them that a node is back
 	}
+	restore()
 	u.Must(u.Stop(node))
 	u.progress(10)
 	if u.far {
