@@ -15,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
@@ -569,6 +570,14 @@ func TestOutOfFiles(t *testing.T) {
 	c.start(n)
 	if page, err := n.Parts(t.Context(), ref, -1, 10); err != nil || page.Total != rounds*count {
 		t.Errorf("Parts after a restart = %d, %v; want %d", page.Total, err, rounds*count)
+	}
+}
+
+func TestAReadWithoutFileDescriptorsIsUnavailable(t *testing.T) {
+	n := newCluster(t, 1, nil).leader()
+	err := n.view(func(pebble.Reader) error { return &os.PathError{Op: "open", Path: "000006.sst", Err: syscall.EMFILE} })
+	if !errors.Is(err, ErrUnavailable) || n.inService() != nil {
+		t.Errorf("the read fails with %v, and the registry reports %v", err, n.inService())
 	}
 }
 

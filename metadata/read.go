@@ -60,11 +60,13 @@ func (r replica) Release(db txn.Database) { r.state.Release(db.(*snapshot.Databa
 
 func (r replica) ReadFailed(err error) error {
 	err = snapshot.RowsError(err)
-	if errors.Is(err, ErrDamaged) || disk.IsFault(err) {
+	switch {
+	case errors.Is(err, ErrDamaged), disk.IsFault(err):
 		r.fail(err)
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	case !disk.IsOutOfFiles(err): // a lack of file descriptors passes, so the registry stays in service
+		return err
 	}
-	return err
+	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
 // view calls read with this node's local rows, which may lag behind the leader's.
