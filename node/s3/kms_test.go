@@ -197,7 +197,7 @@ func TestATenantCannotUseOrLearnAboutAnotherKMSKey(t *testing.T) {
 	own, foreign, disabled := s.newKMSKey(user.ID), s.newKMSKey(), s.newKMSKey()
 	s.changeKMSKey(admin.KMSKeyChange{Name: disabled, Disabled: new(true)})
 	s.must(request{method: "DELETE", target: "/mybucket?publicAccessBlock"}, 204)
-	s.applySetting("policy", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::mybucket","arn:aws:s3:::mybucket/*"]}}`)
+	s.applySetting("policy", 204, `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::mybucket","arn:aws:s3:::mybucket/*"]}}`)
 	s.must(putTo("foreign", "secret").kms(foreign), 200)
 	s.must(tenant(putTo("own", "x").kms(own)), 200)
 	foreignUpload := "u?partNumber=1&uploadId=" + decode[createdUpload](t, s.must(request{method: "POST", target: "/mybucket/u?uploads"}.kms(foreign), 200)).ID
@@ -229,7 +229,7 @@ func TestATenantCannotUseOrLearnAboutAnotherKMSKey(t *testing.T) {
 		}
 	}
 
-	s.applySetting("encryption", defaultKMSKey(foreign).body)
+	s.applySetting("encryption", 200, defaultKMSKey(foreign).body)
 	for question, allowed := range map[[2]string]bool{{"s3:GetObject", "own"}: true, {"s3:GetObject", "foreign"}: false, {"s3:PutObject", "new"}: false, {"s3:DeleteObject", "foreign"}: true} {
 		x, err := cluster.Admin(1).Explain(t.Context(), admin.Question{User: user.ID, Action: question[0], Bucket: "mybucket", Object: question[1]})
 		if err != nil || x.Allowed != allowed || !allowed && !strings.Contains(x.Reason, foreign) {
@@ -249,7 +249,7 @@ func TestPolicyConditionsSeeTheKMSKeyInAnySpelling(t *testing.T) {
 	s := newBucket(t)
 	name, other := s.newKMSKey(), s.newKMSKey()
 	deny := func(operator, value string) {
-		s.applySetting("policy", `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::mybucket/*",`+
+		s.applySetting("policy", 204, `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::mybucket/*",`+
 			`"Condition":{"`+operator+`":{"s3:x-amz-server-side-encryption-aws-kms-key-id":"`+value+`"}}}}`)
 	}
 	for _, c := range [][2]string{{"StringNotEquals", name}, {"ArnNotEquals", "arn:aws:kms:us-east-1:111122223333:key/" + name}, {"StringNotLike", "arn:aws:kms:*:*:key/" + name[:20] + "*"}} {

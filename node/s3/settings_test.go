@@ -27,11 +27,9 @@ func (s *server) answers(what string, r request, status int) {
 
 // applySetting stores a setting of mybucket and reads it back. Without that read, the node may authorize requests
 // with the old setting for up to metadata.RightsAge.
-func (s *server) applySetting(name, body string) {
+func (s *server) applySetting(name string, status int, body string) {
 	s.T.Helper()
-	if a := s.do(setting(name, body)); a.status >= 300 {
-		s.T.Fatalf("PUT ?%s = %d %s", name, a.status, a.body)
-	}
+	s.must(setting(name, body), status)
 	s.must(request{target: "/mybucket?" + name}, 200)
 }
 
