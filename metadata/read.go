@@ -63,7 +63,7 @@ func (r replica) ReadFailed(err error) error {
 	switch {
 	case errors.Is(err, ErrDamaged), disk.IsFault(err):
 		r.fail(err)
-	case !disk.IsOutOfFiles(err): // a lack of file descriptors passes, so the registry stays in service
+	case !disk.IsOutOfFiles(err): // a lack of file descriptors is temporary, so the registry stays in service
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)

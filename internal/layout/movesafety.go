@@ -44,7 +44,8 @@ func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 }
 
 // keepsNodesInTransit reports whether a change may run together with the moves that its group has in progress. It
-// may if the group meanwhile survives as many node failures as it would once those moves had finished.
+// may if the group meanwhile survives as many node failures as it would once those moves had finished. A moving
+// slot counts on each node that has some of its chunks, so the answer errs towards waiting.
 func (p *Plan) keepsNodesInTransit(c Change) bool {
 	g := p.Groups[c.Group.ID]
 	if !g.AnyUnsettled() {
