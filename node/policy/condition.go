@@ -108,6 +108,9 @@ func (p *parser) test(entry conditionEntry, allow bool) (t test, err error) {
 	t.all = forAll || t.not && !forAny
 	t.ifAbsent = ifExists || t.all
 	t.narrow = !t.not && !t.ifAbsent && (p.format == currentFormat || t.key == keySourceIP)
+	if t.key == KeySSEKMSKeyID {
+		entry.values = kmsKeyPatterns(operator, entry.values)
+	}
 	for _, want := range entry.values {
 		m, err := p.matcher(operator, t.key, string(want), allow == t.not)
 		if err != nil {
@@ -132,9 +135,6 @@ func (p *parser) applies(operator string, key Key) bool {
 }
 
 func (p *parser) matcher(operator string, key Key, want string, unresolved bool) (m matcher, err error) {
-	if key == KeySSEKMSKeyID {
-		want = kmsKeyPattern(want)
-	}
 	t, err := p.template(want)
 	switch {
 	case err != nil:

@@ -84,11 +84,20 @@ func (p *parser) principalARN(compare func(string) matcher, want string) matcher
 	return nil
 }
 
-// kmsKeyPattern reduces a key ID in a policy to the key's name, so that a request cannot evade a condition by
-// spelling the ID differently. The ID may have wildcards and variables, and a variable has a colon.
-func kmsKeyPattern(want string) string {
-	fixed, _, _ := strings.Cut(want, "${")
-	return sse.KeyName(fixed[strings.LastIndexByte(fixed, ':')+1:]) + want[len(fixed):]
+// kmsKeyPatterns reduces the key IDs in a policy to names, so that a request cannot evade a condition by spelling
+// an ID differently. An ID may have wildcards and variables, and a variable has a colon.
+func kmsKeyPatterns(operator string, ids list[text]) (names list[text]) {
+	wildcards := operator == "StringLike" || strings.HasPrefix(operator, "Arn")
+	for _, id := range ids {
+		fixed, _, _ := strings.Cut(string(id), "${")
+		name := sse.KeyName(fixed[strings.LastIndexByte(fixed, ':')+1:]) + string(id[len(fixed):])
+		names = append(names, text(name))
+		// A leading wildcard may stand for the start of an ARN, or for the start of a name that has a slash.
+		if start, rest, _ := strings.Cut(name, "/"); wildcards && (start == "*" || start == "*key" || start == "*alias") {
+			names = append(names, text(rest))
+		}
+	}
+	return names
 }
 
 func truth(want string) matcher {

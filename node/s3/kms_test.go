@@ -252,7 +252,14 @@ func TestPolicyConditionsSeeTheKMSKeyInAnySpelling(t *testing.T) {
 		s.applySetting("policy", 204, `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::mybucket/*",`+
 			`"Condition":{"`+operator+`":{"s3:x-amz-server-side-encryption-aws-kms-key-id":"`+value+`"}}}}`)
 	}
-	for _, c := range [][2]string{{"StringNotEquals", name}, {"ArnNotEquals", "arn:aws:kms:us-east-1:111122223333:key/" + name}, {"StringNotLike", "arn:aws:kms:*:*:key/" + name[:20] + "*"}} {
+	for _, c := range [][2]string{
+		{"StringNotEquals", name},
+		{"ArnNotEquals", "arn:aws:kms:us-east-1:111122223333:key/" + name},
+		{"StringNotLike", "arn:aws:kms:*:*:key/" + name[:20] + "*"},
+		{"StringNotLike", "*/" + name},
+		{"StringNotLike", "arn:aws:kms:*key/" + name},
+		{"ArnNotLike", "arn:aws:kms:*:*:*alias/" + name},
+	} {
 		deny(c[0], c[1])
 		s.must(putTo("k", "x").kms("alias/"+name), 200)
 		s.must(putTo("k", "x").kms(other), 403)
@@ -262,4 +269,8 @@ func TestPolicyConditionsSeeTheKMSKeyInAnySpelling(t *testing.T) {
 	}
 	deny("StringEquals", other)
 	s.must(putTo("k", "x").kms("arn:aws:kms:"+other), 403)
+	deny("StringLike", "*/"+other)
+	s.must(putTo("k", "x").kms("arn:aws:kms:us-east-1:111122223333:key/"+other), 403)
+	deny("StringEquals", "*/"+other)
+	s.must(putTo("k", "x").kms(other), 200)
 }
