@@ -155,7 +155,8 @@ func (s *State) open(number uint64) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts := Options(s.fs)
+	retries := newRetryFS(s.fs, s.cfg.Log)
+	opts := Options(retries)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
 	// A small cache implies that memory is scarce. Limit the total size of the memtables that wait for a flush to
 	// twice the cache size, but allow at least four memtables.
@@ -174,7 +175,10 @@ func (s *State) open(number uint64) (*Database, error) {
 		// A full disk or a lack of file descriptors does not fail the database, because Pebble retries background
 		// work, and the unflushed rows can still be rebuilt from the Raft log. Corruption is ignored here, because
 		// DataCorruption above reports it. Any other error is a disk fault.
-		if !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, pebble.ErrCorruption) {
+		switch {
+		case disk.IsFull(err), disk.IsOutOfFiles(err):
+			retries.failed(err)
+		case !errors.Is(err, pebble.ErrCorruption):
 			s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
 		}
 	}}
@@ -311,7 +315,8 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 
 // validate opens the database at path, checks it with StateConfig.Follows, and closes it.
 func (s *State) validate(path string, index uint64) error {
-	opts := Options(s.fs)
+	retries := newRetryFS(s.fs, s.cfg.Log)
+	opts := Options(retries)
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	db, err := s.openPebble(path, opts)
 	if err != nil {
