@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/time/rate"
 
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
@@ -20,21 +19,17 @@ const retryInterval = 200 * time.Millisecond
 // database's mutex held, so the next attempt waits instead, when it creates or opens a table.
 type retryFS struct {
 	vfs.FS
-	log      *slog.Logger
-	warnings rate.Sometimes
-	retryAt  atomic.Pointer[time.Time] // nil until the first failure
+	log     *slog.Logger
+	retryAt atomic.Pointer[time.Time] // nil until the first failure
 }
 
-func newRetryFS(fs vfs.FS, log *slog.Logger) *retryFS {
-	return &retryFS{FS: fs, log: log, warnings: rate.Sometimes{Interval: time.Minute}}
-}
-
-// failed records a failure of background work that Pebble will retry.
+// failed records a failure of background work that Pebble will retry. It logs the first failure of a series.
 func (f *retryFS) failed(err error) {
 	at := time.Now().Add(retryInterval)
-	f.retryAt.Store(&at)
-	// Pass only the text, because the logger would print the stack trace of a Pebble error.
-	f.warnings.Do(func() { f.log.Warn("cannot write the registry's tables; retrying", "err", err.Error()) })
+	if previous := f.retryAt.Swap(&at); previous == nil || time.Since(*previous) > time.Minute {
+		// Pass only the text, because the logger would print the stack trace of a Pebble error.
+		f.log.Warn("cannot write the registry's tables; retrying", "err", err.Error())
+	}
 }
 
 func (f *retryFS) waitIfTable(name string) {

@@ -155,7 +155,7 @@ func (s *State) open(number uint64) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	retries := newRetryFS(s.fs, s.cfg.Log)
+	retries := &retryFS{FS: s.fs, log: s.cfg.Log}
 	opts := Options(retries)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
 	// A small cache implies that memory is scarce. Limit the total size of the memtables that wait for a flush to
@@ -315,8 +315,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 
 // validate opens the database at path, checks it with StateConfig.Follows, and closes it.
 func (s *State) validate(path string, index uint64) error {
-	retries := newRetryFS(s.fs, s.cfg.Log)
-	opts := Options(retries)
+	opts := Options(s.fs)
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	db, err := s.openPebble(path, opts)
 	if err != nil {
