@@ -154,6 +154,10 @@ func TestRoutineEventsMeetTheTargets(t *testing.T) {
 // right only if the controller makes exactly the moves that it predicts.
 func TestTheForecastHoldsForVeryUnequalSlots(t *testing.T) { simulate(t, randomFleet(672)) }
 
+// A quarter of this fleet's free space becomes usable only when slots move off full drives. The forecast is then
+// right only if it chooses between equally loaded drives as the controller does.
+func TestTheForecastHoldsForALongSeriesOfRescues(t *testing.T) { simulate(t, randomFleet(584)) }
+
 // This fleet has a wide scheme, and balances slots between nodes that both hold slots of the group.
 func TestAMovingSlotIsLostOnlyOnce(t *testing.T) { simulate(t, randomFleet(308)) }
 

@@ -32,6 +32,7 @@ const forecastRounds = 8
 // Forecast plans the moves as the controller (package node/control) would. If rebalance is true, it includes moves
 // that only even out the load of the drives. f.Bytes and f.Pending must be set.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
+	f = f.withSortedTakers()
 	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
 	v.shared = spacesOf(f.Takers)
 	pending := v.shared.totals(f.Pending)
@@ -49,9 +50,6 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	}
 	next := *f
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
-	// Planning chooses between equally loaded drives by their position in Takers. The controller sorts Takers by
-	// ID, so do the same here to get the same plan.
-	slices.SortFunc(next.Takers, func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
 	for range forecastRounds {
 		for i, c := range next.Takers {
 			next.Takers[i].FreeBytes = v.Free[c.Store]
@@ -75,6 +73,14 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 		begun = nil
 	}
 	return v
+}
+
+// withSortedTakers returns a copy of f whose Takers are sorted by ID, as the controller's are. Planning chooses
+// between equally loaded drives by their position, so a forecast needs that order to predict the same moves.
+func (f *Fleet) withSortedTakers() *Fleet {
+	sorted := *f
+	sorted.Takers = slices.SortedFunc(slices.Values(f.Takers), func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
+	return &sorted
 }
 
 func settledMoves(g Group) []Move {
