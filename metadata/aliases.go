@@ -182,6 +182,7 @@ const (
 	EventSlotsMove       = topology.EventSlotsMove
 	EventGroupsSplit     = topology.EventGroupsSplit
 	EventSlotsWait       = topology.EventSlotsWait
+	EventSteppedDown     = topology.EventSteppedDown
 	EventStoreFenced     = topology.EventStoreFenced
 	EventStoreMissing    = topology.EventStoreMissing
 	EventUser            = topology.EventUser

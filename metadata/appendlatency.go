@@ -14,7 +14,27 @@ type appendLatency struct {
 	appends int                           // the total number of successful appends
 	began   time.Time                     // when the current append began; zero if none is in progress
 	ended   time.Time                     // when the last successful append ended
+	run     appendRun                     // the latest successful appends that all took at least verySlowAppend
 }
+
+// verySlowAppend is the duration from which an append counts towards an appendRun.
+const verySlowAppend = 200 * time.Millisecond
+
+// appendRun is a series of consecutive very slow appends.
+type appendRun struct {
+	appends int
+	took    time.Duration // in total
+}
+
+// then returns the run after one more append, which either extends or ends it.
+func (r appendRun) then(took time.Duration) appendRun {
+	if took < verySlowAppend {
+		return appendRun{}
+	}
+	return appendRun{r.appends + 1, r.took + took}
+}
+
+func (r appendRun) mean() time.Duration { return r.took / time.Duration(max(r.appends, 1)) }
 
 const (
 	latencySamples = 16
@@ -36,6 +56,7 @@ func (p *appendLatency) measure(append func() error) error {
 		p.took[p.appends%latencySamples] = max(time.Since(began), 1)
 		p.appends++
 		p.ended = time.Now()
+		p.run = p.run.then(p.ended.Sub(began))
 	}
 	return err
 }
@@ -70,6 +91,16 @@ func (p *appendLatency) slowest() time.Duration {
 		return 0
 	}
 	return slices.Max(p.took[:])
+}
+
+// slowRun returns the current run of very slow appends, including the one in progress if it is very slow already.
+func (p *appendLatency) slowRun() appendRun {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if took := time.Since(p.began); !p.began.IsZero() && took >= verySlowAppend {
+		return p.run.then(took)
+	}
+	return p.run
 }
 
 // stuck reports whether an append has been in progress for longer than timeout.

@@ -83,7 +83,8 @@ type Config struct {
 	// it is nil, the cluster version never rises.
 	Pledges Pledges
 
-	// Timeout limits how long one operation waits for its result, including any elections. Default DefaultTimeout.
+	// Timeout limits how long one operation waits for its result, including any elections. It applies a second
+	// time if the leader is being replaced. Default DefaultTimeout.
 	Timeout time.Duration
 
 	// Busy, if set, reports whether the node is overloaded. While the node is overloaded, an operation that times
@@ -161,6 +162,10 @@ type Config struct {
 	// part record. A chunk is displaced if its slot moved to another drive while the part was being uploaded. The
 	// part record does not list such a chunk as durable, so the chunk needs healing. The function must not block.
 	Displaced func(Displaced)
+
+	// SteppedDown, if set, is called with the reason when this node gives up the leadership because of a problem
+	// with its disk or network. It must not block.
+	SteppedDown func(reason string)
 
 	// Now is the wall clock. It provides the timestamps of object versions, and decides when their object lock
 	// retention ends. Default: time.Now.
@@ -248,6 +253,9 @@ func (c Config) withDefaults() Config {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.SteppedDown == nil {
+		c.SteppedDown = func(string) {}
 	}
 	if c.Pledges == nil {
 		c.Pledges = fixedVersion{}

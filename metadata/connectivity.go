@@ -135,18 +135,21 @@ func (r *Raft) disconnected(ctx context.Context, servers []codec.Server, bothWay
 	if bothWays {
 		q = request{kind: messageReach, servers: []codec.Server{r.self}}
 	}
-	var mu sync.Mutex
-	fanout.Each(servers, func(_ int, s codec.Server) {
-		if s == r.self {
-			return
-		}
-		if a, err := r.call(ctx, s, q, r.cfg.Peers.Term); err != nil || bothWays && a.reached == 0 {
-			mu.Lock()
-			defer mu.Unlock()
-			lost = append(lost, s)
-		}
+	others := slices.DeleteFunc(slices.Clone(servers), func(s codec.Server) bool { return s == r.self })
+	return selectServers(others, func(s codec.Server) bool {
+		a, err := r.call(ctx, s, q, r.cfg.Peers.Term)
+		return err != nil || bothWays && a.reached == 0
 	})
-	return lost
+}
+
+// selectServers calls test for all servers concurrently, and returns those for which it is true.
+func selectServers(servers []codec.Server, test func(codec.Server) bool) (selected []codec.Server) {
+	for i, ok := range fanout.Map(servers, test) {
+		if ok {
+			selected = append(selected, servers[i])
+		}
+	}
+	return selected
 }
 
 // askConnections asks a voter how many of the given servers it is connected to. If the voter is in the list, it
@@ -162,6 +165,9 @@ func (r *Raft) askConnections(voter codec.Server, servers []codec.Server) int {
 }
 
 func (r *Raft) answerReach(ctx context.Context, q request) response {
+	if q.isLargeProbe() {
+		return r.answerLargeProbe(ctx, q)
+	}
 	return response{reached: len(q.servers) - len(r.disconnected(ctx, q.servers, q.bothWays))}
 }
 

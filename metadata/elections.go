@@ -127,9 +127,8 @@ func (r *Raft) campaignWhenDeposed() {
 // VerifyLeader before it reads the term. The main loop handles that call, so any new term is visible when the call
 // returns.
 func (r *Raft) campaignAgain(term uint64) bool {
-	if r.lead.transferredTerm.Load() == term {
-		// this node stepped down to transfer leadership; the other voters may just not have heard from the new
-		// leader yet
+	if r.lead.transferredTerm.Load() == term || r.resigned() {
+		// this node stepped down on purpose; the other voters may just not have heard from the new leader yet
 		return false
 	}
 	vacant := func() bool {

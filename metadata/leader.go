@@ -47,6 +47,8 @@ type leadership struct {
 	allWell    bool // all members were healthy at the last check of reconcileMembers
 	secondCopy secondCopy
 
+	resignation resignation
+
 	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
 	deposed  chan uint64   // after this node has stepped down, tells campaignWhenDeposed the term that it led
 
@@ -66,6 +68,7 @@ type knownLeader struct {
 	server codec.Server // zero if no leader is known
 	ctx    context.Context
 	cancel context.CancelFunc
+	since  time.Time // when this node learned of the leader, or lost the previous one
 
 	failsSince time.Time // every call to the leader has failed since this time; zero if the last call succeeded
 	cutOff     bool      // the calls have been failing for at least cutOffAfter
@@ -190,7 +193,7 @@ func (r *Raft) learnLeader() {
 		r.lead.known.cancel()
 	}
 	ctx, cancel := context.WithCancel(r.ctx)
-	r.lead.known = knownLeader{server: leader, ctx: ctx, cancel: cancel}
+	r.lead.known = knownLeader{server: leader, ctx: ctx, cancel: cancel, since: time.Now()}
 }
 
 // otherLeader returns the leader, or an error if the leader is unknown or is this node. The returned context is

@@ -56,6 +56,7 @@ func (r *Raft) handOverIfBetter(servers []serverState) {
 		return
 	}
 	r.log.Warn("transferred leadership because this node's drive is slow or almost full", "peer", servers[to].node, "because", why)
+	r.cfg.SteppedDown(why)
 }
 
 // betterLeader decides whether another voter should lead instead of this node.

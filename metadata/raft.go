@@ -183,7 +183,8 @@ func (r *Raft) link() link.Config {
 		Servers:      r.latestServers,
 		Committed:    r.commitIndex,
 		ReplicatesTo: r.replicatesTo,
-		Stuck:        r.stuck,
+		Stuck:        r.silenced,
+		MayCampaign:  r.checkCampaign,
 		Tolerates:    r.adaptive.tolerates,
 		Interval:     r.cfg.HeartbeatTimeout / 5,
 		InTerm:       r.journal.Votes.InTerm,
@@ -259,6 +260,8 @@ func (r *Raft) work() {
 	r.workers.Go(r.campaignWhenDeposed)
 	r.workers.Go(r.reconcileMembers)
 	r.workers.Go(r.watchConnectivity)
+	r.workers.Go(r.watchLeaderDisk)
+	r.workers.Go(r.watchLeaderNetwork)
 	r.workers.Go(r.runAdmission)
 	r.workers.Go(r.keepMarks)
 	r.workers.Go(r.keepMirror)

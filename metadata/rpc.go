@@ -149,5 +149,7 @@ func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	case q.kind == messageReach:
 		return r.reply(q, r.answerReach(ctx, q))
 	}
-	return r.reply(q, response{term: r.raft.CurrentTerm(), index: r.fsm.applied.load(), freeSpace: r.space.now(), latency: r.slowness()})
+	// A drive that has only just become very slow must not look like a good place for the leadership.
+	latency := max(r.slowness(), r.latency.slowRun().mean())
+	return r.reply(q, response{term: r.raft.CurrentTerm(), index: r.fsm.applied.load(), freeSpace: r.space.now(), latency: latency})
 }

@@ -38,8 +38,25 @@ func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
 
 // getsMoreTime reports whether an operation that has timed out should be retried, given its start time. The
 // operation should be retried if the node is overloaded (see Config.Busy), because the load may be the only cause
-// of the timeout. Retries end after maxStretch times Config.Timeout.
+// of the timeout. Retries end after maxStretch times Config.Timeout. It is also retried once if a new leader
+// may be about to serve it.
 func (r *Raft) getsMoreTime(ctx context.Context, began time.Time) bool {
 	took := time.Since(began)
-	return ctx.Err() == nil && r.ctx.Err() == nil && took >= r.cfg.Timeout && took < maxStretch*r.cfg.Timeout && r.busy()
+	if ctx.Err() != nil || r.ctx.Err() != nil || took < r.cfg.Timeout {
+		return false
+	}
+	return took < maxStretch*r.cfg.Timeout && r.busy() || took < 2*r.cfg.Timeout && r.expectsNewLeader()
+}
+
+// expectsNewLeader reports, after an operation has timed out, whether the leader has just changed or may be about
+// to resign. It is false on a node that has had no leader for a while, which has probably lost its quorum.
+func (r *Raft) expectsNewLeader() bool {
+	if voters, _ := r.otherVoters(); !r.canElect(voters) {
+		return false
+	}
+	r.lead.mu.Lock()
+	defer r.lead.mu.Unlock()
+	known := r.lead.known
+	follows := !known.server.Node.IsZero() && known.server != r.self
+	return follows || time.Since(known.since) < r.cfg.Timeout/2
 }

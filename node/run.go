@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/doctor"
@@ -123,6 +124,7 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspe
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
 		CacheBytes: n.cfg.registryCache(doctor.Memory()), Mirrors: n.drives.Mirrors(n.mirrorStalled),
 		Now: clusterClock.Now, Busy: n.busy, Displaced: suspects.Displaced, Observe: n.instruments.RegistryObserver(), Logger: n.log,
+		SteppedDown: func(reason string) { n.events.Record(metadata.EventSteppedDown, layout.StoreID{}, reason) },
 	}, n.peerServer.RaftListener(), n.drives.FirstDrive())
 	if registry != nil {
 		n.onClose(closeData, registry.Close)

@@ -190,7 +190,7 @@ var settings = []setting{
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.MaxUploadIdle })},
 	{key: "trust_clock", kind: booleanKind, help: "end compliance locks at their date by the system clock, instead of extending them by the cluster's downtime; anyone who can set the clock ahead can then end them early; set the same value on every node",
 		field: boolean(func(c *serveConfig) *bool { return &c.node.TrustClock })},
-	{key: "registry_timeout", kind: "duration", help: "how long a request waits for the registry before it fails with status 503; up to six times as long while a drive is slow or spinning up, or the node is busy with many transfers",
+	{key: "registry_timeout", kind: "duration", help: "how long a request waits for the registry before it fails with status 503; twice as long while a faulty leader may be replaced, and up to six times as long while a drive is slow or spinning up, or the node is busy with many transfers",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.RegistryTimeout })},
 	{key: "election_timeout", kind: "duration", help: "approximate time that followers wait for the registry leader before they start an election; when responses are slow, nodes automatically wait up to five times as long",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ElectionTimeout })},

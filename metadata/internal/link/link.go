@@ -50,9 +50,13 @@ type Config struct {
 	// configuration.
 	ReplicatesTo func(term uint64, member raft.ServerID) bool
 
-	// Stuck reports whether this server's disk is stuck, which means that an append to its log has been in
-	// progress for too long.
+	// Stuck reports whether this server must send no heartbeats or entries, so that another server is elected.
+	// Either an append to its log has been in progress for too long, or it has resigned as the leader.
 	Stuck func() bool
+
+	// MayCampaign returns an error if this server must not ask for pre-votes. It can still vote, and accept a
+	// leadership transfer. MayCampaign is optional.
+	MayCampaign func() error
 
 	// Tolerates reports whether this server, as the leader in the given term, should still count a member as
 	// responsive while a heartbeat response is outstanding. If so, the Transport reports the heartbeat to Raft as

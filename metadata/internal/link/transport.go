@@ -171,6 +171,11 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	if err := t.checkCandidate(args); err != nil {
 		return err
 	}
+	if t.cfg.MayCampaign != nil {
+		if err := t.cfg.MayCampaign(); err != nil {
+			return err
+		}
+	}
 	return t.networkTransport.RequestPreVote(id, target, args, resp)
 }
 
@@ -241,7 +246,7 @@ func (t *Transport) awaitHeartbeat(reached <-chan struct{}, term uint64, id raft
 	return false
 }
 
-// waitWhileStuck blocks while this server's disk is stuck.
+// waitWhileStuck blocks while Config.Stuck reports true.
 func (t *Transport) waitWhileStuck() error {
 	for t.cfg.Stuck() {
 		if err := tick.Sleep(t.ctx, pollInterval); err != nil {

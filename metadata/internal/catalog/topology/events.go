@@ -53,6 +53,8 @@ const (
 	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
 	EventBucketClock     = "bucket-clock-reset" // the wall clock moved back, so a versioned bucket reset the timestamp that it uses for new versions
 
+	EventSteppedDown = "leader-stepped-down" // the leader gave up its role because of its drive or network
+
 	// For the following kinds and for EventMember, Reason ends with the user or token that made the change.
 	EventUser     = "user-changed"     // an operator created or deleted a user
 	EventKey      = "key-changed"      // an operator created, disabled, enabled, deleted or re-encrypted access keys

@@ -1,0 +1,78 @@
+package metadata
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// resignFactor is how many times faster than the leader a majority must append before the leader resigns. A
+// smaller difference is left to handOverIfBetter, which takes longer but needs no election timeout.
+const resignFactor = slowFactor * slowFactor
+
+// watchLeaderDisk resigns if this node's disk holds up the registry, and the disks of a majority would not.
+func (r *Raft) watchLeaderDisk() {
+	var reported uint64 // the last term in which a stuck append was reported
+	tick.WhileLeading(r.ctx, r.cfg.MembersInterval, r.Leads, func(context.Context) {
+		term := r.raft.CurrentTerm()
+		if voters, _ := r.otherVoters(); r.resigned() || !r.canElect(voters) {
+			return
+		}
+		if r.stuck() && reported != term { // the transport is silent already
+			reported = term
+			r.reportResignation(term, "a write to the registry's log is stuck; check the drive of data_dir")
+		}
+		r.resignIfAppendsAreSlow(term)
+		r.resignIfApplyIsStuck(term)
+	})
+}
+
+// diskPatience is how long the leader's disk may hold up the registry.
+func (r *Raft) diskPatience() time.Duration {
+	return max(callTimeout, stuckTimeouts*r.cfg.HeartbeatTimeout)
+}
+
+func (r *Raft) resignIfAppendsAreSlow(term uint64) {
+	run := r.latency.slowRun()
+	if run.appends < 2 || run.took < r.diskPatience() {
+		return
+	}
+	applied := r.fsm.applied.load()
+	faster := r.votersThatReport(func(a response) bool { return a.index >= applied && a.latency <= run.mean()/resignFactor })
+	if r.canElect(faster) {
+		r.resign(term, fmt.Sprintf("writes to the registry's log take %s, much longer than on other voters; check the drive of data_dir",
+			run.mean().Round(time.Millisecond)))
+	}
+}
+
+// resignIfApplyIsStuck covers a disk that hangs while committed entries are applied. Further commands wait for
+// those entries, so no append begins that could be found stuck.
+func (r *Raft) resignIfApplyIsStuck(term uint64) {
+	applied := r.fsm.applied.load()
+	advances := func(within time.Duration) bool {
+		ctx, cancel := context.WithTimeout(r.ctx, within)
+		defer cancel()
+		return r.fsm.applied.wait(ctx, applied+1) == nil
+	}
+	if r.raft.CommitIndex() <= applied || advances(r.cfg.HeartbeatTimeout) {
+		return
+	}
+	// Start counting only once the others are ahead, because an expensive command is slow on every node.
+	ahead := r.votersThatReport(func(a response) bool { return a.index > applied })
+	if r.canElect(ahead) && !advances(r.stretch(max(r.diskPatience(), 2*r.adaptive.now()), stuckAppends)) && r.ctx.Err() == nil {
+		r.resign(term, "this node cannot apply registry changes that other voters have applied; check the drive of data_dir")
+	}
+}
+
+// votersThatReport returns the other voters that have free space and whose response to a term request satisfies
+// ok. Unlike serverStates, it does not read from this node's disk.
+func (r *Raft) votersThatReport(ok func(response) bool) []codec.Server {
+	voters, _ := r.otherVoters()
+	return selectServers(voters, func(voter codec.Server) bool {
+		a, err := r.termRounds(voter).join(r.ctx)
+		return err == nil && a.freeSpace == spaceEnough && ok(a)
+	})
+}
