@@ -45,6 +45,8 @@ func (r *Raft) watchConnectivity() {
 		if len(counts) == 0 {
 			return // no other voter is connected to any server in `lost` either, so those servers are probably down
 		}
+		r.lead.plansTransfer.Store(true)
+		defer r.lead.plansTransfer.Store(false)
 		if tick.Sleep(r.ctx, time.Until(lasted)) != nil {
 			return
 		}

@@ -47,7 +47,8 @@ type leadership struct {
 	allWell    bool // all members were healthy at the last check of reconcileMembers
 	secondCopy secondCopy
 
-	resignation resignation
+	resignation   resignation
+	plansTransfer atomic.Bool // watchConnectivity has found a better connected voter, and is confirming that
 
 	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
 	deposed  chan uint64   // after this node has stepped down, tells campaignWhenDeposed the term that it led

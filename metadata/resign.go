@@ -14,7 +14,7 @@ import (
 // election as a candidate. It still votes. resign_disk.go and resign_network.go detect the faults.
 
 const (
-	// abstainTimeouts is the longest time, in election timeouts, for which a node that has resigned asks for no
+	// abstainTimeouts is the time, in election timeouts, for which a node that has resigned asks for no
 	// votes. It is long enough for an election among followers with the largest adaptive timeout.
 	abstainTimeouts = 4 * maxTimeoutFactor
 
@@ -85,13 +85,13 @@ func (r *Raft) silenced() bool { return r.resigned() || r.stuck() }
 
 var errResigned = errors.New("this node has just stepped down as the leader")
 
-// checkCampaign returns an error if this node should not ask for votes now. After a resignation, that lasts until
-// another voter has begun a term. If none does, this node may be the only one that can be elected.
+// checkCampaign returns an error if this node should not ask for votes now. After a resignation, that may span
+// several terms, because an election can fail. It ends because this node may be the only one that can win.
 func (r *Raft) checkCampaign() error {
 	switch {
 	case r.space.now() == spaceNone:
 		return ErrFull // it would step down at its first entry
-	case r.resigned() && r.lead.resignation.age() < abstainTimeouts*r.cfg.HeartbeatTimeout:
+	case r.lead.resignation.age() < abstainTimeouts*r.cfg.HeartbeatTimeout:
 		return errResigned
 	}
 	return nil

@@ -27,7 +27,15 @@ const (
 // before the leader is ready, because the fault can keep it from becoming ready.
 func (r *Raft) watchLeaderNetwork() {
 	tick.WhileLeading(r.ctx, r.cfg.MembersInterval, r.Leads, func(context.Context) {
-		if term := r.raft.CurrentTerm(); r.Knows(Version7) && r.losesLargeMessages(term) && r.ctx.Err() == nil {
+		term := r.raft.CurrentTerm()
+		if !r.Knows(Version7) || !r.losesLargeMessages(term) {
+			return
+		}
+		// Let a planned transfer go first. It picks the best connected voter, whereas any voter may win an election.
+		for r.lead.plansTransfer.Load() && r.ctx.Err() == nil {
+			_ = tick.Sleep(r.ctx, r.cfg.HeartbeatTimeout/4)
+		}
+		if r.ctx.Err() == nil {
 			r.resign(term, "most voters respond to heartbeats but not to large messages; check this node's MTU, switch port and firewall")
 		}
 	})

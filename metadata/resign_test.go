@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testbubble"
@@ -61,14 +64,17 @@ func runFaultyWorld(t *testing.T, nodes int, test func(*testing.T, *faultyWorld)
 	})
 }
 
+func eventsOfSize(size int) []Event {
+	return slices.Repeat([]Event{{Kind: "test", Reason: strings.Repeat("x", 100)}}, size/100)
+}
+
 // serve starts a write of about the given size and a read four times a second for 12 seconds. None may fail.
 func (w *faultyWorld) serve(through []*process, size int) {
 	var requests sync.WaitGroup
-	events := slices.Repeat([]Event{{Kind: "test", Reason: strings.Repeat("x", 100)}}, size/100)
 	for i := range 48 {
 		requests.Go(func() {
 			p := through[i%len(through)]
-			if err := p.RecordEvents(w.t.Context(), layout.NewRequestID(), events); err != nil {
+			if err := p.RecordEvents(w.t.Context(), layout.NewRequestID(), eventsOfSize(size)); err != nil {
 				w.t.Errorf("write %d: %v", i, err)
 			}
 			if _, err := p.Bucket(w.t.Context(), "b"); err != nil {
@@ -268,5 +274,36 @@ func TestRepeatedResignationsBecomeRare(t *testing.T) {
 		if want := []uint64{0, 10, 30, 70, 150, 310, 610, 910}; !slices.Equal(got, want) {
 			t.Errorf("resigned at seconds %v, want %v", got, want)
 		}
+	})
+}
+
+func TestANodeWithoutFreeSpaceAsksForNoVotes(t *testing.T) {
+	runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
+		full, voter := w.others[0], w.others[1].self.ID()
+		synctest.Wait()
+		full.space.level.Store(int32(spaceNone))
+		err := full.transport.RequestPreVote(voter, raft.ServerAddress(voter), &raft.RequestPreVoteRequest{}, &raft.RequestPreVoteResponse{})
+		if !errors.Is(err, ErrFull) {
+			t.Errorf("RequestPreVote = %v, want ErrFull", err)
+		}
+	})
+}
+
+func TestARequestGetsASecondTimeoutOnlyWithALeader(t *testing.T) {
+	runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
+		p := w.others[0]
+		failsAfter := func(want time.Duration) {
+			t.Helper()
+			began := time.Now() // virtual time
+			err := p.RecordEvents(t.Context(), layout.NewRequestID(), eventsOfSize(2*smallPacket))
+			if took := time.Since(began); !errors.Is(err, ErrUnavailable) || took.Round(time.Second) != want {
+				t.Errorf("got %v after %s, want ErrUnavailable after %s", err, took, want)
+			}
+		}
+		w.of(p.node.id).dropsOut.Store(true)
+		failsAfter(2 * DefaultTimeout)
+		w.net.block(direction{w.lead.node.id, p.node.id})
+		w.stop(w.others[1])
+		failsAfter(DefaultTimeout)
 	})
 }
