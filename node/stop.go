@@ -6,13 +6,17 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
-// drain shuts the node down gracefully. It reports the node as not ready, transfers Raft leadership, and waits for
-// the client requests in flight. It then announces by gossip that the node is leaving, and waits for the requests
-// of other nodes. Run calls Close afterwards. This method is unrelated to draining a drive, which moves data.
+// drain shuts the node down gracefully. It reports the node as not ready, refuses new chunks from other nodes,
+// transfers Raft leadership, and waits for the client requests in flight. It then announces by gossip that the node
+// is leaving, and waits for the chunks that other nodes are still writing. Run calls Close afterwards. This method
+// is unrelated to draining a drive, which moves data.
 func (c *core) drain() {
 	c.draining.Store(true)
+	openChunks := c.peerServer.RefuseWrites()
 	c.log.Info("shutting down; finishing requests in progress")
 	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // not derived from Run's context, which may be canceled already
 	defer cancel()
@@ -34,6 +38,12 @@ func (c *core) drain() {
 	done()
 	c.gossip.AnnounceStop()
 	c.gossip.Leave() // other nodes now stop sending new requests to this node
+	if err := c.peerServer.FinishWrites(ctx); err != nil {
+		c.log.Info("shutdown interrupted chunks that other nodes were writing; their uploads continue on other drives", "err", err)
+	}
+	if openChunks > 0 && c.registry.Leads() { // no other node can commit the parts of those chunks
+		_ = tick.Sleep(ctx, handOverTimeout)
+	}
 	peers, done := context.WithTimeout(ctx, handOverTimeout)
 	defer done()
 	if err := c.peerServer.Shutdown(peers); err != nil {
@@ -41,8 +51,8 @@ func (c *core) drain() {
 	}
 }
 
-// handOverTimeout limits each of two waits in drain: for the leadership transfer, and for the requests of other
-// nodes to finish.
+// handOverTimeout limits the short waits in drain: for the leadership transfer, and for the reads and calls of
+// other nodes. Another node can serve those.
 const handOverTimeout = 2 * time.Second
 
 // bucketLogTimeout limits how long drain may take to write the buffered access log records of buckets that have S3

@@ -50,6 +50,7 @@ var codes = []struct {
 	{"unknown_service", ErrUnknownService, http.StatusNotImplemented},
 	{"too_large", ErrTooLarge, http.StatusRequestEntityTooLarge},
 	{"bad_request", ErrBadRequest, http.StatusBadRequest},
+	{"stopping", errStopping, http.StatusServiceUnavailable},
 	{"unavailable", chunkstore.ErrUnavailable, http.StatusServiceUnavailable},
 }
 

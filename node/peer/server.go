@@ -102,6 +102,7 @@ type Server struct {
 	raft  *raftListener
 
 	transfers atomic.Int64
+	writes    openWrites
 	chunks    *chunkConns
 	links     *links.Monitor // limits the data in flight when chunks are sent to a peer
 }

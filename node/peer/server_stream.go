@@ -128,6 +128,10 @@ func (c *serverConn) refuse(err error) {
 // write receives one chunk and commits it to the drive. If the stream stops before its end record, the chunk is
 // aborted.
 func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request chunkRequest) error {
+	if err := c.server.writes.begin(); err != nil {
+		return err
+	}
+	defer c.server.writes.end()
 	if err := c.conn.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return streamError(err)
 	}
