@@ -305,6 +305,9 @@ func (d *Disk) observe(do string, began time.Time) {
 	}
 }
 
+// TakeActivity describes the store's I/O since the previous call. It does not block, even if the drive hangs.
+func (d *Disk) TakeActivity() vfs.Activity { return d.access.TakeActivity() }
+
 // Usage describes how much a store holds.
 type Usage struct {
 	Chunks    int

@@ -126,7 +126,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval, HealSoon: c.background.HealSoon,
 	})
 	c.driveManager = drives.NewManager(c.drives, drives.ManagerConfig{
-		Registry: c.registry, View: c.view, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,
+		Registry: c.registry, View: c.view, Calls: c.calls, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,
 	})
 }
 
@@ -162,7 +162,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	})
 	c.objects = object.New(object.Config{
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
-		Avoid: c.view.Avoid.Add, GiveUp: c.driveManager.AbandonIfHung, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
+		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
 		DefaultEncryption: cfg.DefaultEncryption,

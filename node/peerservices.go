@@ -43,7 +43,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 
 		peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting,
-		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting,
+		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 	}
 }
 
@@ -72,6 +72,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Lost:            calls.Handler(c.background.HandleLost),
 		calls.Scrub:           calls.Handler(c.background.HandleScrub),
 		calls.AddDrive:        calls.Handler(c.driveManager.HandleAdd),
+		calls.Pace:            calls.Handler(c.driveManager.HandlePace),
 		calls.Transfer:        calls.Handler(c.operator.HandleTransfer),
 		calls.Doctor:          calls.Handler(c.operator.HandleDoctor),
 		calls.Support:         calls.Handler(c.operator.HandleSupport),

@@ -39,6 +39,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("avoidance", c.view.Avoid.Run)
 	w.spawn("avoidance", c.view.AvoidReads.Run)
 	w.spawn("stores", c.driveManager.Watch)
+	w.spawn("drive pace", c.driveManager.WatchPace)
 	w.spawn("drive sizes", c.driveManager.WatchSizes)
 	w.spawn("membership", c.member.Join)
 	w.spawn("peers", func(ctx context.Context) error { return c.member.KeepPeers(ctx, c.status.DrivesOf) })

@@ -245,6 +245,15 @@ groups:
           summary: "A node that is permanently lost is still a registry voter, and no other node can take its vote yet."
           description: "Impact: the registry tolerates fewer node failures before it loses its quorum. Fix: start the node if it still exists, or add a node. If at least three other voters remain, you can remove the lost node instead."
           runbook: docs/reference/health-codes.md#registry_vote
+      - alert: PartstoreDriveHung
+        expr: max by (job) (max_over_time(partstore_finding{code="drive_hung",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A drive is offline because its I/O has made no progress for 30 seconds. If there is a spare drive, its data is rebuilt there after out_grace."
+          description: "Impact: redundancy is reduced until the drive responds or its data is rebuilt. Fix: check the drive, its cable and the kernel log (dmesg). The node uses the drive again as soon as it responds. If it does not, replace it."
+          runbook: docs/reference/health-codes.md#drive_hung
       - alert: PartstoreGroupWithoutMargin
         expr: max by (job) (max_over_time(partstore_finding{code="group_without_margin",severity="critical"}[2m])) > 0
         for: 5m

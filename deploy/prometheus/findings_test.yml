@@ -488,6 +488,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreRegistryVote",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
+  - name: drive_hung, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_hung",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: drive_hung, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="drive_hung",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: group_without_margin, critical, lasts
     interval: 1m
     input_series:

@@ -43,10 +43,18 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 // shards. In a group that has Purpose.BySize set, a part of up to BySizeLimit bytes may get fewer data shards even
 // if all slots are usable.
 //
+// Place avoids stalled drives unless the part cannot be placed without them. It avoids slow drives unless the part
+// would then have less parity.
+//
 // The error wraps ErrTooFewDrives. It also wraps ErrDrivesFull if a lack of free space is the only obstacle.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
+	return placeByPace(v, attempt, size, PaceNormal)
+}
+
+// placeOn places an attempt on the drives for which the callback `fit` returns true.
+func placeOn(v *View, attempt AttemptID, size int64, fit func(StoreID) bool) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
-	group, slots := chooseGroup(v, seed, v.Writable)
+	group, slots := chooseGroup(v, seed, fit)
 	scheme, ok := schemeFor(group.Scheme, len(slots), v.copies(size))
 	if !ok {
 		lacks := ErrTooFewDrives

@@ -35,9 +35,12 @@ func (p Purpose) IsFull(part Scheme, size int64) bool {
 // PlaceFull chooses the group, scheme and slots for a part, as Place does. Unlike Place, it never falls back to a
 // scheme with less than full redundancy, so it suits re-encoding. If too few drives are writable to erasure-code a
 // small part, the part is stored as copies, which need fewer drives. ok is false if full redundancy is not
-// possible now.
+// possible now, even with the slow drives.
 func PlaceFull(v *View, attempt AttemptID, size int64) (p Placement, ok bool) {
 	p, err := Place(v, attempt, size)
+	if err == nil && !p.Group.IsFull(p.Scheme, size) {
+		p, err = placeByPace(v, attempt, size, PaceSlow)
+	}
 	if err == nil && !p.Group.IsFull(p.Scheme, size) {
 		asCopies := *v
 		asCopies.CopyLimit = SmallPartSize

@@ -18,6 +18,7 @@ type StoreState struct {
 	// fenced: it refuses writes after an I/O failure.
 	Writable bool
 	Full     bool // the drive is healthy, but has no free space for new chunks
+	Pace     Pace
 }
 
 // View is an immutable snapshot of the cluster as one node sees it. It is safe to keep and to read concurrently,

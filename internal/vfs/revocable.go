@@ -10,8 +10,10 @@ import (
 
 // Revocable is a file system whose use can be ended at any time, whatever its users are doing.
 // Afterwards they hold nothing open, and cannot touch what is later mounted at the same path.
+// It also measures the calls that pass through it.
 type Revocable struct {
-	fs FS
+	fs    FS
+	meter meter
 
 	mu      sync.Mutex
 	revoked bool
@@ -49,6 +51,9 @@ func (r *Revocable) Revoke() <-chan struct{} {
 	return closed
 }
 
+// TakeActivity describes the calls since the previous call of TakeActivity.
+func (r *Revocable) TakeActivity() Activity { return r.meter.take() }
+
 // begin admits a call, which must then call r.running.Done.
 func (r *Revocable) begin() bool {
 	r.mu.Lock()
@@ -64,14 +69,18 @@ func guarded[T any](r *Revocable, call func() (T, error)) (none T, _ error) {
 		return none, fs.ErrClosed
 	}
 	defer r.running.Done()
+	defer r.meter.end(r.meter.begin(), transfer{})
 	return call()
 }
 
-func (r *Revocable) do(call func() error) error {
+func (r *Revocable) do(call func() error) error { return r.doTransfer(transfer{}, call) }
+
+func (r *Revocable) doTransfer(t transfer, call func() error) error {
 	if !r.begin() {
 		return fs.ErrClosed
 	}
 	defer r.running.Done()
+	defer r.meter.end(r.meter.begin(), t)
 	return call()
 }
 
@@ -183,12 +192,25 @@ func (f *revocableFile) Close() error {
 	return f.File.Close()
 }
 
-func (f *revocableFile) WriteAt(b []byte, off int64) (int, error) {
-	return guarded(f.of, func() (int, error) { return f.File.WriteAt(b, off) })
+func (f *revocableFile) ReadAt(b []byte, off int64) (int, error) {
+	defer f.of.meter.end(f.of.meter.begin(), transfer{read: len(b)})
+	return f.File.ReadAt(b, off)
+}
+
+func (f *revocableFile) WriteAt(b []byte, off int64) (n int, err error) {
+	err = f.of.doTransfer(transfer{written: len(b)}, func() (err error) {
+		n, err = f.File.WriteAt(b, off)
+		return err
+	})
+	return n, err
 }
 
 func (f *revocableFile) WriteBuffers(buffers [][]byte, off int64) error {
-	return f.of.do(func() error { return f.File.WriteBuffers(buffers, off) })
+	var t transfer
+	for _, b := range buffers {
+		t.written += len(b)
+	}
+	return f.of.doTransfer(t, func() error { return f.File.WriteBuffers(buffers, off) })
 }
 
 func (f *revocableFile) Allocate(start, end int64) error {
@@ -203,7 +225,7 @@ func (f *revocableFile) Truncate(size int64) error {
 	return f.of.do(func() error { return f.File.Truncate(size) })
 }
 
-func (f *revocableFile) Sync() error { return f.of.do(f.File.Sync) }
+func (f *revocableFile) Sync() error { return f.of.doTransfer(transfer{sync: true}, f.File.Sync) }
 
 func (f *revocableFile) Medium() (Medium, error) {
 	return guarded(f.of, func() (Medium, error) { return MediumOf(f.File) })

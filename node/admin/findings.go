@@ -69,6 +69,8 @@ const (
 
 	ReasonDriveUnchecked  = "drive_unchecked"
 	ReasonDriveIncomplete = "drive_incomplete"
+	ReasonDriveHung       = "drive_hung"
+	ReasonDriveSlow       = "drive_slow"
 	ReasonMaintenance     = "node_maintenance"
 
 	ReasonInconsistent    = "registry_inconsistent"
@@ -411,6 +413,14 @@ var findings = []finding{
 		},
 	},
 	{
+		code: ReasonDriveHung, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "a drive is offline because its I/O has made no progress for 30 seconds. If there is a spare drive, its data is rebuilt there after `out_grace`",
+		risk:  "redundancy is reduced until the drive responds or its data is rebuilt",
+		do:    "check the drive, its cable and the kernel log (`dmesg`). The node uses the drive again as soon as it responds. If it does not, [replace it](../guides/drives.md#replace-a-drive)",
+		found: func(s *Status) string { return s.Upkeep.DrivesHung.message("drives are not responding") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesHung.nodes() },
+	},
+	{
 		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, alertAfter: 5 * time.Minute, outage: true,
 		means: "some placement groups have no redundancy left. Their data can still be read. A fenced drive counts as failed",
 		risk:  "one more drive failure will lose data",
@@ -521,6 +531,14 @@ var findings = []finding{
 			return when(!s.Groups.Refusing && s.Stores.Full > 0, s.Stores.full()+"; new data goes to the other drives")
 		},
 		cure: inviteNode,
+	},
+	{
+		code: ReasonDriveSlow, health: HealthDegraded, severity: SeverityWarning, // its alert, PartstoreDriveSlow, is based on a metric
+		means: "a drive is [much slower than the others](../guides/drives.md#slow-and-hung-drives), and its load does not explain that. It stays online and keeps its data, but requests avoid it where they can",
+		risk:  "the drive may be failing, and requests that need it are slow",
+		do:    "check the drive (`smartctl -a`), the kernel log (`dmesg`), and whether another program uses the drive. It returns to normal use when it recovers. If it does not, [replace it](../guides/drives.md#replace-a-drive)",
+		found: func(s *Status) string { return s.Upkeep.DrivesSlow.message("drives are slow") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesSlow.nodes() },
 	},
 	{
 		code: ReasonDriveIncomplete, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,

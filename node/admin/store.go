@@ -43,6 +43,11 @@ type Store struct {
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 
+	// Hung says that the drive is offline because its I/O makes no progress.
+	Hung bool `json:"hung,omitempty"`
+	// SlowLatencySeconds is the mean duration of an operation, if the drive is much slower than the others.
+	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
+
 	// Unchecked says that the drive has not been compared with the registry since it came back, or that
 	// its node does not respond. It may lack any of its chunks.
 	Unchecked bool `json:"unchecked,omitempty"`

@@ -23,6 +23,8 @@ type Upkeep struct {
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
 	DrivesUnchecked      Lapses `json:"drives_unchecked,omitempty"`
 	DrivesIncomplete     Lapses `json:"drives_incomplete,omitempty"`
+	DrivesHung           Lapses `json:"drives_hung,omitempty"`
+	DrivesSlow           Lapses `json:"drives_slow,omitempty"`
 	Maintenance          Lapses `json:"maintenance,omitempty"`
 	InternalProxies      Lapses `json:"internal_proxies,omitempty"` // see Node.UntrustedProxies
 	PublicProxies        Lapses `json:"public_proxies,omitempty"`
@@ -73,12 +75,29 @@ func (u *Upkeep) Add(n Node) {
 	}
 	u.DrivesUnchecked.addIf(unchecked > 0, n, count(unchecked, "drive")+when(n.AppliedIndex == nil, "; the node is not responding"))
 	u.DrivesIncomplete.addIf(missing > 0, n, "at least "+count(missing, "chunk"))
+	u.addImpairedDrives(n)
 	if h := n.Heal; h != nil {
 		u.PartsLost.addIf(h.LostParts > 0, n, count(h.LostParts, "part"))
 	}
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())
 	}
+}
+
+// addImpairedDrives notes the drives of n that hang or are slow. A hung drive is named even after its data has been
+// rebuilt, until an operator marks it dead.
+func (u *Upkeep) addImpairedDrives(n Node) {
+	var hung, slow []string
+	for _, s := range n.Stores {
+		switch {
+		case s.Hung && s.Duty != "dead":
+			hung = append(hung, s.Dir)
+		case s.SlowLatencySeconds > 0 && !s.Retired():
+			slow = append(slow, fmt.Sprintf("%s, %.0f ms per operation", s.Dir, 1000*s.SlowLatencySeconds))
+		}
+	}
+	u.DrivesHung.addIf(len(hung) > 0, n, strings.Join(hung, "; "))
+	u.DrivesSlow.addIf(len(slow) > 0, n, strings.Join(slow, "; "))
 }
 
 func (l *Lapses) addIf(is bool, n Node, detail string) {

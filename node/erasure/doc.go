@@ -9,8 +9,9 @@
 //
 //   - Shard i of stripe s is block s of chunk i. The data shards of a stripe, concatenated, are its payload. A
 //     short last stripe of n bytes is padded with zeros to a multiple of k, and has shards of ceil(n/k) bytes.
-//   - A write succeeds only if a write quorum, the minimum number of chunks for the scheme, is written. A read
-//     returns exactly the requested bytes or an error, never a premature EOF.
+//   - A write succeeds only if a write quorum, the minimum number of chunks for the scheme, is written. A caller
+//     that stores the part again afterwards can accept fewer chunks (Sink.Floor).
+//   - A read returns exactly the requested bytes or an error, never a premature EOF.
 //   - A read fetches several blocks of a chunk at a time. If such a fetch fails partway, the blocks that arrived
 //     before the failure are still used.
 //   - Each read or write holds a few stripes in memory regardless of the part size. Reads and writes reserve this

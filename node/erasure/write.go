@@ -55,17 +55,22 @@ type Sink struct {
 	Create CreateFunc // called once for each chunk index, concurrently
 	Report ReportFunc // called for each chunk that fails or is abandoned; may be nil
 
+	// Floor, if set, lets a write that can no longer be retried continue below Quorum, while at least Floor chunks
+	// remain. Only chunks that fail or hang take a write below Quorum; slow ones are waited for. The caller must
+	// compare the result of Pending.Commit with Quorum.
+	Floor int
+
 	// A write that cannot succeed without a chunk normally waits for that chunk for a long time, Config.Stall.
 	// GiveUp, if set, can end the wait sooner. It is called periodically for each chunk that still has queued
 	// work, with the time of that chunk's last progress, but only while some other chunk has finished all its
-	// queued work. If GiveUp returns true, the chunk is abandoned.
+	// queued work. If GiveUp returns true, the chunk is abandoned, unless fewer than Floor would remain.
 	GiveUp func(index int, since time.Time) bool
 }
 
 // Write reads the body to its end and writes its shards, but does not commit the chunks. A chunk that fails or is
 // too slow is abandoned. Write succeeds when all remaining chunks have received all their shards, and there are at
-// least Sink.Quorum of them. Otherwise it aborts all chunks, and the error wraps ErrWriteQuorum, the error from
-// reading the body, or context.Cause(ctx).
+// least Sink.Quorum (or Sink.Floor) of them. Otherwise it aborts all chunks, and the error wraps ErrWriteQuorum,
+// the error from reading the body, or context.Cause(ctx).
 //
 // The context applies to the whole lifetime of the chunk writers, including Pending.Commit.
 func (enc *Encoder) Write(ctx context.Context, sink Sink) (*Pending, error) {
@@ -172,6 +177,7 @@ func (enc *Encoder) readAfterStart(w *write, buf []byte) (n int, fast bool, err 
 		// buffers exist only briefly, while a batch is being written, so they need no reservation.
 		kept := len(enc.start) + (w.scheme.Total()+shapeOf(w.scheme, 1).parity)*layout.BlockSize
 		enc.Close()
+		w.chunks.lowerToFloor()
 		enc.lease.Return(int64(kept))
 	}
 	n, fast, enc.end = enc.turn.read(enc.body, buf)
@@ -214,7 +220,7 @@ func (w *write) endBatches() digest.Sums {
 	return <-w.sums
 }
 
-// Pending is a body that has been written to at least a write quorum of chunks, but is not committed yet. The
+// Pending is a body that has been written to enough chunks (see Encoder.Write), but is not committed yet. The
 // caller must call Commit or Abort.
 type Pending struct {
 	Size int64

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/node/internal/links"
 )
 
 // chunkWriters coordinates the chunk writers of one write, of which at least quorum must succeed. Each writer has
@@ -19,6 +21,8 @@ import (
 // queued for it.
 type chunkWriters struct {
 	quorum int
+	floor  int // see Sink.Floor
+	needed int // the write fails with fewer good chunks; quorum until lowerToFloor is called
 	hedge  time.Duration
 	stall  time.Duration
 	report ReportFunc
@@ -36,9 +40,11 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 		quorum: cmp.Or(sink.Quorum, sink.Scheme.WriteQuorum()),
 		hedge:  e.writes.timeout(e.cfg.Hedge),
 		stall:  e.cfg.Stall,
+		floor:  sink.Floor,
 		giveUp: sink.GiveUp,
 		wake:   make(chan struct{}, 1),
 	}
+	ws.needed = ws.quorum
 	ws.report = func(i int, err error) {
 		if sink.Report != nil && ctx.Err() == nil { // if the request was cancelled, the error is not the drive's fault
 			sink.Report(i, err)
@@ -52,6 +58,9 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 	}
 	return ws
 }
+
+// lowerToFloor is called when the write can no longer be retried.
+func (ws *chunkWriters) lowerToFloor() { ws.needed = cmp.Or(ws.floor, ws.quorum) }
 
 // write queues a batch for every good chunk, and adds a reference to the batch for each.
 func (ws *chunkWriters) write(b *batch) {
@@ -100,7 +109,7 @@ func (ws *chunkWriters) end() {
 }
 
 // await waits until the callback `ready` returns true, and abandons slow chunks while it waits. It fails if fewer
-// than ws.quorum good chunks remain or ctx is done.
+// than ws.needed good chunks remain or ctx is done.
 func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	var tick *time.Ticker
 	for {
@@ -112,7 +121,7 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 		}
 		if ready() {
 			// Check again. If a chunk failed after the check above, the callback ignores that chunk, and may
-			// return true although fewer than ws.quorum good chunks remain.
+			// return true although fewer than ws.needed good chunks remain.
 			return ws.check()
 		}
 		if tick == nil {
@@ -130,7 +139,7 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 }
 
 // check calls ws.report for each chunk that has failed or been abandoned since the last check. It returns an error
-// if fewer than ws.quorum good chunks remain.
+// if fewer than ws.needed good chunks remain.
 func (ws *chunkWriters) check() error {
 	ws.mu.Lock()
 	good := 0
@@ -144,14 +153,14 @@ func (ws *chunkWriters) check() error {
 		}
 	}
 	var err error
-	if good < ws.quorum {
+	if good < ws.needed {
 		causes := []error{ErrWriteQuorum}
 		for _, c := range ws.all {
 			if c.err != nil {
 				causes = append(causes, fmt.Errorf("chunk %d: %w", c.index, c.err))
 			}
 		}
-		err = fmt.Errorf("%d of %d chunks can be written, %d are needed: %w", good, len(ws.all), ws.quorum, errors.Join(causes...))
+		err = fmt.Errorf("%d of %d chunks can be written, %d are needed: %w", good, len(ws.all), ws.needed, errors.Join(causes...))
 	}
 	ws.mu.Unlock()
 	for _, c := range news {
@@ -211,6 +220,9 @@ func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	var left []*batch
 	for _, c := range append(ws.hung(), stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now)...) {
 		c.err = fmt.Errorf("%w for %s", ErrSlow, now.Sub(c.last).Round(time.Millisecond))
+		if c.link.Progress().Blocked {
+			c.err = fmt.Errorf("%w: %w", c.err, links.ErrBlocked)
+		}
 		c.cancel()
 		for len(c.queue) > 0 {
 			select {
@@ -228,18 +240,32 @@ func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	}
 }
 
-// hung returns the unfinished chunks for which ws.giveUp, an optional callback of the write's caller, returns
-// true. It calls giveUp only if at least one good chunk is idle. The caller of hung must hold ws.mu.
+// hung returns the unfinished chunks that the network does not reach, or for which ws.giveUp, an optional callback
+// of the write's caller, returns true. It returns none unless at least one good chunk is idle, and ws.floor good
+// chunks would remain. The caller of hung must hold ws.mu.
 func (ws *chunkWriters) hung() (out []*chunkWriter) {
 	if ws.giveUp == nil || !slices.ContainsFunc(ws.all, func(c *chunkWriter) bool { return c.err == nil && c.idle() }) {
 		return nil
 	}
+	remaining := 0
 	for _, c := range ws.all {
-		if c.err == nil && !c.idle() && ws.giveUp(c.index, c.progressed()) {
+		switch {
+		case c.err != nil:
+		case !c.idle() && ws.hangs(c):
 			out = append(out, c)
+		default:
+			remaining++
 		}
 	}
+	if remaining < ws.floor {
+		return nil
+	}
 	return out
+}
+
+func (ws *chunkWriters) hangs(c *chunkWriter) bool {
+	p := c.link.Progress()
+	return p.Blocked || ws.giveUp(c.index, links.Latest(c.progressed(), p.Own))
 }
 
 // stragglers returns the good chunks that are too slow and should be abandoned. How long a chunk may go without

@@ -2,12 +2,11 @@ package object
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -24,12 +23,19 @@ type Avoidance struct {
 	log     *slog.Logger
 
 	wake chan struct{} // requests an immediate round of trials
-	slow atomic.Bool   // set by AllowSlow
 	due  *time.Timer   // fires for the next round; stopped while no drive is avoided
 
 	mu     sync.Mutex
-	stores map[layout.StoreID]error // the avoided drives, each with its latest error
-	round  chan struct{}            // closed when the current round of trials ends; between rounds, it is the channel of the next round
+	stores map[layout.StoreID]*avoided
+	round  chan struct{} // closed when the current round of trials ends; between rounds, it is the channel of the next round
+}
+
+// avoided is the state of an avoided drive. Avoidance.mu guards it.
+type avoided struct {
+	why   error // the latest error
+	since time.Time
+	// whether a trial with a short timeout, or one with slowTrialTimeout, is running
+	shortTrial, slowTrial bool
 }
 
 // NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
@@ -40,7 +46,7 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 	}
 	a := &Avoidance{
 		trial: trial, changed: changed, log: log,
-		wake: make(chan struct{}, 1), due: time.NewTimer(trialInterval), stores: make(map[layout.StoreID]error), round: make(chan struct{}),
+		wake: make(chan struct{}, 1), due: time.NewTimer(trialInterval), stores: make(map[layout.StoreID]*avoided), round: make(chan struct{}),
 	}
 	a.due.Stop()
 	return a
@@ -48,15 +54,17 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 
 const (
 	trialInterval = 500 * time.Millisecond
-	// trialTimeout limits a periodic trial. It is no longer than the time that a request waits for a slow drive
-	// before it continues without that drive (erasure.Config.Hedge). With a longer limit, a drive that is too slow
-	// for requests could pass the trial. The next request would then use that drive and be delayed by it again.
+	// trialTimeout limits a periodic trial. It is short, so that a drive is used again soon after an outage.
 	trialTimeout = 500 * time.Millisecond
 	// lastTrialTimeout limits a trial that Recheck requests. It is longer than trialTimeout, because Recheck is
 	// the last step before a client's request is refused for lack of drives.
 	lastTrialTimeout = 2 * time.Second
-	// slowTrialTimeout limits the first trial after a call of AllowSlow.
+	// slowTrialTimeout limits the additional trial of a drive whose other trials time out. It keeps a cluster whose
+	// drives or links are all slow from avoiding some of them permanently.
 	slowTrialTimeout = 10 * time.Second
+	// trialSize is the size of the chunk of TrialWrite. It fills a network packet of any size, and passes a slow
+	// link quickly.
+	trialSize = 16 << 10
 )
 
 // Add starts to avoid a drive that has failed, and records the error.
@@ -66,7 +74,10 @@ func (a *Avoidance) Add(id layout.StoreID, why error) {
 	if len(a.stores) == 0 {
 		a.due.Reset(trialInterval)
 	}
-	a.stores[id] = why
+	if fresh {
+		a.stores[id] = &avoided{since: time.Now()}
+	}
+	a.stores[id].why = why
 	a.mu.Unlock()
 	if fresh {
 		a.log.Info("avoiding a drive until it responds again", "store", id, "err", why)
@@ -78,9 +89,18 @@ func (a *Avoidance) has(id layout.StoreID) bool { return a.Why(id) != nil }
 
 // Why returns the latest error of an avoided drive, or nil if the drive is not avoided.
 func (a *Avoidance) Why(id layout.StoreID) error {
+	_, why := a.Since(id)
+	return why
+}
+
+// Since is like Why, and also returns the time since which the drive has been avoided.
+func (a *Avoidance) Since(id layout.StoreID) (since time.Time, why error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.stores[id]
+	if d := a.stores[id]; d != nil {
+		return d.since, d.why
+	}
+	return time.Time{}, nil
 }
 
 // Run tests the avoided drives in rounds until ctx ends. Each round runs one trial for every avoided drive.
@@ -95,15 +115,11 @@ func (a *Avoidance) Run(ctx context.Context) error {
 		case <-a.wake:
 			timeout = lastTrialTimeout
 		}
-		if a.slow.Swap(false) {
-			timeout = slowTrialTimeout
-		}
 		a.due.Reset(trialInterval)
 		a.retry(ctx, timeout)
 		a.mu.Lock()
 		if len(a.stores) == 0 {
 			a.due.Stop()
-			a.slow.Store(false)
 		}
 		close(a.round)
 		a.round = make(chan struct{})
@@ -124,49 +140,90 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	}
 }
 
-// AllowSlow gives the next round of trials a much longer timeout. It is called when requests cannot succeed
-// without the slow drives.
-func (a *Avoidance) AllowSlow() { a.slow.Store(true) }
+// AllowSlow does nothing.
+//
+// Deprecated: a drive whose trials time out always gets one with a longer timeout.
+func (a *Avoidance) AllowSlow() {}
 
+// retry runs one round of trials. It returns within the timeout, even if a trial is blocked on a local drive.
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()
-	ids := slices.Collect(maps.Keys(a.stores))
+	drives := maps.Clone(a.stores)
 	a.mu.Unlock()
 	var wg sync.WaitGroup
-	for _, id := range ids {
+	for id, d := range drives {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
-			defer cancel()
-			err := a.trial(ctx, id)
-			a.mu.Lock()
-			if err != nil {
-				a.stores[id] = err
-			} else {
-				delete(a.stores, id)
+			why := context.DeadlineExceeded
+			select {
+			case why = <-a.startTrial(ctx, id, &d.shortTrial, timeout):
+			case <-time.After(timeout):
+			case <-ctx.Done():
 			}
-			a.mu.Unlock()
-			if err != nil {
+			if why == nil || ctx.Err() != nil {
 				return
 			}
-			a.log.Info("drive is responding again", "store", id)
-			a.changed()
+			a.mu.Lock()
+			d.why = why
+			a.mu.Unlock()
+			if errors.Is(why, context.DeadlineExceeded) {
+				a.startTrial(ctx, id, &d.slowTrial, slowTrialTimeout)
+			}
 		})
 	}
 	wg.Wait()
+}
+
+// startTrial tests a drive in the background, and stops avoiding it if it passes. The flag `running` is set for the
+// duration of the trial. If it is set already, startTrial returns nil. Otherwise the channel receives the result.
+func (a *Avoidance) startTrial(ctx context.Context, id layout.StoreID, running *bool, timeout time.Duration) <-chan error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if *running {
+		return nil
+	}
+	*running = true
+	tested, result := a.stores[id], make(chan error, 1)
+	go func() { // This goroutine blocks for as long as a local drive hangs.
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		err := a.trial(ctx, id)
+		a.mu.Lock()
+		*running = false
+		readmitted := err == nil && tested != nil && a.stores[id] == tested
+		if readmitted {
+			delete(a.stores, id)
+		}
+		a.mu.Unlock()
+		if readmitted {
+			a.log.Info("drive is responding again", "store", id)
+			a.changed()
+		}
+		result <- err
+	}()
+	return result
 }
 
 // TrialWrite tests a drive by writing a chunk and deleting it. It commits the chunk, which syncs it, so that a
 // drive whose syncs are slow does not pass. id must be an attempt ID that is used for nothing else. No part record
 // then references the chunk, and garbage collection frees the chunk if the delete fails.
 func TrialWrite(ctx context.Context, s chunkstore.Store, id layout.AttemptID) error {
+	return TrialWriteOf(ctx, s, id, trialSize)
+}
+
+// TrialWriteOf is like TrialWrite, with a chunk of size bytes.
+func TrialWriteOf(ctx context.Context, s chunkstore.Store, id layout.AttemptID, size int) error {
 	chunk := layout.ChunkID{Attempt: id}
 	w, err := s.Create(ctx, chunk, nil)
 	if err != nil {
 		return err
 	}
 	defer w.Abort() // does nothing after the commit
-	if err := w.WriteBlock([]byte{0}); err != nil {
-		return err
+	block := make([]byte, min(size, layout.BlockSize))
+	rand.Read(block) // a file system that compresses would not write zeros
+	for left := size; left > 0; left -= len(block) {
+		if err := w.WriteBlock(block[:min(left, len(block))]); err != nil {
+			return err
+		}
 	}
 	if err := w.Commit(); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
@@ -87,4 +88,26 @@ func TestTrials(t *testing.T) {
 	if err := TrialRead(ctx, memory, id); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("trial of a store that does not answer = %v", err)
 	}
+}
+
+// A trial of a local drive that hangs ignores its context.
+func TestAHungTrialDoesNotKeepASlowDriveAvoided(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		hung, slow := layout.NewStoreID(), layout.NewStoreID()
+		var blocked atomic.Int32
+		a := NewAvoidance(func(ctx context.Context, id layout.StoreID) error {
+			if id == hung {
+				blocked.Add(1)
+				<-t.Context().Done()
+			}
+			return tick.Sleep(ctx, 4*time.Second)
+		}, nil, slog.New(slog.DiscardHandler))
+		go a.Run(t.Context())
+		a.Add(hung, errors.New("write failed"))
+		a.Add(slow, errors.New("write failed"))
+		time.Sleep(time.Minute)
+		if !a.has(hung) || a.has(slow) || blocked.Load() > 2 {
+			t.Errorf("hung drive: %v, with %d blocked trials; slow drive: %v", a.Why(hung), blocked.Load(), a.Why(slow))
+		}
+	})
 }

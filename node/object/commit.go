@@ -3,14 +3,11 @@ package object
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
 )
 
 // The type stored describes a part (the data of one PUT) whose erasure-coded chunks are durable on their drives,
@@ -49,6 +46,9 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 			again, renewErr = s.storeAgain(ctx, again)
 		}
 		s.dropRefused(ctx, p, err)
+		if renewErr == nil {
+			again, renewErr = s.reachQuorum(ctx, again)
+		}
 		if renewErr != nil {
 			return errors.Join(err, renewErr)
 		}
@@ -59,36 +59,6 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 
 // sameOwner can be passed to Service.record as `renew`. It leaves the label, and so the upload ID, unchanged.
 func sameOwner(*label) error { return nil }
-
-// storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as
-// ciphertext.
-func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
-	// chunk readers use these copies instead of p, because they may still be running when p is modified below
-	l, place := p.Layout, p.place
-	chunks := erasure.Source{
-		Scheme: l.Scheme,
-		Size:   l.Size,
-		Last:   (1<<len(l.Slots) - 1) &^ l.Durable,
-		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			store, err := s.cfg.Holders.Store(place.Store(i)) // the drive that was written to, even if the slot has moved
-			if err != nil {
-				return nil, err
-			}
-			return store.Open(ctx, l.Chunk(i), first, count)
-		},
-		Report: func(i int, err error) {
-			s.logUnreadable(ctx, l.Chunk(i), err)
-		},
-	}
-	body := &lazyBody{open: func() (io.ReadCloser, error) { return s.cfg.Engine.Open(ctx, chunks, 0, l.Size) }}
-	defer body.close()
-	again, err := s.storePlain(ctx, Payload{Body: body, Size: l.Size, source: erasure.Copy(l.Scheme, l.Size)}, p.label)
-	if err == nil && !p.Sealed() && again.ETag != p.ETag {
-		err = fmt.Errorf("the chunks of %s differ from the uploaded data", l.Attempt)
-	}
-	p.Layout, p.place = again.Layout, again.place
-	return p, err
-}
 
 // dropRefused deletes the chunks of p if err is a final refusal by the registry.
 //
@@ -116,12 +86,13 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	}
 }
 
-// drop deletes the chunks of an attempt that can never be committed.
+// drop deletes the chunks of an attempt that can never be committed. It skips the chunks that did not become
+// durable, because their drives may not respond. If such a chunk exists, it is freed as an orphan.
 func (s *Service) drop(ctx context.Context, p stored) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 	defer cancel()
 	for i := range p.Layout.Slots {
-		if p.place.Store(i).IsZero() {
+		if !p.Layout.IsDurable(i) {
 			continue
 		}
 		store, err := s.cfg.Holders.Store(p.place.Store(i))

@@ -207,7 +207,7 @@ func (s *Service) unlikelyChunks(l layout.Layout) (mask uint32) {
 }
 
 func (s *Service) likelyAvailable(view *layout.View, id layout.StoreID) bool {
-	return view.Stores[id].Alive && !s.cfg.AvoidReads.has(id)
+	return view.Stores[id].Alive && view.Stores[id].Pace == layout.PaceNormal && !s.cfg.AvoidReads.has(id)
 }
 
 // logUnreadable logs a chunk that could not be read. Only a corrupt chunk gets a warning. Other causes, such as an

@@ -20,9 +20,9 @@ import (
 //
 // Every chunk is stored with a label, which says to which upload and part number the chunk belongs.
 
-// maxPlacements limits how many times drives are chosen for one payload. Drives are chosen again in two cases. In
-// the first, too many drives fail while all data read so far is still buffered. In the second, the registry
-// refuses the part because its slots were reassigned to other drives during the write.
+// maxPlacements limits how many times drives are chosen for one payload. Drives are chosen again if too many of
+// them fail during the write, or if the registry refuses the part because its slots were reassigned to other drives
+// in that time.
 const maxPlacements = 4
 
 // dropTimeout limits the time spent deleting the data of a failed write.
@@ -180,10 +180,13 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 	} else {
 		part, err = s.storePlain(ctx, p, l)
 	}
-	if err == nil && p.Checksum != nil {
+	if err != nil {
+		return part, err
+	}
+	if p.Checksum != nil {
 		part.Checksum = *p.Checksum
 	}
-	return part, err
+	return s.reachQuorum(ctx, part)
 }
 
 // admitChecksum refuses a checksum algorithm that the cluster version does not support yet. The registry would
@@ -195,7 +198,8 @@ func (s *Service) admitChecksum(sum *metadata.Checksum) error {
 	return s.cfg.Registry.Require(sum.Since())
 }
 
-// storePlain stores the bytes of a payload without encrypting them.
+// storePlain stores the bytes of a payload without encrypting them. If drives fail meanwhile, the result may have
+// fewer chunks than the write quorum; see Service.reachQuorum.
 func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, error) {
 	body := s.cfg.Engine.NewEncoder(p.Body).Hash(p.hash)
 	defer body.Close()
@@ -306,6 +310,7 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) era
 	return erasure.Sink{
 		Scheme: place.Scheme,
 		Quorum: place.WriteQuorum(id),
+		Floor:  int(place.Scheme.Data),
 		Create: func(ctx context.Context, i int) (erasure.ShardWriter, error) {
 			if place.Store(i).IsZero() {
 				return nil, errNoStore

@@ -69,6 +69,7 @@ var inProcess = []scenario{
 		return func() { x.partctl("quota", "set", "--bucket", bucket, "--bytes", "1GiB") }
 	}},
 	{"a drive is slow", "DriveSlow", slowDrive},
+	{"a drive hangs", "DriveHung", hungDrive},
 	{"a clock is wrong", "ClockWrong", wrongClock},
 	{"a node was off for a month, and healing is paused", "NotRead TaskOverdue", lateScrub},
 	{"the only copy of an object is damaged", "ObjectsLost!", lostObject},
@@ -244,6 +245,20 @@ func slowDrive(x *trial) func() {
 	x.load(c.Client(1))
 	slow.Store(true)
 	return func() { x.partctl("store", "drain", x.storeOf(3)) }
+}
+
+func hungDrive(x *trial) func() {
+	var hung atomic.Bool
+	c := x.nodes(4, beforeSync(func(path string) error {
+		for hung.Load() && strings.Contains(path, "/node3/") && x.Context().Err() == nil {
+			time.Sleep(100 * time.Millisecond)
+		}
+		return nil
+	}))
+	x.seed(c.Client(1))
+	x.load(c.Client(1))
+	hung.Store(true)
+	return func() { hung.Store(false) }
 }
 
 func wrongClock(x *trial) func() {

@@ -197,13 +197,17 @@ func (s *spanning) across(t *testing.T, uploads map[string]func(string) error, c
 	for range uploads {
 		s.Must(<-ended)
 	}
+	rnd, reader := testrand.New(t), s.Nodes
+	if !s.Running(reader) {
+		reader--
+	}
 	for key := range uploads {
 		report, err := s.Admin(1).InspectObject(t.Context(), bucket, key)
 		s.Must(err, key)
 		if got, chunks := report.Parts[0].Scheme, len(chunksOf(s.Cluster, 1, key)); got != want || chunks < want.WriteQuorum() {
 			t.Errorf("%s was acknowledged as %s with %d chunks, want %s", key, got, chunks, want)
 		}
-		checkExact(t, s.Cluster, testrand.New(t), s.Nodes, key, s.body)
+		checkExact(t, s.Cluster, rnd, reader, key, s.body)
 	}
 }
 

@@ -31,6 +31,7 @@ const (
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
 	Scrub         = "scrub"             // starts the scrub of a drive
 	AddDrive      = "drive/add"         // adds a drive to the node
+	Pace          = "drive/pace"        // reports the caller's slow and stalled drives, and returns the latencies of the node's own
 	Serves        = "serves"            // reports whether the node is busy with client requests; used instead of Load before cluster version 7
 	Load          = "load"              // returns the average number of client requests that the node is working on
 	Clients       = "load/clients"      // returns statistics on recent client requests, from which the caller sets its healing speed

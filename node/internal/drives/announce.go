@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/internal/probe"
 )
 
 // Announce tells the other nodes through gossip whether each drive is writable, full, fenced (read-only after a
@@ -104,12 +105,14 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 // reportMissing logs an error and records an event for a missing drive, unless this absence has already been
 // reported.
 func (ds *Set) reportMissing(d *Drive) {
-	why := chunkstore.ErrMissing
+	why, message := chunkstore.ErrMissing, "drive is missing; check that it is mounted"
 	if gone := d.gone.Load(); gone != nil {
 		why = *gone
+	} else if d.absentFor() > 0 {
+		why, message = probe.ErrPending, "drive is not responding; check the kernel log"
 	}
 	if !d.reportedMissing.Swap(true) {
-		ds.cfg.Logger.Error("drive is missing; check that it is mounted", "store", d.ID(), "dir", d.Dir, "err", why)
+		ds.cfg.Logger.Error(message, "store", d.ID(), "dir", d.Dir, "err", why)
 		ds.cfg.Events.Record(metadata.EventStoreMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
 	}
 }

@@ -10,5 +10,6 @@
 // I/O on a failing drive can block forever, so this package never accesses a drive while it holds the mutex that
 // guards the list of drives (table.mu).
 //
+// DESIGN.md describes slow and hung drives.
 // See "Several drives" and "Drives that change while the node runs" in node/datadir/DESIGN.md.
 package drives

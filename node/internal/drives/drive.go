@@ -25,6 +25,7 @@ type Drive struct {
 
 	workers atomic.Pointer[Workers]
 	probes  driveProbes
+	watch   paceWatch
 	fill    fillLevel // how full the drive was when the node last computed its drive states for gossip
 	// true if the node leaves the drive unregistered, because the cluster version does not allow this many drives
 	// per node; see drivelimit.go

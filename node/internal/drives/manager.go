@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/plan"
 	"github.com/partstore/partstore/node/internal/view"
 	"github.com/partstore/partstore/node/object"
@@ -21,6 +22,7 @@ import (
 type ManagerConfig struct {
 	Registry *metadata.Raft
 	View     *view.Tracker
+	Calls    *calls.Client
 	Attempts *object.Attempts
 	Zone     string
 	Workers  WorkerFactory

@@ -29,12 +29,21 @@ type mirror struct {
 }
 
 // mirrorDirs returns the directories that can hold the mirror: one on each drive that is present, is not fenced
-// (read-only after a failed fsync), and is on a different file system than the data directory.
+// (read-only after a failed fsync), and is on a different file system than the data directory. Every write to the
+// registry waits for the mirror, so slow drives are listed only if there are no others.
 func (ds *Set) mirrorDirs() (dirs []string) {
+	var slow []string
 	for _, d := range ds.List() {
-		if d.separate && d.absence() == nil && d.Fenced() == nil {
+		switch {
+		case !d.separate || d.absence() != nil || d.Fenced() != nil:
+		case d.wouldDelayMirror():
+			slow = append(slow, d.MirrorDir())
+		default:
 			dirs = append(dirs, d.MirrorDir())
 		}
+	}
+	if len(dirs) == 0 {
+		return slow
 	}
 	return dirs
 }

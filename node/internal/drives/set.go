@@ -103,21 +103,7 @@ func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
 				d.Workers().Healer.Doubt(chunk)
 			}
 		},
-		Observer: ds.observer, Budget: ds.cfg.Memory.Spare(), Type: chunkstore.DriveType(ds.cfg.DriveType), FS: ds.cfg.FS, Logger: ds.cfg.Logger,
-	}
-}
-
-// observer wraps Config.Observer so that it also records when the drive last completed a sync.
-// Manager.AbandonIfHung uses that time to tell a busy drive from a hung one.
-func (ds *Set) observer(id layout.StoreID, dir string) func(do string, took time.Duration) {
-	observe := ds.cfg.Observer(id, dir)
-	return func(do string, took time.Duration) {
-		if do == "sync" {
-			if d, ok := ds.Get(id); ok {
-				d.probes.synced.Store(new(time.Now()))
-			}
-		}
-		observe(do, took)
+		Observer: ds.cfg.Observer, Budget: ds.cfg.Memory.Spare(), Type: chunkstore.DriveType(ds.cfg.DriveType), FS: ds.cfg.FS, Logger: ds.cfg.Logger,
 	}
 }
 
@@ -137,9 +123,10 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 	return nil, false
 }
 
-// Served is like Get, but returns the drive as a chunkstore.Store.
+// Served is like Get, but returns the drive as a chunkstore.Store. It does not return a drive that is offline
+// because it hangs, so that reads and healing use other drives without waiting.
 func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
-	if d, ok := ds.Get(id); ok {
+	if d, ok := ds.Get(id); ok && !d.pace().hung() {
 		return d, true
 	}
 	return nil, false

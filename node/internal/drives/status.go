@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/internal/probe"
 )
 
 // Status is a node's report on one of its drives, or on a configured directory that holds no drive. Nodes exchange
@@ -25,6 +26,10 @@ type Status struct {
 	Chunks    int            `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+
+	// These are the same as in admin.Store. Releases before 0.6 omit them.
+	Hung               bool    `json:"hung,omitempty"`
+	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
@@ -57,6 +62,10 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		}
 		if err := d.absence(); err != nil {
 			s.Fault, s.MissingSeconds = err.Error(), d.absentFor().Seconds()
+			s.Hung = errors.Is(err, probe.ErrPending)
+		}
+		if p := d.pace(); p.reportedSlow() {
+			s.SlowLatencySeconds = p.latency.Seconds()
 		}
 		check := d.Workers().Healer.Check()
 		s.Unchecked, s.MissingChunks = check.Unchecked, check.Missing

@@ -56,6 +56,7 @@ type peer struct {
 	loopback bool
 	rtt      time.Duration // without queues; 0 if unknown
 	heard    time.Time     // the last progress of any of its drives, or response to a ping
+	acked    time.Time     // when it last acknowledged a full-size packet, on any stream
 	pinged   time.Time
 	tried    time.Time                       // when a read last switched to it to learn its rate
 	progress [2]map[layout.StoreID]time.Time // of each drive on any stream, by direction

@@ -2,6 +2,7 @@ package links
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 )
@@ -10,6 +11,9 @@ import (
 // times this on a congested link, and the timeout divided by it otherwise.
 const stallFactor = 5
 
+// ErrBlocked reports a write that was abandoned because of Progress.Blocked.
+var ErrBlocked = errors.New("the network does not deliver data to the node; check the MTU and the firewall")
+
 // Progress is how a stream is doing. It is zero for a chunk on this node.
 type Progress struct {
 	Own       time.Time // the last progress of the stream itself
@@ -17,6 +21,7 @@ type Progress struct {
 	Alive     time.Time // the last reason to expect that it will continue; never before Own
 	Congested bool      // the network may explain a pause
 	Slow      bool      // the peer is much slower than the others
+	Blocked   bool      // the network has delivered no data to the peer for the timeout, although pings may pass
 }
 
 // Tracker finds the stream that was begun with a context, through any number of layers.
@@ -51,6 +56,7 @@ func (s *Stream) Progress() Progress {
 	return Progress{
 		Own: s.own, Drive: s.peer.progress[s.direction][s.drive], Alive: s.alive(now),
 		Congested: s.congested(now), Slow: s.peer.rates[s.direction].confirmed && m.slow(s.peer, s.direction, now, retryAfter),
+		Blocked: s.blocked(now),
 	}
 }
 
@@ -64,6 +70,13 @@ func (s *Stream) alive(now time.Time) time.Time {
 		return extend(s.own, drive, timeout/stallFactor)
 	}
 	return extend(extend(s.own, drive, stallFactor*timeout), s.peer.heard, timeout)
+}
+
+// blocked needs both locks. A peer whose drive stands still does not count, because its kernel acknowledges what it
+// receives and then closes its window.
+func (s *Stream) blocked(now time.Time) bool {
+	inTransit := s.socket.unacked > 0 || s.conn == nil
+	return inTransit && now.Sub(Latest(s.own, s.peer.acked)) >= s.monitor.timeout
 }
 
 // congested needs both locks.

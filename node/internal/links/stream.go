@@ -130,6 +130,9 @@ func (s *Stream) noteSocket(state socketState, now time.Time) int64 {
 		s.monitor.lastLoss = now
 	}
 	if w, packets := &s.peer.window, int64(state.packets-before.packets); s.direction == Send {
+		if state.bytes-before.bytes >= state.packetSize {
+			s.peer.acked = now
+		}
 		w.delivered += packets
 		w.lost += int64(state.resent - before.resent)
 		w.rttSum += time.Duration(packets) * state.rtt

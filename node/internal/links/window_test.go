@@ -25,7 +25,7 @@ func fakeMonitor() *Monitor {
 	m := NewMonitor(5*time.Second, func(context.Context, layout.NodeID) bool { return false })
 	m.readSocket = func(raw syscall.RawConn, _ Direction) (socketState, bool) {
 		acked := raw.(*fakeSocket).acked.Load()
-		return socketState{bytes: acked, unacked: minWindow - acked, receiverFull: raw.(*fakeSocket).full.Load()}, true
+		return socketState{bytes: acked, packetSize: 1400, unacked: minWindow - acked, receiverFull: raw.(*fakeSocket).full.Load()}, true
 	}
 	return m
 }

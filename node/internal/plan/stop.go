@@ -97,12 +97,12 @@ func leavesOneCopy(members []admin.Member, stop []layout.NodeID) bool {
 	return voters == 1 && left == 1 && len(members) > 1
 }
 
-// without is a view in which some nodes are down.
+// without is a view in which some nodes are down. So are the stalled drives, which may never respond again.
 func without(view *layout.View, stop []layout.NodeID) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
 	for id, s := range left.Stores {
-		if slices.Contains(stop, s.Node) {
+		if slices.Contains(stop, s.Node) || s.Pace == layout.PaceStalled {
 			left.Stores[id] = layout.StoreState{ID: id, Node: s.Node}
 		}
 	}

@@ -142,6 +142,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
+		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.UncompactedBytes = reported.UncompactedBytes
 		// A missing drive may have been unmounted. The reported FreeBytes then describes the file system that
 		// contains the mount point, so limit it to the drive's known capacity.

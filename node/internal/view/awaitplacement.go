@@ -3,13 +3,11 @@ package view
 import (
 	"context"
 	"errors"
-	"maps"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
@@ -17,8 +15,6 @@ const (
 	// reassignTimeout limits how long an upload waits for the leader to replace a failed drive in a placement
 	// group. It also limits how long an upload waits for this node to finish starting.
 	reassignTimeout = 8 * time.Second
-	// slowDriveTimeout limits how long an upload waits for drives that are slow but have not failed.
-	slowDriveTimeout = 20 * time.Second
 	// StartPeriod is how long after it began to serve clients a node may be treated as still starting. After that
 	// time, uploads do not wait for the node to finish starting.
 	StartPeriod = time.Minute
@@ -31,20 +27,15 @@ const (
 // to place the upload, which means to choose drives for it.
 //
 // AwaitPlacement first waits for this node to finish starting, and rechecks the drives that seem to be
-// unavailable. It then keeps waiting, up to a timeout, in two cases:
-//
-//   - The upload could be placed if slow drives responded.
-//   - The cluster has enough writable drives, but no single placement group (a list of drives that an upload is
-//     written to) has enough of them. The leader fixes this by assigning other drives to a group.
+// unavailable. It then keeps waiting, up to a timeout, if the cluster has enough writable drives, but no single
+// placement group (a list of drives that an upload is written to) has enough of them. The leader fixes this by
+// assigning other drives to a group.
 func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 	tr.awaitStart(ctx)
 	tr.recheckDrives(ctx)
 	for began := time.Now(); ctx.Err() == nil; {
 		t, version := tr.cfg.Registry.LocalTopology()
-		switch view, waited := tr.Current(), time.Since(began); {
-		case waited < slowDriveTimeout && tr.needsSlowDrives(view):
-			tr.Avoid.AllowSlow()
-		case waited >= reassignTimeout || !needsReassignment(t, view):
+		if time.Since(began) >= reassignTimeout || !needsReassignment(t, tr.Current()) {
 			return
 		}
 		select {
@@ -73,24 +64,6 @@ func (tr *Tracker) hasStarted() bool {
 	self, _ := tr.cfg.Gossip.Member(tr.cfg.Self)
 	t, _ := tr.cfg.Registry.LocalTopology()
 	return tr.cfg.Attempts.Begun() && (len(self.Stores) > 0 || !tr.cfg.HasDrives()) && t.Scheme() != (layout.Scheme{})
-}
-
-// needsSlowDrives reports whether uploads are refused only because this node is avoiding slow drives. Those are
-// drives that responded too slowly to an earlier write, although their nodes are online.
-func (tr *Tracker) needsSlowDrives(view *layout.View) bool {
-	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil {
-		return false
-	}
-	with := *view
-	with.Stores = maps.Clone(view.Stores)
-	for id, s := range with.Stores {
-		if why := tr.Avoid.Why(id); view.Nodes[s.Node].Alive && (errors.Is(why, erasure.ErrSlow) || errors.Is(why, context.DeadlineExceeded)) {
-			s.Alive, s.Writable = true, true
-			with.Stores[id] = s
-		}
-	}
-	_, err := layout.Place(&with, layout.AttemptID{}, -1)
-	return err == nil
 }
 
 // needsReassignment reports whether uploads are refused only because no placement group has enough writable

@@ -50,15 +50,16 @@ type Tracker struct {
 	AvoidReads *object.Avoidance // drives that reads avoid because a read failed or was slow
 	Holders    *holders.Lookup   // finds the drives that hold a part's chunks, using the current View
 
-	cfg   Config
-	mu    sync.Mutex // serializes Refresh, so that an older View never replaces a newer one
-	view  atomic.Pointer[layout.View]
-	stale chan struct{}
+	cfg     Config
+	mu      sync.Mutex                       // serializes Refresh, so that an older View never replaces a newer one
+	reports map[layout.NodeID]receivedReport // guarded by mu
+	view    atomic.Pointer[layout.View]
+	stale   chan struct{}
 }
 
 // NewTracker returns a Tracker with its first View.
 func NewTracker(cfg Config) *Tracker {
-	tr := &Tracker{cfg: cfg, stale: make(chan struct{}, 1)}
+	tr := &Tracker{cfg: cfg, reports: map[layout.NodeID]receivedReport{}, stale: make(chan struct{}, 1)}
 	tr.Avoid = object.NewAvoidance(tr.probeFunc(object.TrialWrite), tr.invalidate, cfg.Logger.With("for", "writing"))
 	tr.AvoidReads = object.NewAvoidance(tr.probeFunc(object.TrialRead), nil, cfg.Logger.With("for", "reading"))
 	tr.Holders = &holders.Lookup{View: tr.Current, Store: tr.Store, Links: cfg.Peers.Links(), Encrypted: cfg.PeerTLS}
@@ -127,9 +128,10 @@ func (tr *Tracker) Refresh() uint64 {
 		v.Nodes[m.ID] = layout.NodeState{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive}
 	}
 	for _, s := range topology.Stores {
-		state := observedState(live[s.Node].StoreState(s.ID), tr.Avoid.Why(s.ID))
+		since, why := tr.Avoid.Since(s.ID)
+		state, pace := observe(live[s.Node].StoreState(s.ID), tr.reports[s.Node].paceOf(s.ID), why, time.Since(since))
 		v.Stores[s.ID] = layout.StoreState{
-			ID: s.ID, Node: s.Node,
+			ID: s.ID, Node: s.Node, Pace: pace,
 			Alive: state != 0, Writable: state == cluster.StoreWritable, Full: state == cluster.StoreFull,
 		}
 	}

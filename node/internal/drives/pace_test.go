@@ -1,0 +1,104 @@
+package drives
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// verdicts says which states a drive has been in.
+type verdicts struct{ slow, stalled, hung bool }
+
+// modelDrive is a device that serves one call at a time, with its load.
+type modelDrive struct {
+	perCall          time.Duration
+	pause            time.Duration // extra time of the first call
+	writers, readers int
+	others           time.Duration // latency of the cluster's other drives
+}
+
+// watch runs the load for a minute of virtual time. A cached stat succeeds every second, whatever the device does.
+func (m modelDrive) watch(t *testing.T) (seen verdicts) {
+	ctx, cancel := context.WithCancel(t.Context())
+	device := make(chan time.Duration, 1)
+	device <- m.pause
+	fs := vfs.NewRevocable(&vfs.Fault{FS: vfs.NewMem(), Before: func(op vfs.Op) error {
+		if op.Kind == vfs.OpRead || op.Kind == vfs.OpWrite || op.Kind == vfs.OpSync {
+			tick.Sleep(ctx, m.perCall+<-device)
+			device <- 0
+		}
+		return nil
+	}})
+	f, err := fs.Create("/segment", vfs.Buffered)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var load sync.WaitGroup
+	defer load.Wait()
+	defer cancel()
+	for i := range m.writers + m.readers {
+		load.Go(func() {
+			for buf := make([]byte, 4096); ctx.Err() == nil; {
+				if i < m.writers {
+					f.WriteAt(buf, 0)
+					f.Sync()
+				} else {
+					f.ReadAt(buf, 0)
+				}
+			}
+		})
+	}
+	var p pace
+	for range 60 {
+		fs.Stat("/segment")
+		time.Sleep(checkInterval)
+		p.update(fs.TakeActivity(), false)
+		p.compare([]time.Duration{m.others, m.others})
+		seen = verdicts{seen.slow || p.slowFor > 0, seen.stalled || p.stalled(), seen.hung || p.hung()}
+	}
+	return seen
+}
+
+func TestOnlyFaultyDrivesAreSlowOrHung(t *testing.T) {
+	const ssd, disk, faulty = time.Millisecond, 15 * time.Millisecond, 200 * time.Millisecond
+	for name, tc := range map[string]struct {
+		drive modelDrive
+		want  verdicts
+	}{
+		"idle":                      {modelDrive{perCall: disk, others: ssd}, verdicts{}},
+		"a disk beside SSDs":        {modelDrive{perCall: disk, writers: 1, others: ssd}, verdicts{}},
+		"a disk being rebuilt":      {modelDrive{perCall: disk, writers: 32, others: ssd}, verdicts{}},
+		"a disk being scrubbed":     {modelDrive{perCall: disk, writers: 1, readers: 16, others: ssd}, verdicts{}},
+		"a disk with 1,000 clients": {modelDrive{perCall: disk, writers: 100, readers: 900, others: ssd}, verdicts{}},
+		"slow everywhere":           {modelDrive{perCall: faulty, writers: 2, others: faulty}, verdicts{}},
+		"spinning up":               {modelDrive{perCall: disk, pause: 20 * time.Second, writers: 8, others: ssd}, verdicts{stalled: true}},
+		"slow":                      {modelDrive{perCall: faulty, writers: 1, others: disk}, verdicts{slow: true}},
+		"slow with a queue":         {modelDrive{perCall: faulty, writers: 40, others: disk}, verdicts{slow: true}},
+		"hung":                      {modelDrive{perCall: disk, pause: time.Hour, writers: 1, others: disk}, verdicts{stalled: true, hung: true}},
+		"hung while reading":        {modelDrive{perCall: disk, pause: time.Hour, readers: 1, others: disk}, verdicts{stalled: true, hung: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testbubble.Run(t, func(t *testing.T) {
+				if got := tc.drive.watch(t); got != tc.want {
+					t.Errorf("got %+v, want %+v", got, tc.want)
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyATrialWriteEndsSlowness(t *testing.T) {
+	p := pace{poorSamples: suspectSamples, latency: time.Second, slowFor: time.Minute}
+	for _, tested := range []bool{false, true} {
+		p.update(vfs.Activity{Calls: 10, Syncs: 10, Took: time.Millisecond, Busy: time.Millisecond}, tested)
+		p.compare([]time.Duration{time.Millisecond})
+		if p.reportedSlow() == tested {
+			t.Errorf("slow = %t after fast calls, with a trial: %t", p.reportedSlow(), tested)
+		}
+	}
+}
