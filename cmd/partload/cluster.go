@@ -74,7 +74,7 @@ func (t *trial) startCluster(ctx context.Context, s *scratch) (*faults.Cluster, 
 	defer t.progress.during(ctx, func() string { return "starting the nodes" })()
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	return faults.Start(ctx, processes.Config{Partd: partd, Dir: dir, Nodes: t.start}, t.plan)
+	return faults.Start(ctx, processes.Config{Partd: partd, Dir: dir, Nodes: t.start, Drives: t.drives}, t.plan)
 }
 
 func findPartd(given string) (string, error) {

@@ -29,7 +29,7 @@ type options struct {
 	output                             outputForm
 	reports, agents, admins            []string
 	ledgerPath, planPath, profile      string
-	start                              int
+	start, drives                      int
 	partd, dir, project                string
 	strict, verify                     bool
 	serverPIDs                         []int
@@ -86,6 +86,7 @@ func (o *options) declare(f *pflag.FlagSet) {
 	f.StringVar(&o.planPath, "faults", "", "inject the faults in this plan `file`; requires --start or --allow-faults")
 	f.StringVar(&o.project, "allow-faults", "", "test this Compose `project`, and allow faults in its containers that have the label partstore.faults=allowed")
 	f.IntVar(&o.start, "start", 0, "start a temporary cluster with this `number` of nodes, test it and remove it")
+	f.IntVar(&o.drives, "drives", 1, "`number` of drives per node for --start; each is a directory")
 	f.StringVar(&o.partd, "partd", "", "partd `binary` for --start (default: partd next to partload, or in PATH)")
 	f.StringVar(&o.dir, "dir", "", "empty `directory` in which to keep the data and logs of --start (default: a temporary one)")
 
@@ -189,8 +190,11 @@ func (o *options) defaultDuration() time.Duration {
 func (o *options) ownCluster() bool  { return o.start != 0 || o.project != "" }
 func (o *options) needsLeader() bool { return o.Nodes == "leader" || o.Nodes == "followers" }
 
-// maxStarted bounds --start.
-const maxStarted = 64
+// Limits of --start and --drives.
+const (
+	maxStarted = 64
+	maxDrives  = 64
+)
 
 // checkTogether reports flags that contradict each other, or would do nothing.
 func (o *options) checkTogether(f *pflag.FlagSet) error {
@@ -205,6 +209,8 @@ func (o *options) checkTogether(f *pflag.FlagSet) error {
 	refuse(o.start != 0 && (o.project != "" || o.Endpoints != nil), "--start creates its own cluster; remove --endpoint and --allow-faults")
 	refuse(o.start != 0 && runtime.GOOS == "windows", "--start is not supported on Windows, because partd does not run there; use --endpoint")
 	refuse(o.serverPIDs != nil && runtime.GOOS != "linux", "--server-pid is supported only on Linux")
+	refuse(o.drives < 1 || o.drives > maxDrives, "invalid --drives %d; use 1 to %d", o.drives, maxDrives)
+	refuse(o.start == 0 && f.Changed("drives"), "--drives requires --start")
 	refuse(o.start == 0 && o.partd+o.dir != "", "--partd and --dir require --start")
 	refuse(o.Duration > 0 && o.Duration < o.plan.Length(), "--duration %s ends before the plan, which takes %s or more", o.Duration, o.plan.Length())
 	refuse(o.Stable > 0 && (o.planPath != "" || o.agents != nil), "--until-stable cannot be used with --faults or --agent")

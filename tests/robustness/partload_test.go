@@ -10,6 +10,21 @@ import (
 	"github.com/partstore/partstore/internal/testbin"
 )
 
+func TestPartloadStartsNodesWithSeveralDrives(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	cmd := exec.Command(testbin.Path(t, "partload"), "--start", "1", "--drives", "3", "--partd", partd, "--dir", dir,
+		"--workload", "upload", "--clients", "1", "--ops", "6", "--verify", "--strict")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, drive := range []string{"node1-drive2", "node1-drive3"} {
+		if files, err := os.ReadDir(filepath.Join(dir, drive)); len(files) == 0 {
+			t.Errorf("the node did not use %s: %v", drive, err)
+		}
+	}
+}
+
 // The proof in small: partload starts nodes, kills their leader under load, verifies its
 // ledger and leaves nothing behind.
 func TestPartloadTakesItsOwnClusterThroughAPlan(t *testing.T) {

@@ -59,7 +59,7 @@ func (d processDriver) steps(f Fault, node int) (inject, undo step) {
 	case Fill:
 		inject, undo = onDrive(func(dir string) error { return drive.Fill(dir, f.percent()) }), onDrive(drive.Free)
 	case Wipe:
-		inject, undo = onNode(d.Kill).then(onDrive(drive.Wipe)), onNode(d.Start)
+		inject, undo = onNode(d.Kill).then(onNode(d.wipe)), onNode(d.Start)
 	case Restart:
 		inject, undo = onNode(d.Stop), onNode(d.Start)
 	case Upgrade:
@@ -69,6 +69,13 @@ func (d processDriver) steps(f Fault, node int) (inject, undo step) {
 		}
 	}
 	return inject, undo
+}
+
+func (d processDriver) wipe(node int) (err error) {
+	for _, dir := range d.Config().DriveDirs(node) {
+		err = errors.Join(err, drive.Wipe(dir))
+	}
+	return err
 }
 
 func (d processDriver) cut(node int) (inject, undo step) {

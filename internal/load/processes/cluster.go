@@ -34,6 +34,9 @@ type Config struct {
 	Own   func(i int) []string // added to that of node i; nil: nothing
 	Later int                  // more nodes, which join the cluster when Start starts them
 
+	// Drives is the number of drives per node, including its data directory. Default: 1.
+	Drives int
+
 	// ProbeTimeout sets gossip_probe_timeout on the nodes whose release has that setting.
 	ProbeTimeout time.Duration
 
@@ -153,6 +156,11 @@ func (c *Cluster) Start(i int) error {
 	if p.cmd != nil {
 		return fmt.Errorf("%s is running", p.name)
 	}
+	for _, dir := range c.cfg.DriveDirs(i)[1:] {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return err
+		}
+	}
 	log, err := os.OpenFile(c.Log(i), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -195,6 +203,9 @@ func (c *Cluster) envOf(i int) []string {
 	env := slices.Clone(c.env)
 	if i > c.cfg.Nodes {
 		env = append(env, "PARTSTORE_BOOTSTRAP_EXPECT=") // it founds nothing
+	}
+	if c.cfg.Drives > 1 {
+		env = append(env, "PARTSTORE_STORE_DIRS="+strings.Join(c.cfg.DriveDirs(i)[1:], ","))
 	}
 	if c.cfg.Own != nil {
 		env = append(env, c.cfg.Own(i)...)
@@ -319,6 +330,15 @@ func (c *Cluster) DataDir(i int) string { return c.cfg.DataDir(i) }
 
 // DataDir is the data directory of node i.
 func (c Config) DataDir(i int) string { return filepath.Join(c.Dir, fmt.Sprintf("node%d", i)) }
+
+// DriveDirs returns the directories of the drives of node i. The first is its data directory.
+func (c Config) DriveDirs(i int) []string {
+	dirs := []string{c.DataDir(i)}
+	for drive := 2; drive <= c.Drives; drive++ {
+		dirs = append(dirs, fmt.Sprintf("%s-drive%d", c.DataDir(i), drive))
+	}
+	return dirs
+}
 
 // Log is the path of the log of node i.
 func (c *Cluster) Log(i int) string { return c.DataDir(i) + ".log" }
