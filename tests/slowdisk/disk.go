@@ -157,18 +157,26 @@ func (s *stats) Read(_ context.Context, _ fs.FileHandle, _ []byte, offset int64)
 		d.head.seeks.Load(), d.flushes.Load(), d.read.Load(), d.queued)), 0
 }
 
-// serve mounts a FUSE file system with the files disk and stats on dir.
-func serve(image *os.File, dir string) (*fuse.Server, error) {
+// spinningFiles returns the FUSE files of a spinning drive.
+func spinningFiles(image *os.File) files {
 	d := &disk{image: image}
 	d.changed = sync.NewCond(&d.mu)
 	go d.drain()
+	return files{"disk": d, "stats": &stats{disk: d}}
+}
 
+// files is the content of a FUSE file system. The file "disk" backs the block device.
+type files map[string]fs.InodeEmbedder
+
+// serve mounts a FUSE file system on dir.
+func serve(content files, dir string) (*fuse.Server, error) {
 	root := &fs.Inode{}
 	return fs.Mount(dir, root, &fs.Options{
 		MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20},
 		OnAdd: func(ctx context.Context) {
-			root.AddChild("disk", root.NewPersistentInode(ctx, d, fs.StableAttr{}), false)
-			root.AddChild("stats", root.NewPersistentInode(ctx, &stats{disk: d}, fs.StableAttr{}), false)
+			for name, file := range content {
+				root.AddChild(name, root.NewPersistentInode(ctx, file, fs.StableAttr{}), false)
+			}
 		},
 	})
 }

@@ -10,6 +10,13 @@
 // ascending order; a flush waits for the writes before it. Reads are served in arrival order. It is
 // a model for comparing programs, not a prediction for a particular drive.
 //
+//	slowdisk -faulty DIR MOUNTPOINT
+//
+// With -faulty, it mounts a drive of 512 MiB on MOUNTPOINT, and keeps the image in DIR. That drive adds
+// no delay until standard input has a line with a duration, such as 200ms, which every operation
+// then takes. It prints "delayed" at the first such operation. The line "pull" fails all operations,
+// unmounts the drive and prints "pulled". The end of the input ends any delay, and the program.
+//
 // It is a separate module, so that Partstore does not depend on FUSE.
 package main
 
@@ -22,6 +29,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -33,12 +41,19 @@ const (
 var errUnsupported = errors.New("the drive model needs root, FUSE, loop devices and mkfs.ext4")
 
 func main() {
-	if len(os.Args) != 2 || strings.HasPrefix(os.Args[1], "-") {
-		fmt.Fprintln(os.Stderr, "usage: slowdisk DIR")
+	var m model
+	switch args := os.Args[1:]; {
+	case len(args) == 1 && !strings.HasPrefix(args[0], "-"):
+		m = spinningModel(args[0])
+	case len(args) == 3 && args[0] == "-faulty":
+		m = faultyModel(args[1], args[2])
+	default:
+		fmt.Fprintln(os.Stderr, "usage: slowdisk DIR, or slowdisk -faulty DIR MOUNTPOINT")
 		os.Exit(2)
 	}
+	signal.Ignore(syscall.SIGPIPE) // the drive must be unmounted even if the caller has crashed
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	err := run(ctx, os.Args[1])
+	err := run(ctx, m)
 	stop()
 	if err == nil {
 		return
@@ -50,24 +65,45 @@ func main() {
 	os.Exit(1)
 }
 
+// model describes a drive to mount.
+type model struct {
+	dir, mountPoint string
+	bytes           int64
+	queue           map[string]string // settings of the block device
+	files           func(image *os.File) files
+	// operate runs while the drive is in use. It may unmount the drive early.
+	operate func(ctx context.Context, unmount func()) error
+}
+
+func spinningModel(dir string) model {
+	return model{
+		dir: dir, mountPoint: filepath.Join(dir, "fs"), bytes: imageBytes, files: spinningFiles,
+		queue: map[string]string{"rotational": "1", "read_ahead_kb": "128"}, // as for a SATA drive
+		operate: func(ctx context.Context, _ func()) error {
+			<-ctx.Done()
+			return nil
+		},
+	}
+}
+
 // run unmounts lazily, so it serves the drive until the last program has closed its files.
-func run(ctx context.Context, dir string) (err error) {
+func run(ctx context.Context, m model) (err error) {
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil || os.Geteuid() != 0 {
 		return errUnsupported
 	}
-	fuseDir, mountPoint := filepath.Join(dir, "fuse"), filepath.Join(dir, "fs")
+	fuseDir, mountPoint := filepath.Join(m.dir, "fuse"), m.mountPoint
 	if err := errors.Join(os.MkdirAll(fuseDir, 0o700), os.MkdirAll(mountPoint, 0o700)); err != nil {
 		return err
 	}
-	image, err := os.CreateTemp(dir, "image-")
+	image, err := os.CreateTemp(m.dir, "image-")
 	if err != nil {
 		return err
 	}
 	defer image.Close()
-	if err := errors.Join(format(image), os.Remove(image.Name())); err != nil {
+	if err := errors.Join(format(image, m.bytes), os.Remove(image.Name())); err != nil {
 		return err
 	}
-	server, err := serve(image, fuseDir)
+	server, err := serve(m.files(image), fuseDir)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnsupported, err)
 	}
@@ -82,7 +118,7 @@ func run(ctx context.Context, dir string) (err error) {
 		return fmt.Errorf("%w: %w", errUnsupported, err)
 	}
 	defer undo("losetup", "--detach", loop)
-	for name, value := range map[string]string{"rotational": "1", "read_ahead_kb": "128"} { // as for a SATA drive
+	for name, value := range m.queue {
 		if err := os.WriteFile(filepath.Join("/sys/block", filepath.Base(loop), "queue", name), []byte(value), 0); err != nil {
 			return fmt.Errorf("%w: %w", errUnsupported, err)
 		}
@@ -90,15 +126,16 @@ func run(ctx context.Context, dir string) (err error) {
 	if _, err := command("mount", "-t", "ext4", "-o", "noatime", loop, mountPoint); err != nil {
 		return err
 	}
-	defer undo("umount", "--lazy", mountPoint)
+	unmount := sync.OnceFunc(func() { undo("umount", "--lazy", mountPoint) })
+	defer unmount()
 	fmt.Println("ready")
-	<-ctx.Done()
-	return nil
+	failure := m.operate(ctx, unmount)
+	return errors.Join(err, failure)
 }
 
 // format leaves no initialization for the kernel to do during a measurement.
-func format(image *os.File) error {
-	if err := image.Truncate(imageBytes); err != nil {
+func format(image *os.File, bytes int64) error {
+	if err := image.Truncate(bytes); err != nil {
 		return err
 	}
 	_, err := command("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image.Name())
