@@ -51,6 +51,16 @@ type Config struct {
 
 	// Share of Shares is the part of the run that this host does, counted from 0.
 	Share, Shares int
+
+	// Observe, if set, is called after each request, concurrently. Agents do not receive it.
+	Observe func(Request) `json:"-"`
+}
+
+// Request is one attempt at an operation.
+type Request struct {
+	Operation, Endpoint, ID string
+	Sent, Ended             time.Time
+	Err                     error
 }
 
 // Defaults returns a Config that lacks only endpoints and credential.

@@ -119,7 +119,11 @@ func (c *client) try(ctx context.Context, node int, o *operation) (int64, error)
 	o.requestID = ""
 	ctx, cancel := context.WithTimeout(store.NoteRequestID(ctx, &o.requestID), c.cfg.Timeout)
 	defer cancel()
+	sent := time.Now()
 	size, err := o.send(ctx, c.stores[node-1])
+	if c.cfg.Observe != nil {
+		c.cfg.Observe(Request{Operation: o.name, Endpoint: c.cfg.Endpoints[node-1], ID: o.requestID, Sent: sent, Ended: time.Now(), Err: err})
+	}
 	outcome := ledger.Outcome{End: ledger.EndOf(err), Node: node, RequestID: o.requestID, Opened: o.opened}
 	o.doubtful = o.doubtful || outcome.End == ledger.Unknown
 	if err := end(outcome); err != nil {

@@ -103,6 +103,15 @@ func (n *Network) Addr(i int) string {
 	return fmt.Sprintf("10.77.%d.%d", n.number, i)
 }
 
+// SetMTU sets the largest packet size of every link.
+func (n *Network) SetMTU(size int) (err error) {
+	set := func(link string) error { return run("ip", fmt.Sprintf("link set %s mtu %d", link, size)) }
+	for i, h := range n.hosts {
+		err = errors.Join(err, set(n.link(i+1)), h.do(func() error { return set("eth0") }))
+	}
+	return err
+}
+
 // Start starts a command on host i. It is killed when this program ends.
 func (n *Network) Start(i int, cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
@@ -178,14 +187,23 @@ type Fault struct {
 // Drop makes host to lose a share of what host from sends to it, between 0 and
 // 1. The other direction is untouched.
 func (n *Network) Drop(from, to int, share float64) (*Fault, error) {
+	if share >= 1 {
+		return n.drop(from, to)
+	}
+	return n.drop(from, to, "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 6, 64))
+}
+
+// DropLarger is like Drop, for all packets of more than size bytes.
+func (n *Network) DropLarger(from, to, size int) (*Fault, error) {
+	return n.drop(from, to, "-m", "length", "--length", fmt.Sprintf("%d:", size+1))
+}
+
+func (n *Network) drop(from, to int, match ...string) (*Fault, error) {
 	n.mu.Lock()
 	n.faults++
 	f := &Fault{to: n.hosts[to-1], name: fmt.Sprintf("fault%d", n.faults)}
 	n.mu.Unlock()
-	f.rule = []string{"INPUT", "-s", n.Addr(from)}
-	if share < 1 {
-		f.rule = append(f.rule, "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 6, 64))
-	}
+	f.rule = append([]string{"INPUT", "-s", n.Addr(from)}, match...)
 	f.rule = append(f.rule, "-m", "comment", "--comment", f.name, "-j", "DROP")
 	return f, f.iptables("-A")
 }

@@ -33,6 +33,12 @@ func (*Network) Start(int, *exec.Cmd) error { return errUnsupported }
 // Drop returns an error.
 func (*Network) Drop(int, int, float64) (*Fault, error) { return nil, errUnsupported }
 
+// DropLarger returns an error.
+func (*Network) DropLarger(int, int, int) (*Fault, error) { return nil, errUnsupported }
+
+// SetMTU returns an error.
+func (*Network) SetMTU(int) error { return errUnsupported }
+
 // Close does nothing.
 func (*Network) Close() {}
 

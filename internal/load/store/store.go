@@ -44,6 +44,9 @@ type Target struct {
 	Dialect                      string // qingstor or s3
 	Region                       string // of s3
 	Payload                      string // of s3: one of Payloads
+
+	// AdjustTransport, if set, changes the HTTP transport before its first use. Agents do not receive it.
+	AdjustTransport func(*http.Transport) `json:"-"`
 }
 
 // Rules are what differs between dialects.
@@ -64,6 +67,9 @@ func (t Target) Rules() Rules {
 // hangUp is called.
 func (t Target) Open(connections int) (stores []Store, hangUp func()) {
 	transport := &http.Transport{MaxIdleConnsPerHost: connections, DisableCompression: true, WriteBufferSize: 16 << 10}
+	if t.AdjustTransport != nil {
+		t.AdjustTransport(transport)
+	}
 	client := &http.Client{
 		Transport:     noting{transport},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

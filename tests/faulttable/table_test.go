@@ -1,0 +1,133 @@
+// Package faulttable injects every single fault into every common shape of cluster, under the load of partload's
+// engine. See "The fault table" in docs/design/testing.md.
+package faulttable
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/testbin"
+)
+
+var (
+	resultsDir = flag.String("results", "../../bin/faulttable", "`directory` for the result, requests and node logs of each cell")
+	errIsolate error
+)
+
+func TestMain(m *testing.M) {
+	errIsolate = lan.Isolate()
+	os.Exit(m.Run())
+}
+
+type shape struct{ nodes, drives int }
+
+func (s shape) String() string { return fmt.Sprintf("%dx%d", s.nodes, s.drives) }
+
+var shapes = []shape{{1, 6}, {3, 1}, {3, 4}, {4, 4}, {5, 1}, {6, 1}}
+
+// role is that of the faulty node when the fault begins.
+type role string
+
+const (
+	leader   role = "leader"
+	follower role = "follower" // always a voter
+)
+
+var roles = []role{leader, follower}
+
+type cell struct {
+	shape shape
+	fault fault
+	role  role
+}
+
+func (c cell) String() string { return fmt.Sprintf("%s/%s/%s", c.shape, c.fault.name, c.role) }
+
+// exists reports whether the table has the cell. A single node gets only the faults of a data drive.
+func (c cell) exists() bool {
+	return c.shape.nodes > 1 || c.fault.target == dataDrive && c.role == leader
+}
+
+// dir is where the cell runs, and keeps its result and logs.
+func (c cell) dir() string {
+	name := strings.ReplaceAll(c.String(), "/", "-")
+	if testing.Short() {
+		name += "-short" // must not replace a full result
+	}
+	return filepath.Join(*resultsDir, name)
+}
+
+func cells() (all []cell) {
+	for _, f := range allFaults {
+		for _, s := range shapes {
+			for _, r := range roles {
+				if c := (cell{s, f, r}); c.exists() {
+					all = append(all, c)
+				}
+			}
+		}
+	}
+	return all
+}
+
+const (
+	beforeFault = 5 * time.Second
+	// settleTime is how long after the fault the median part starts to be measured.
+	settleTime = 30 * time.Second
+)
+
+// afterFault is how long the load continues after the fault.
+func afterFault() time.Duration {
+	if testing.Short() {
+		return 12 * time.Second
+	}
+	return settleTime + 10*time.Second
+}
+
+func TestFaultTable(t *testing.T) {
+	if errIsolate != nil {
+		t.Skip("SKIPPED: the fault table needs network namespaces:", errIsolate)
+	}
+	if !testing.Short() {
+		t.Cleanup(func() { publish(t) })
+	}
+	partd := testbin.Path(t, "partd")
+	for _, c := range cells() {
+		t.Run(c.String(), func(t *testing.T) {
+			t.Parallel()
+			runCell(t, c, partd)
+		})
+	}
+}
+
+func runCell(t *testing.T, c cell, partd string) {
+	outcome := newResult(t, c)
+	s := startSite(t, c, partd)
+	s.assignRole()
+	s.awaitClean()
+	clients := startClients(s)
+	time.Sleep(beforeFault)
+	s.assignRole() // a busy machine can cause an election
+	confirm := c.fault.inject(s)
+	hit := time.Now()
+	requests := clients.wait()
+
+	outcome.measure(requests, hit)
+	s.Must(os.WriteFile(filepath.Join(c.dir(), "requests.txt"), []byte(requests.describe(hit)), 0o600))
+	if err := checkFailures(c, requests, hit); err != nil {
+		t.Errorf("%v:\n%s", err, requests.where(failed).describe(hit))
+	}
+	if outcome.RunningParts == 0 || len(requests.of(longDownloads, "get").runningAt(hit)) == 0 {
+		t.Error("the fault did not hit both a running part and a running download")
+	}
+	if err := confirm(); err != nil {
+		t.Errorf("the fault did not take effect: %v", err)
+	}
+	clients.verify()
+}
