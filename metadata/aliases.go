@@ -52,6 +52,7 @@ type (
 	DeleteWhen         = objects.DeleteWhen
 	Deleted            = objects.Deleted
 	Displaced          = objects.Displaced
+	Shortfall          = objects.Shortfall
 	Domain             = objects.Domain
 	DurableChunk       = maintenance.DurableChunk
 	Duty               = topology.Duty

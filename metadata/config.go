@@ -167,6 +167,12 @@ type Config struct {
 	// with its disk or network. It must not block.
 	SteppedDown func(reason string)
 
+	// Shortfall, if set, is called once this copy has applied the record of a new part: for each chunk that is not
+	// durable, including the displaced ones, and if the part must be re-encoded. Records that arrive in a snapshot
+	// are not applied, and cause one call of SnapshotInstalled instead. Neither function may block.
+	Shortfall         func(Shortfall)
+	SnapshotInstalled func()
+
 	// Now is the wall clock. It provides the timestamps of object versions, and decides when their object lock
 	// retention ends. Default: time.Now.
 	Now func() time.Time

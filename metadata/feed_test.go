@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -80,7 +81,9 @@ func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
 // must work.
 func TestASnapshotClosesListeners(t *testing.T) {
 	t.Parallel()
+	var installed atomic.Bool
 	c := newCluster(t, 1, func(cfg *Config) {
+		cfg.SnapshotInstalled = func() { installed.Store(true) }
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 10, 1, 10*time.Millisecond
 	})
 	leader := c.nodes[0]
@@ -101,6 +104,7 @@ func TestASnapshotClosesListeners(t *testing.T) {
 		_, err := behind.Bucket(t.Context(), "b")
 		return err == nil
 	})
+	testwait.Until(t, "SnapshotInstalled is called", installed.Load)
 	listener = behind.Listen("b")
 	defer listener.Close()
 	abortOne(t, leader.Raft, Origin{})

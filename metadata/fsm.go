@@ -43,6 +43,10 @@ type fsm struct {
 	changes   atomic.Uint64 // increases whenever commands were applied; see Raft.Changes
 	unflushed atomic.Int64  // an upper bound on the bytes of rows written since the last flush
 
+	shortfall  func(Shortfall) // if set; see Config.Shortfall
+	installed  func()          // if set; see Config.SnapshotInstalled
+	shortfalls atomic.Uint64   // see Raft.Shortfalls
+
 	generations txn.Generations
 
 	applied  progress
@@ -74,7 +78,11 @@ func (f *fsm) reload() error {
 	if f.machine = m; f.hub != nil {
 		f.hub.Attach(m.Machine)
 	}
+	f.shortfalls.Add(1)
 	f.publish()
+	if f.installed != nil {
+		f.installed()
+	}
 	return nil
 }
 
@@ -94,6 +102,12 @@ func (f *fsm) publish() {
 	}
 	if changed {
 		f.changes.Add(1)
+	}
+	for _, s := range objects.TakeShortfalls(f.machine.Machine) {
+		f.shortfalls.Add(1)
+		if f.shortfall != nil {
+			f.shortfall(s)
+		}
 	}
 	// Invalidate cached query results before advancing the applied index. Otherwise a read that has waited for
 	// that index could get a stale result from the cache.

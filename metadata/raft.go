@@ -130,6 +130,7 @@ func (r *Raft) openCopy() (err error) {
 		return err
 	}
 	r.fsm.displaced, r.fsm.hub = cfg.Displaced, catalog.HubOf(r.Catalog)
+	r.fsm.shortfall, r.fsm.installed = cfg.Shortfall, cfg.SnapshotInstalled
 	r.fsm.hub.Attach(r.fsm.machine.Machine)
 	r.fsm.stopped = func() bool { return r.ctx.Err() != nil && r.failure() != nil }
 	if r.marks, err = openMarks(cfg.fs, cfg.Dir, cfg.Cluster); err != nil {

@@ -126,3 +126,7 @@ func since(t time.Time) time.Duration {
 // the counter stays the same, no bucket, object or other metadata has changed. The empty log entries that only
 // advance the registry's clock do not increase it.
 func (r *Raft) Changes() uint64 { return r.fsm.changes.Load() }
+
+// Shortfalls returns a counter that increases whenever this node has applied a part record with a Shortfall, or has
+// restored a snapshot.
+func (r *Raft) Shortfalls() uint64 { return r.fsm.shortfalls.Load() }

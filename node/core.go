@@ -76,16 +76,16 @@ type core struct {
 	adminAPI   http.Handler
 }
 
-// newCore creates the components, but does not start them. `suspects` holds the queues of chunks that may be
-// missing or damaged. The caller creates `suspects` and clusterClock, because it needs both earlier, to open the
-// registry. A component calls `fail` to stop the node with an error.
+// newCore creates the components, but does not start them. The caller creates clusterClock, because it needs it
+// earlier, to open the registry. A component calls `fail` to stop the node with an error.
 //
 // Some components depend on a component that is created after them. Instead of that component, they receive a
 // closure or a method value of the core. This function reads the component from its field in the core only when it
 // is called, by which time the field is set.
-func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspects *background.Suspects, fail func(error)) *core {
+func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, fail func(error)) *core {
 	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
 	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
+	suspects := background.NewSuspects()
 	c.createStorage(suspects, fail)
 	c.createServices(suspects)
 	c.createManagement()
@@ -123,7 +123,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory,
 	})
 	c.census = census.NewCounter(census.Config{
-		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval, HealSoon: c.background.HealSoon,
+		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval,
 	})
 	c.driveManager = drives.NewManager(c.drives, drives.ManagerConfig{
 		Registry: c.registry, View: c.view, Calls: c.calls, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,

@@ -88,13 +88,13 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	w.spawn("other clusters", n.agent.LogForeignClusters)
 	n.dir.LeaveTrace()
 
-	clusterClock, suspects := clock.New(n.cfg.Now), background.NewSuspects(n.drives)
-	registry, err := n.openStorage(ctx, clusterClock, suspects)
+	clusterClock := clock.New(n.cfg.Now)
+	registry, err := n.openStorage(ctx, clusterClock)
 	if err != nil {
 		return registry, n.agent.AwaitRepair(ctx, err, func() { w.spawn("stores", n.drives.Announce) })
 	}
 
-	c := n.newCore(registry, clusterClock, suspects, w.fail)
+	c := n.newCore(registry, clusterClock, w.fail)
 	c.activate()
 	if err := c.startWorkers(ctx, w); err != nil {
 		return registry, err
@@ -108,7 +108,8 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 // If this binary is too old for the formats in the data directory, openStorage opens only the drives and returns
 // an error. Other nodes can then still read the chunks on those drives, and the registry is left unchanged for a
 // newer binary.
-func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspects *background.Suspects) (*metadata.Raft, error) {
+func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock) (*metadata.Raft, error) {
+	shortfalls := background.Shortfalls{Drives: n.drives}
 	id := n.dir.Identity()
 	tooOld := id.CheckVersion()
 	if err := n.drives.OpenAll(id); err != nil {
@@ -123,8 +124,9 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspe
 		Archive: true, Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, TrustClock: n.cfg.TrustClock,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
 		CacheBytes: n.cfg.registryCache(doctor.Memory()), Mirrors: n.drives.Mirrors(n.mirrorStalled),
-		Now: clusterClock.Now, Busy: n.busy, Displaced: suspects.Displaced, Observe: n.instruments.RegistryObserver(), Logger: n.log,
 		SteppedDown: func(reason string) { n.events.Record(metadata.EventSteppedDown, layout.StoreID{}, reason) },
+		Shortfall:   shortfalls.Notice, SnapshotInstalled: shortfalls.Missed,
+		Now: clusterClock.Now, Busy: n.busy, Observe: n.instruments.RegistryObserver(), Logger: n.log,
 	}, n.peerServer.RaftListener(), n.drives.FirstDrive())
 	if registry != nil {
 		n.onClose(closeData, registry.Close)

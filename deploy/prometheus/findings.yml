@@ -350,7 +350,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Drives of the named nodes lack chunks that they had stored, for example because a drive came back in an older state. The chunks are being rebuilt."
+          summary: "Drives of the named nodes lack chunks, because uploads continued without a stalled drive, or because a drive came back in an older state. The chunks are being rebuilt."
           description: "Impact: the affected objects have less redundancy, so stopping another node can make them unreadable. Fix: wait, and do not stop other nodes. partctl repair status shows the progress, and whether healing is paused."
           runbook: docs/reference/health-codes.md#drive_incomplete
       - alert: PartstoreDriveUnchecked

@@ -41,6 +41,10 @@ func UntilClean(ctx context.Context, c *Client) ([]string, error) {
 			left, narrow = left+n.Heal.Left, narrow+n.Heal.Narrow
 		}
 	}
+	narrow = max(narrow, int(s.NarrowParts)) // the nodes report what their last passes found
+	if s.PartsUncounted {
+		waits = append(waits, "node "+s.Node.Name+" has not counted the newest parts")
+	}
 	if left > 0 {
 		waits = append(waits, fmt.Sprintf("%d chunks to heal", left))
 	}

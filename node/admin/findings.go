@@ -542,7 +542,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonDriveIncomplete, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
-		means: "drives of the named nodes lack chunks that they had stored, for example because a drive came back in an older state. The chunks are being rebuilt",
+		means: "drives of the named nodes lack chunks, because uploads continued without a stalled drive, or because a drive came back in an older state. The chunks are being rebuilt",
 		risk:  "the affected objects have less redundancy, so stopping another node can make them unreadable",
 		do:    "wait, and do not stop other nodes. `partctl repair status` shows the progress, and whether healing is paused",
 		found: func(s *Status) string {
@@ -562,7 +562,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonChunksMissing, health: HealthOK, severity: SeverityWarning, // its alert is in figures.yml
-		means: "all drives are online, but the last healing pass on the named nodes found missing or damaged chunks that it could not rebuild. The nodes retry every `heal_interval`",
+		means: "all drives are online, but the last healing pass on the named nodes found missing or damaged chunks that it could not rebuild. The nodes retry when a drive returns, and at least every `heal_interval`",
 		risk:  "the affected objects have less redundancy, or cannot be read",
 		do:    "if this remains after the next pass, search the logs of these nodes for `chunk not healed`, which gives the cause",
 		found: func(s *Status) string {

@@ -138,6 +138,10 @@ type Status struct {
 	Usable *Usable `json:"usable,omitempty"`
 
 	Margins Margins `json:"margins,omitzero"`
+	// NarrowParts is about how many parts were written with a smaller scheme, and are not re-encoded yet.
+	NarrowParts int64 `json:"narrow_parts,omitempty"`
+	// PartsUncounted says that the node could not count the newest parts in time, so some may lack chunks.
+	PartsUncounted bool `json:"parts_uncounted,omitempty"`
 
 	// Survives is what may be lost now, as in Groups, with the registry left.
 	Survives string `json:"survives"`

@@ -73,7 +73,7 @@ func TestAHigherBandwidthAppliesToThoseThatWait(t *testing.T) {
 func TestEachBlockIsPaced(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		b := &healBench{}
-		h := NewHealer(HealerConfig{Records: b, Bandwidth: 5 * layout.BlockSize})
+		h := NewHealer(HealerConfig{Records: b, View: emptyView, Bandwidth: 5 * layout.BlockSize})
 		w, err := chunkstore.NewMemory().Create(t.Context(), layout.ChunkID{}, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -42,7 +42,10 @@ func chunkMemory(l layout.Layout) int64 {
 // join the queue while Pacer.reservedForHealing returns true.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
-	for u <= moving && p.reservedForHealing() {
+	if err := h.whileImpairedAndBusy(ctx); err != nil {
+		return nil, err
+	}
+	for u <= moving && p.reservedForHealing(h.cfg.View()) {
 		if err := tick.Sleep(ctx, policyPoll); err != nil {
 			return nil, err
 		}
@@ -50,6 +53,7 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 	p.mu.Lock()
 	if p.first == nil {
 		p.first, p.changed = make(chan struct{}, 1), make(chan struct{}, 1)
+		p.counted = map[*turn]bool{}
 	}
 	p.demand[u]++
 	p.mu.Unlock()
@@ -75,6 +79,7 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 			return nil, err
 		}
 		h.adjustWindow(ctx)
+		p.discountImpaired(h.cfg.View())
 		wait := t.try(atOnce)
 		if wait == 0 {
 			return t, nil
@@ -90,7 +95,8 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 
 // reservedForHealing reports whether moves and re-encoding must wait. That is the case if the window has shrunk
 // below the constant steppedWindow, and a turn that restores redundancy is waiting or in progress.
-func (p *Pacer) reservedForHealing() bool {
+func (p *Pacer) reservedForHealing(view *layout.View) bool {
+	p.discountImpaired(view)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.window < steppedWindow && p.minWindow() > minWindows[moving]
@@ -106,10 +112,10 @@ func (t *turn) try(atOnce int) time.Duration {
 	switch rest := p.ended.Add(restAfter(p.unrested, 1, window)).Sub(now); {
 	case atOnce > 0 && p.making >= atOnce:
 		p.limited(LimitConcurrency, now)
-	case p.making == 0 && rest > 0:
+	case len(p.counted) == 0 && rest > 0:
 		p.limited(LimitClients, now)
 		return min(rest, policyPoll)
-	case p.making >= int(max(window, 1)):
+	case len(p.counted) >= int(max(window, 1)):
 		if window < maxWindow {
 			p.limited(LimitClients, now)
 		}
@@ -117,18 +123,20 @@ func (t *turn) try(atOnce int) time.Duration {
 		p.limited(LimitMemory, now)
 	default:
 		p.making++
-		p.peak, t.since = max(p.peak, p.making), now
+		p.counted[t] = true
+		t.h.turns.Add(1)
+		p.peak, t.since = max(p.peak, len(p.counted)), now
 		return 0
 	}
 	return policyPoll
 }
 
 // takeMemory reserves the turn's buffer memory and reports whether it succeeded. It always succeeds if no other
-// turn is in progress, so that clients cannot stop healing by using all the memory. The caller must hold Pacer.mu.
+// turn is in the window, so that clients cannot stop healing by using all the memory. The caller must hold Pacer.mu.
 func (t *turn) takeMemory() bool {
 	cfg := &t.h.cfg
 	p := cfg.Pacer
-	if cfg.Budget != nil && p.making > 0 {
+	if cfg.Budget != nil && len(p.counted) > 0 {
 		if t.borrowed = p.memory+t.memory <= cfg.MaxMemory && cfg.Budget.Borrow(t.memory); !t.borrowed {
 			return false
 		}
@@ -155,7 +163,7 @@ func (t *turn) yield(ctx context.Context) error {
 	for p, began := t.h.cfg.Pacer, time.Now(); ; {
 		t.h.adjustWindow(ctx)
 		p.mu.Lock()
-		rest := restAfter(worked, p.making, p.currentWindow()) - time.Since(began)
+		rest := restAfter(worked, len(p.counted), p.currentWindow()) - time.Since(began)
 		if rest > 0 {
 			p.limited(LimitClients, time.Now())
 		}
@@ -178,9 +186,12 @@ func (t *turn) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.making--
-	p.demand[t.urgency]--
+	t.h.turns.Add(-1)
 	p.memory -= t.memory
-	p.ended, p.unrested = time.Now(), time.Since(t.since)
+	if p.counted[t] {
+		p.discount(t)
+		p.ended, p.unrested = time.Now(), time.Since(t.since)
+	}
 	p.wake()
 }
 

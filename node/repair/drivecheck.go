@@ -81,18 +81,6 @@ func (n *notes) healed(taken noted, left int) {
 	}
 }
 
-// untilNextPass returns in `wait` the maximum time until the next healing pass. That is the configured interval if
-// no chunks are missing. While chunks are missing, the time starts at firstHealRetry and doubles with each call,
-// up to the interval. The result `retry` is the state of this back-off: the caller must pass it as `last` to the
-// next call.
-func (h *Healer) untilNextPass(last time.Duration) (wait, retry time.Duration) {
-	if h.Check().Missing == 0 {
-		return h.cfg.Interval, 0
-	}
-	retry = min(max(2*last, firstHealRetry), h.cfg.Interval)
-	return retry, retry
-}
-
 // unchecked reports whether any drive is unchecked.
 func (w *Walker) unchecked() bool {
 	for _, d := range w.allDrives() {

@@ -32,7 +32,9 @@ func TestMissingChunksCountFromTheWalkUntilTheyAreHealed(t *testing.T) {
 	b.up(1, false)
 	b.wantPass(4, Healed{Left: 2})
 	b.wantCheck(4, Check{Missing: 2})
-	if wait, _ := b.routines[4].untilNextPass(0); wait > firstHealRetry {
+	timer := passTimer{Healer: b.routines[4].Healer}
+	timer.end(Healed{}, nil)
+	if wait := timer.wait; wait > firstHealRetry {
 		t.Errorf("the next attempt is in %v", wait)
 	}
 	b.up(0, true)

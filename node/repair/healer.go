@@ -128,10 +128,13 @@ type Healer struct {
 	narrowRewriter rewriter // re-encodes narrow parts; guarded by `turn`
 	walker         *Walker  // if nil, every pass is a Sweep
 	notes          notes
+	skipped        skippedQueue
+	requests       passRequests
 
 	restoring stopwatch
 	written   atomic.Int64 // bytes of the chunks that were rebuilt or copied
 	healing   atomic.Int32 // positive while a pass is healing chunks
+	turns     atomic.Int32 // turns in progress; see concurrency.go
 	readBack  readBack
 
 	mu      sync.Mutex
@@ -161,6 +164,8 @@ func NewHealer(cfg HealerConfig) *Healer {
 	cfg.AtOnce = cmp.Or(cfg.AtOnce, 8)
 	h := &Healer{cfg: cfg, doubted: map[layout.ChunkID]bool{}}
 	h.notes.wake = make(chan struct{}, 1)
+	h.skipped.wake = make(chan struct{}, 1)
+	h.requests.wake = make(chan struct{}, 1)
 	h.narrowRewriter = rewriter{Healer: h, swap: cfg.Records.Widen}
 	return h
 }
@@ -180,16 +185,18 @@ func (h *Healer) Last() (last, sum Healed) {
 // Written returns the bytes of all chunks that were rebuilt or copied.
 func (h *Healer) Written() int64 { return h.written.Load() }
 
-// Run performs healing passes until ctx is done.
+// Run performs healing passes, and heals skipped chunks, until ctx is done.
 func (h *Healer) Run(ctx context.Context) error {
-	pause := time.Duration(0) // minimum time until the next pass, which applies even if a slot is moving to this drive
+	var skipped sync.WaitGroup
+	defer skipped.Wait()
+	skipped.Go(func() { h.healSkipped(ctx) })
+	if h.walker != nil {
+		h.RequestPass() // for the records that were applied before the drive was opened
+	}
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
-	wait, retry := h.cfg.Interval, time.Duration(0)
-	for {
-		if h.await(ctx, pause, wait) != nil {
-			return nil
-		}
-		began := time.Now()
+	timer := passTimer{Healer: h, wait: h.cfg.Interval}
+	for timer.await(ctx) == nil {
+		timer.begin()
 		healed, err := r.next(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -199,9 +206,9 @@ func (h *Healer) Run(ctx context.Context) error {
 			h.cfg.Logger.Info("healing pass finished", "chunks", healed.Chunks, "recorded", healed.Recorded, "rebuilt", healed.Rebuilt, "left", healed.Left,
 				"copied", healed.Copied, "settled", healed.Settled, "let_go", healed.LetGo, "narrow", healed.Narrow, "widened", healed.Widened)
 		}
-		pause = healed.pause(pause, time.Since(began))
-		wait, retry = h.untilNextPass(retry)
+		timer.end(healed, err)
 	}
+	return nil
 }
 
 // pause returns the minimum time until the next pass. `last` is the previous pause, and `took` is the duration of
@@ -243,10 +250,16 @@ func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 // finished is called after a complete pass. It records the events for operators, and adds the result of the pass
 // to the totals.
 func (h *Healer) finished(healed Healed, made causes) {
+	h.addToTotals(healed)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tell(h.last, healed, made)
 	h.last = healed
+}
+
+func (h *Healer) addToTotals(healed Healed) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	h.sum.Recorded, h.sum.Rebuilt, h.sum.Widened = h.sum.Recorded+healed.Recorded, h.sum.Rebuilt+healed.Rebuilt, h.sum.Widened+healed.Widened
 	h.sum.Copied, h.sum.Settled, h.sum.LetGo = h.sum.Copied+healed.Copied, h.sum.Settled+healed.Settled, h.sum.LetGo+healed.LetGo
 }

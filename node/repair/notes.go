@@ -116,6 +116,13 @@ func (n *notes) wantSweep(now bool) {
 	}
 }
 
+// markFresh makes the next pass run, even if the last one made no progress.
+func (n *notes) markFresh() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.fresh = true
+}
+
 // state reports whether a Sweep is needed, and whether there are notes that no pass has seen.
 func (n *notes) state() (sweep, fresh bool) {
 	n.mu.Lock()

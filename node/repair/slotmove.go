@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -22,30 +20,6 @@ import (
 type slotID struct {
 	group layout.GroupID
 	slot  uint8
-}
-
-// arrivalCheck is the minimum interval between two checks for slots that are moving to this drive.
-const arrivalCheck = 250 * time.Millisecond
-
-// await blocks until the next healing pass is due, which is normally after the duration `wait`. It returns earlier
-// if a slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. It does
-// not return early until at least the duration `pause` has passed.
-func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
-	due, done := context.WithTimeout(ctx, wait)
-	defer done()
-	for pause = max(pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
-		view := h.cfg.View()
-		if len(h.unsettled()) > 0 {
-			break
-		}
-		select {
-		case <-due.Done():
-		case <-h.notes.wake:
-			return ctx.Err()
-		case <-h.cfg.Changed(view.Topology):
-		}
-	}
-	return ctx.Err()
 }
 
 // unsettled returns the slots that are moving to this drive. Each slot is mapped to the epoch of its move. The

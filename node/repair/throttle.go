@@ -133,7 +133,7 @@ func (h *Healer) adjustWindow(ctx context.Context) {
 	} else {
 		p.window = nextWindow(p.currentWindow(), p.peak, clients)
 	}
-	p.peak = p.making
+	p.peak = len(p.counted)
 	p.wake()
 }
 

@@ -22,6 +22,8 @@ var (
 	somePart       = layout.Layout{Scheme: layout.Scheme{Data: 4, Parity: 2}, Size: 8 << 20}
 )
 
+func emptyView() *layout.View { return &layout.View{} }
+
 func always(c Clients) func(context.Context, bool) Clients {
 	return func(context.Context, bool) Clients { return c }
 }
@@ -198,7 +200,7 @@ func TestHealingMemoryIsBoundedWithManyDrives(t *testing.T) {
 func TestALargeChunkBacksOffBetweenBlocks(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var clients Clients
-		h := NewHealer(HealerConfig{Records: &healBench{}, Clients: func(context.Context, bool) Clients { return clients }})
+		h := NewHealer(HealerConfig{Records: &healBench{}, View: emptyView, Clients: func(context.Context, bool) Clients { return clients }})
 		turn, err := h.takeTurn(t.Context(), reduced, somePart)
 		if err != nil {
 			t.Fatal(err)
@@ -319,7 +321,7 @@ func TestASlotThatIsBeingRebuiltAddsNoRedundancy(t *testing.T) {
 
 func TestABandwidthLimitIsReported(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		h := NewHealer(HealerConfig{Records: &healBench{}, Bandwidth: 1000})
+		h := NewHealer(HealerConfig{Records: &healBench{}, View: emptyView, Bandwidth: 1000})
 		if err := h.waitForBandwidth(t.Context(), time.Now(), 5000); err != nil || h.cfg.Pacer.Limit() != LimitBandwidth {
 			t.Errorf("limited by %q, %v", h.cfg.Pacer.Limit(), err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )
 
@@ -114,13 +115,14 @@ func TestCrashesBetweenChunksAndRecord(t *testing.T) {
 	point := &crashPoint{}
 	c := start(t, func(cfg *node.Config) {
 		cfg.OrphanInterval = 30 * time.Millisecond
-		cfg.HealInterval = 24 * time.Hour // else parts that were taken narrow are widened, and their old chunks freed
 		name := cfg.Name
 		checkWrites(cfg, func(string) func([]byte) error {
 			return func(b []byte) error { return point.pass(name, b) }
 		})
 	})
 	t.Cleanup(point.fail) // else a failed test waits for ever
+	// Otherwise narrow parts are re-encoded, and their old chunks freed.
+	c.Must(c.Admin(1).ChangeRepair(t.Context(), metadata.RepairPause, 0))
 	const unnamed, freed, passes = "partstore_gc_unnamed_chunks", "partstore_gc_freed_chunks_total", "partstore_gc_orphan_passes_total"
 	values := func(name string) (all [7]int) { // of nodes 1 to 6
 		for i := 1; i <= 6; i++ {

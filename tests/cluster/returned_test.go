@@ -32,12 +32,17 @@ func mayStop(c *testcluster.Cluster, id layout.NodeID) error {
 }
 
 // isClean returns nil if "wait --for clean" would return on node 1.
-func isClean(c *testcluster.Cluster) error {
-	waits, err := admin.UntilClean(c.T.Context(), c.Admin(1))
-	if err == nil && len(waits) > 0 {
-		err = errors.New(strings.Join(waits, "; "))
+func isClean(c *testcluster.Cluster) error { return cleanOn(c, 1)() }
+
+// cleanOn returns the check of "wait --for clean" on a node.
+func cleanOn(c *testcluster.Cluster, at int) func() error {
+	return func() error {
+		waits, err := admin.UntilClean(c.T.Context(), c.Admin(at))
+		if err == nil && len(waits) > 0 {
+			err = errors.New(strings.Join(waits, "; "))
+		}
+		return err
 	}
-	return err
 }
 
 func TestADriveThatIsRolledBackHoldsUpARollingRestart(t *testing.T) {

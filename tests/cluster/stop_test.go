@@ -7,23 +7,20 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // A part that was taken without one of its chunks survives the loss of fewer
-// nodes until that is healed, and ok-to-stop says so.
+// nodes until that is healed, and status and ok-to-stop say so. Healing does not wait for heal_interval.
 func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
 	rnd := testrand.New(t)
 	var none atomic.Pointer[string] // address of the peer that gets no chunks
-	var healInterval atomic.Int64
-	healInterval.Store(int64(time.Hour))
 	c := start(t, func(cfg *node.Config) {
-		cfg.HealInterval = time.Duration(healInterval.Load())
 		checkWrites(cfg, func(addr string) func([]byte) error {
 			chunks := false // are what the connection carries
 			return func(b []byte) error {
@@ -41,11 +38,22 @@ func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
 	for i, at := range stop {
 		ids[i] = nodeNamed(c, asked, at).ID
 	}
+	c.Await("the cluster is clean", cleanOn(c, asked))
+	c.Must(c.Admin(without).ChangeRepair(t.Context(), metadata.RepairPause, 0))
 	addr := c.Addrs(without).Peer
 	none.Store(&addr)
 	body := payload(1, 300_000)
 	c.Must(c.Client(coordinator).PutObject(t.Context(), bucket, "object", bytes.NewReader(body), int64(len(body))))
 	none.Store(nil)
+	for i := 1; i <= scheme.Total(); i++ {
+		if cleanOn(c, i)() == nil {
+			t.Errorf("node %d calls the cluster clean", i)
+		}
+	}
+	s, err := c.Admin(asked).Status(t.Context())
+	if err != nil || !hasFinding(s, admin.ReasonDriveIncomplete) || s.Tolerance.Nodes > 1 {
+		t.Errorf("findings %+v, tolerance %+v, %v", s.Reasons, s.Tolerance, err)
+	}
 	if n := len(chunksOf(c, asked, "object")); n != scheme.Total()-1 {
 		t.Fatalf("the part has %d chunks", n)
 	}
@@ -64,10 +72,8 @@ func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
 		t.Errorf("one store: %+v, %v", plan, err)
 	}
 
-	healInterval.Store(int64(100 * time.Millisecond))
-	c.Must(c.Stop(without))
-	c.Must(c.Start(without))
-	c.WaitReady()
+	c.Must(c.Admin(asked).ChangeRepair(t.Context(), metadata.RepairResume, 0))
+	c.Await("the chunk is healed", cleanOn(c, asked))
 	c.Await("two nodes may stop", func() error {
 		v, err := c.Admin(asked).JudgeStop(t.Context(), ids)
 		if err == nil && (v.Margin != 0 || len(v.Problems) > 0) {

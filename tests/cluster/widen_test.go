@@ -16,7 +16,6 @@ import (
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -142,7 +141,7 @@ func (s *narrowParts) heals() (narrow, widened int) {
 // chunks it had are freed, and any two stores may be removed.
 func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 	rnd := testrand.New(t)
-	c := start(t, eagerly, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })
+	c := start(t, eagerly)
 	// Without a grace period, a healer may rebuild a chunk that was just freed, which leaves an orphan.
 	c.Await("garbage collection is paused", func() error { return c.Admin(1).PauseGarbage(t.Context(), time.Hour) })
 	away := rnd.Perm(6)[:2]
@@ -167,10 +166,9 @@ func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
 			}
 		}
 	}
-	c.Eventually("the nodes count the narrow parts", func() bool {
-		narrow, _ := s.heals()
-		return narrow > 0
-	})
+	if status, err := c.Admin(s.here[0]).Status(t.Context()); err != nil || status.NarrowParts == 0 {
+		t.Errorf("status counts no narrow parts: %v", err)
+	}
 	for _, i := range away {
 		c.Must(c.Start(i + 1))
 	}

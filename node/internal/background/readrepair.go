@@ -11,7 +11,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/calls"
-	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -28,18 +27,15 @@ const (
 	suspectTimeout = 5 * time.Second
 )
 
-// Suspects holds the queues of chunks to report and to heal. The type Work processes the queues, but cannot be the
-// one to create them: a Work needs an open registry, and the registry may call Suspects.Displaced while it is
-// still opening.
+// Suspects holds the queues of chunks to report and to heal. The type Work processes the queues.
 type Suspects struct {
-	drives *drives.Set
-	read   *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
-	own    *repair.Suspects // chunks that belong on this node's drives and may need healing; processed by healSuspect
+	read *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
+	own  *repair.Suspects // chunks that belong on this node's drives and may need healing; processed by healSuspect
 }
 
-// NewSuspects returns empty queues for a node with the given drives.
-func NewSuspects(set *drives.Set) *Suspects {
-	return &Suspects{drives: set, read: repair.NewSuspects(maxSuspects, suspectAgain), own: repair.NewSuspects(maxSuspects, suspectAgain)}
+// NewSuspects returns empty queues.
+func NewSuspects() *Suspects {
+	return &Suspects{read: repair.NewSuspects(maxSuspects, suspectAgain), own: repair.NewSuspects(maxSuspects, suspectAgain)}
 }
 
 // Unreadable is called when reading chunk i of part p failed with err. It queues the chunk if it is corrupt, or if
@@ -48,17 +44,6 @@ func (q *Suspects) Unreadable(upload layout.UploadID, p metadata.Part, i int, er
 	missing := errors.Is(err, chunkstore.ErrNotFound) && p.Layout.IsDurable(i)
 	if missing || errors.Is(err, chunkstore.ErrCorrupt) {
 		q.read.Add(repair.Suspect{Upload: upload, Number: p.Number, Chunk: p.Layout.Chunk(i)})
-	}
-}
-
-// Displaced handles a slot that moved to another drive while a part was being uploaded. The part's chunk for that
-// slot was written to the old drive, so the new drive, d.Holder, lacks it. The registry calls Displaced when it
-// applies the commit of such a part. If the new drive belongs to this node, Displaced queues the chunk for
-// healing. It sends no report to other nodes, because each node gets the same call from its own copy of the
-// registry.
-func (q *Suspects) Displaced(d metadata.Displaced) {
-	if _, ours := q.drives.Served(d.Holder); ours {
-		q.own.Add(repair.Suspect{Upload: d.Upload, Number: d.Number, Chunk: layout.ChunkID{Attempt: d.Attempt, Index: d.Index}})
 	}
 }
 
@@ -113,17 +98,6 @@ func (w *Work) healSuspect(ctx context.Context, x repair.Suspect) {
 	for _, d := range w.cfg.Drives.List() {
 		if err := d.Workers().Healer.Mend(ctx, x); err != nil && ctx.Err() == nil {
 			w.cfg.Logger.Info("cannot heal a chunk that a read found missing or damaged", "chunk", x.Chunk, "store", d.ID(), "err", err)
-		}
-	}
-}
-
-// HealSoon queues chunks of the part p for healing. It queues each chunk that belongs on a drive of this node,
-// unless the part's record lists the chunk as durable.
-func (w *Work) HealSoon(view *layout.View, p metadata.OwnedPart) {
-	group, _ := view.GroupOf(p.Layout)
-	for i, slot := range p.Layout.Slots {
-		if _, ours := w.cfg.Drives.Get(group.Slots[slot]); ours && !p.Layout.IsDurable(i) {
-			w.cfg.Suspects.own.Add(repair.Suspect{Upload: p.Upload, Number: p.Number, Chunk: p.Layout.Chunk(i)})
 		}
 	}
 }

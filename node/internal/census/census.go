@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,10 +32,6 @@ type Config struct {
 	Logger   *slog.Logger
 
 	HealInterval time.Duration
-	// HealSoon requests immediate healing of an exposed part. A part is exposed if it has fewer durable chunks
-	// than its write quorum, and the state of its placement group does not reveal that shortage. Earlier releases
-	// could acknowledge the upload of such a part; see redundancy.Exposed.
-	HealSoon func(*layout.View, metadata.OwnedPart)
 }
 
 // Counter keeps the latest census of one node. It is safe for concurrent use.
@@ -42,6 +39,9 @@ type Counter struct {
 	cfg     Config
 	last    atomic.Pointer[census] // nil before the first census
 	watched atomic.Bool            // true if Watched has been called since the last census
+
+	recounting sync.Mutex              // held by Pending
+	recounted  atomic.Pointer[recount] // nil before the first call of Pending
 }
 
 // NewCounter returns a Counter that has no census until Run or TakeNow takes the first.
@@ -60,7 +60,7 @@ func (ct *Counter) TakeNow(ctx context.Context) error {
 type census struct {
 	parts   layout.Census
 	tallies []layout.Tally
-	exposed bool // true if any part is exposed; see Config.HealSoon
+	exposed bool // true if any part is exposed; see redundancy.Exposed
 	backlog backlog
 	began   time.Time
 	basis   censusBasis
@@ -133,12 +133,9 @@ func (ct *Counter) renewCensus() bool {
 func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 	began, basis := time.Now(), ct.censusBasis()
 	backlog.begin()
-	c, exposedParts, err := read(ctx, ct.cfg.Registry, &backlog.scan)
+	c, err := read(ctx, ct.cfg.Registry, &backlog.scan)
 	if err != nil {
 		return err
-	}
-	for _, p := range exposedParts {
-		ct.cfg.HealSoon(backlog.scan.view, p)
 	}
 	c.began, c.basis, c.backlog = began, basis, backlog.end(c.backlog)
 	ct.last.Store(&c)
@@ -157,12 +154,11 @@ type censusRecords interface {
 const fewParts = 4096
 
 // read counts the parts and estimates the backlog. If there are at most fewParts parts, it also computes the
-// healing backlog exactly, and returns the exposed parts so that the caller can have them healed immediately. In a
-// larger cluster, exposed parts wait for the next healing pass.
-func read(ctx context.Context, records censusRecords, scan *backlogScan) (c census, exposedParts []metadata.OwnedPart, err error) {
+// healing backlog exactly.
+func read(ctx context.Context, records censusRecords, scan *backlogScan) (c census, err error) {
 	tallies, err := records.PartTallies(ctx)
 	if err != nil {
-		return c, nil, err
+		return c, err
 	}
 	view, total := scan.view, int64(0)
 	c.parts, c.tallies = layout.Census{}, tallies
@@ -173,7 +169,7 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	plan.EachTally(tallies, view.Groups, func(_ layout.Group, t layout.Tally) { c.exposed = c.exposed || redundancy.Exposed(view, t.Layout) })
 	c.backlog = scan.estimate(tallies)
 	if total > fewParts {
-		return c, nil, nil
+		return c, nil
 	}
 	// The limit is higher than fewParts because AllParts also returns deleted and empty parts, which the tallies
 	// do not count.
@@ -181,28 +177,31 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	filter := repair.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
 	if err != nil || len(parts) == limit {
-		return c, nil, err
+		return c, err
 	}
 	parts, err = filter.Live(slices.DeleteFunc(parts, func(p metadata.OwnedPart) bool {
-		return scan.missing(p.Layout) == 0 && !redundancy.Exposed(view, p.Layout)
+		return scan.missing(p.Layout) == 0
 	}))
 	c.backlog.heal.Left = 0
 	for _, p := range parts {
-		if c.backlog.heal.Left += scan.missing(p.Layout); redundancy.Exposed(view, p.Layout) {
-			exposedParts = append(exposedParts, p)
-		}
+		c.backlog.heal.Left += scan.missing(p.Layout)
 	}
-	return c, exposedParts, err
+	return c, err
 }
 
 // Tolerance returns a histogram of fault tolerance. For each number n, it counts the placement groups and the
 // parts that can lose n more drives, given the drives that are up in `view`. Groups and parts that already have
-// too few chunks available are counted under n = -1. The numbers of parts come from the last census.
+// too few chunks available are counted under n = -1. The numbers of parts come from the last census, or
+// from Pending if that counted later.
 func (ct *Counter) Tolerance(view *layout.View) (m admin.Margins) {
-	var parts map[int]int64
+	var newest layout.Census
 	if c := ct.last.Load(); c != nil {
-		parts, m.Counted = c.parts.BySpare(view), c.began
+		newest, m.Counted = c.parts, c.began
 	}
+	if r := ct.recounted.Load(); r != nil && r.began.After(m.Counted) {
+		newest, m.Counted = r.parts, r.began
+	}
+	parts := newest.BySpare(view)
 	groups, most := view.GroupsBySpare(), 0
 	for _, g := range view.Groups {
 		most = max(most, int(g.Scheme.Parity))

@@ -196,7 +196,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			return err
 		},
 		"census and backlog": func() error {
-			_, _, err := read(ctx, r, &backlogScan{view: view, own: map[layout.StoreID]chunkIndex{drive: countedDrive{}}})
+			_, err := read(ctx, r, &backlogScan{view: view, own: map[layout.StoreID]chunkIndex{drive: countedDrive{}}})
 			return err
 		},
 		"slot sizes": func() error {

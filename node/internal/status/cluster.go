@@ -18,15 +18,20 @@ import (
 // Status returns the status of the whole cluster as this node sees it, for the admin API. It asks every online
 // node for its Report, the node's description of its own state.
 func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
+	var pending pendingWork
+	var counted sync.WaitGroup
+	counted.Go(func() { pending = cl.pending(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
-	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
+	nodes := cl.nodesIn(ctx, topology)
+	counted.Wait()
+	return cl.status(topology, nodes, pending), nil
 }
 
 // status builds the cluster's status from the descriptions of the nodes and from this node's own state. A topology
 // is the registry's list of nodes, drives and placement groups. The caller must have built the descriptions from
 // the same topology that it passes, or the result could contradict itself. For example, it could show all
 // placement groups as healthy, and also a lost drive that a group still needs.
-func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
+func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node, pending pendingWork) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
 	needed.Groups = plan.NeededGroups(topology)
@@ -38,6 +43,7 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		s.Setting = &own
 	}
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
+	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
 	s.Digest, s.Audit, s.Room = cl.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
 	if !reg.Leader.IsZero() {
 		leader := cl.open.View.Ref(reg.Leader)
@@ -79,7 +85,7 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 			}
 		}
 		s.Stores.Add(node.Stores)
-		s.Upkeep.Add(node)
+		s.Upkeep.Add(pending.withSkipped(node))
 		if node.Queue != nil {
 			s.Queue.Add(*node.Queue)
 		}
@@ -144,6 +150,7 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 	s.Usable = cl.usable(topology, nodes)
 	s.Stores.CountSpaceOnce(nodes)
 	s.CountToleranceOn(withoutIncomplete(cl.forTolerance(view), nodes), nodes)
+	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)

@@ -47,11 +47,13 @@ func (cl *Cluster) Overview(ctx context.Context) (look admin.Look) {
 	asked.Go(func() { // errors are ignored, because look.Nodes shows which nodes do not respond
 		figures, _ = calls.Question[struct{}, nodeFigures]{Service: calls.Figures, Local: cl.HandleFigures, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, cl.open.View.Nodes(), struct{}{})
 	})
+	var pending pendingWork
+	asked.Go(func() { pending = cl.pending(ctx) })
 	asked.Go(func() { look.Stored = cl.totalUsage(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
 	look.Nodes = cl.nodesIn(ctx, topology)
 	asked.Wait()
-	look.Status = cl.status(topology, look.Nodes)
+	look.Status = cl.status(topology, look.Nodes, pending)
 	look.S3URL = cl.s3Endpoint()
 	var chunks int64
 	for _, f := range figures {

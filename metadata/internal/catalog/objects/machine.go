@@ -33,6 +33,8 @@ type Machine struct {
 	// Displaced lists chunks of new parts that must be rebuilt because their slot moved during the upload.
 	// catalog.Machine.TakeChanges clears the list.
 	Displaced []Displaced
+
+	shortfalls []Shortfall // see TakeShortfalls
 }
 
 // Publish invalidates the cached query results whose rows have changed since the last call, and passes the changes

@@ -334,7 +334,7 @@ type Displaced struct {
 	Holder layout.StoreID // the drive that holds the slot now
 }
 
-// putNewPart writes the record of a newly uploaded part, and adds its displaced chunks to m.Displaced.
+// putNewPart writes the record of a newly uploaded part, and notes its displaced chunks and its shortfalls.
 func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 	l := p.Layout
 	for i, slot := range l.Slots {
@@ -342,6 +342,7 @@ func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 			m.Displaced = append(m.Displaced, Displaced{PartRef{id, p.Number, l.Attempt}, uint8(i), g.Slots[slot]})
 		}
 	}
+	m.noteShortfalls(id, p)
 	return m.Put(PartKey(id, p.Number), p.Code)
 }
 

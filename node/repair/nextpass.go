@@ -1,0 +1,130 @@
+package repair
+
+import (
+	"context"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+)
+
+// This file decides when a Healer's next pass begins.
+
+const (
+	// arrivalCheck is the minimum interval between two checks for work.
+	arrivalCheck = 250 * time.Millisecond
+	// drivePoll is how often a Healer looks at the states of the drives while it has work that waits for one.
+	drivePoll = 500 * time.Millisecond
+	// narrowGap is the minimum time between the beginnings of a pass and of one for new narrow parts. They keep
+	// arriving if their coordinator cannot reach a drive that this node can.
+	narrowGap = 5 * time.Second
+)
+
+// passRequests holds the reasons for an early pass that have come up since the last pass began.
+type passRequests struct {
+	wake   chan struct{}
+	now    atomic.Bool
+	narrow atomic.Bool // there are narrow parts, so a pass is due once they can be re-encoded
+}
+
+// RequestPass makes the Healer look for work in the registry's index soon. Call it if Notice may have missed some
+// records. It does not block.
+func (h *Healer) RequestPass() {
+	h.requests.now.Store(true)
+	tick.Wake(h.requests.wake)
+}
+
+// passTimer holds what the time of the next pass depends on. Only Healer.Run uses it.
+type passTimer struct {
+	*Healer
+	pause time.Duration // minimum time until an early pass
+	wait  time.Duration // maximum time until the next pass
+	retry time.Duration // the back-off after a pass that left work undone; 0 if it left none
+
+	began time.Time    // when the last pass began
+	view  *layout.View // the cluster at that time
+}
+
+// begin is called before each pass.
+func (t *passTimer) begin() {
+	t.began, t.view = time.Now(), t.cfg.View()
+	now := t.requests.now.Swap(false)
+	narrow := canReencode(t.view) && t.requests.narrow.Swap(false)
+	if now || narrow {
+		t.notes.markFresh()
+	}
+}
+
+// end is called with the result of each pass. While work is left, the time between passes starts at firstHealRetry
+// and doubles up to the interval.
+func (t *passTimer) end(healed Healed, err error) {
+	if len(t.unsettled()) > 0 {
+		t.pause = healed.pause(t.pause, time.Since(t.began))
+	} else {
+		t.pause = 0
+	}
+	last, _ := t.Last() // healed is empty if the pass was put off
+	undone := err != nil || last.Left > 0 || t.Check().Missing > 0
+	switch {
+	case last.Narrow == 0:
+	case healed.Widened > 0 || !canReencode(t.view) || !canReencode(t.cfg.View()):
+		t.requests.narrow.Store(true)
+	default:
+		undone = true
+	}
+	if !undone || t.walker == nil { // without a Walker, each retry would read all records
+		t.wait, t.retry = t.cfg.Interval, 0
+		return
+	}
+	t.retry = min(max(2*t.retry, firstHealRetry), t.cfg.Interval)
+	t.wait = t.retry
+}
+
+// await blocks until the next pass is due, which is normally after t.wait. Once t.pause has passed, it also returns
+// if a slot is moving to this drive, if the notes have new work, or if a pass is wanted.
+func (t *passTimer) await(ctx context.Context) error {
+	due, done := context.WithTimeout(ctx, t.wait)
+	defer done()
+	for pause := max(t.pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
+		view := t.cfg.View()
+		if len(t.unsettled()) > 0 {
+			break
+		}
+		if t.wanted(view) {
+			t.retry = 0
+			return t.catchUp(ctx)
+		}
+		var poll <-chan time.Time
+		if t.retry > 0 || t.requests.now.Load() || t.requests.narrow.Load() {
+			poll = time.After(drivePoll)
+		}
+		select {
+		case <-due.Done():
+		case <-t.notes.wake:
+			return ctx.Err()
+		case <-t.cfg.Changed(view.Topology):
+		case <-t.requests.wake:
+		case <-poll:
+		}
+	}
+	return ctx.Err()
+}
+
+// wanted reports whether there is work that an early pass could do.
+func (t *passTimer) wanted(view *layout.View) bool {
+	switch {
+	case t.requests.now.Load() && view.Stores[t.cfg.Self].Writable:
+		return true
+	case t.retry > 0 && !maps.Equal(view.Stores, t.view.Stores):
+		return true
+	}
+	return t.requests.narrow.Load() && time.Since(t.began) >= narrowGap && canReencode(view)
+}
+
+// canReencode reports whether a part of any size can be stored with the full scheme.
+func canReencode(view *layout.View) bool {
+	_, ok := layout.PlaceFull(view, layout.AttemptID{}, -1)
+	return ok
+}
