@@ -48,6 +48,12 @@ func (w *narrowParts) reencodeUrgency(l layout.Layout) urgency {
 	return moving
 }
 
+// uploadsAreFull reports whether a new part of size bytes (-1 if unknown) would get the full scheme.
+func uploadsAreFull(view *layout.View, size int64) bool {
+	p, err := layout.Place(view, layout.AttemptID{}, size)
+	return err == nil && p.Group.IsFull(p.Scheme, size)
+}
+
 // reencodeAll tries to re-encode the collected parts, and leaves those that fail to a later pass. It stops after
 // HealerConfig.Interval, so that the next pass can look for missing chunks, which are more urgent.
 func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
@@ -56,7 +62,11 @@ func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
 		if i > 0 && time.Now().After(end) {
 			return nil
 		}
-		t, err := w.takeTurn(ctx, w.reencodeUrgency(p.Layout), p.Layout)
+		urgency := w.reencodeUrgency(p.Layout)
+		if urgency == moving && !uploadsAreFull(w.cfg.View(), p.Layout.Size) {
+			continue // the part would gain no parity, which is not worth writing to a drive that uploads avoid
+		}
+		t, err := w.takeTurn(ctx, urgency, p.Layout)
 		if err != nil {
 			return err
 		}

@@ -123,8 +123,5 @@ func (t *passTimer) wanted(view *layout.View) bool {
 	return t.requests.narrow.Load() && time.Since(t.began) >= narrowGap && canReencode(view)
 }
 
-// canReencode reports whether a part of any size can be stored with the full scheme.
-func canReencode(view *layout.View) bool {
-	_, ok := layout.PlaceFull(view, layout.AttemptID{}, -1)
-	return ok
-}
+// canReencode reports whether narrow parts of every size should be re-encoded now.
+func canReencode(view *layout.View) bool { return uploadsAreFull(view, -1) }
