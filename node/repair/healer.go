@@ -194,7 +194,7 @@ func (h *Healer) Run(ctx context.Context) error {
 		h.RequestPass() // for the records that were applied before the drive was opened
 	}
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
-	timer := passTimer{Healer: h, wait: h.cfg.Interval}
+	timer := passTimer{Healer: h, wait: h.cfg.Interval, view: h.cfg.View()}
 	for timer.await(ctx) == nil {
 		timer.begin()
 		healed, err := r.next(ctx)

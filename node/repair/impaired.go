@@ -13,7 +13,7 @@ import (
 
 func (h *Healer) impaired(view *layout.View) bool {
 	drive, known := view.Stores[h.cfg.Self]
-	return known && !drive.Alive
+	return known && (!drive.Alive || drive.Pace != layout.PaceNormal)
 }
 
 // whileImpairedAndBusy blocks while the drive is impaired and has a turn.

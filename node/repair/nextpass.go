@@ -119,6 +119,8 @@ func (t *passTimer) wanted(view *layout.View) bool {
 		return true
 	case t.retry > 0 && !maps.Equal(view.Stores, t.view.Stores):
 		return true
+	case t.walker != nil && view.Topology != t.view.Topology && !maps.Equal(t.heldSlots(view), t.heldSlots(t.view)):
+		return true // the last pass read the index for other slots
 	}
 	return t.requests.narrow.Load() && time.Since(t.began) >= narrowGap && canReencode(view)
 }

@@ -126,25 +126,27 @@ func TestNarrowPartsAreReencodedWhenTheDriveReturns(t *testing.T) {
 }
 
 func TestAnImpairedDriveLeavesTheWindowToOthers(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
-		b, pacer := newRewriteBench(t), &Pacer{}
-		hung, sound := b.healer(0), b.healer(1)
-		getsTurn := func(h *Healer) bool {
-			h.cfg.Pacer, h.cfg.Clients = pacer, always(slowedClients)
-			ctx, cancel := context.WithTimeout(t.Context(), soon)
-			defer cancel()
-			_, err := h.takeTurn(ctx, critical, somePart)
-			return err == nil
-		}
-		if !getsTurn(hung) || getsTurn(sound) {
-			t.Fatal("the window is not 1")
-		}
-		b.setOnline(false, 0)
-		if getsTurn(hung) {
-			t.Error("the impaired drive got a second turn")
-		}
-		if !getsTurn(sound) {
-			t.Error("the other drive got no turn")
-		}
-	})
+	for _, state := range []layout.StoreState{{}, {Alive: true, Pace: layout.PaceSlow}, {Alive: true, Pace: layout.PaceStalled}} {
+		testbubble.Run(t, func(t *testing.T) {
+			b, pacer := newRewriteBench(t), &Pacer{}
+			hung, sound := b.healer(0), b.healer(1)
+			getsTurn := func(h *Healer) bool {
+				h.cfg.Pacer, h.cfg.Clients = pacer, always(slowedClients)
+				ctx, cancel := context.WithTimeout(t.Context(), soon)
+				defer cancel()
+				_, err := h.takeTurn(ctx, critical, somePart)
+				return err == nil
+			}
+			if !getsTurn(hung) || getsTurn(sound) {
+				t.Fatal("the window is not 1")
+			}
+			b.view.Stores[storeID(0)] = state
+			if getsTurn(hung) {
+				t.Error("the impaired drive got a second turn")
+			}
+			if !getsTurn(sound) {
+				t.Error("the other drive got no turn")
+			}
+		})
+	}
 }
