@@ -33,18 +33,18 @@ func (c cell) exception() int {
 }
 
 // checkFailures returns an error if requests failed in a way that the cell does not allow.
-func checkFailures(c cell, all requests, hit time.Time) error {
+func checkFailures(c cell, all requests, faultBegan time.Time) error {
 	failures := all.where(failed)
 	if len(failures) > 0 && c.exception() < 0 {
 		return fmt.Errorf("%d requests failed, and the cell has no exception", len(failures))
 	}
-	return checkOutage(failures, hit)
+	return checkOutage(failures, faultBegan)
 }
 
-func checkOutage(failures requests, hit time.Time) error {
+func checkOutage(failures requests, faultBegan time.Time) error {
 	for _, r := range failures {
 		switch {
-		case r.Ended.Before(hit):
+		case r.Ended.Before(faultBegan):
 			return errors.New("a request failed before the fault")
 		case qsclient.StatusOf(r.Err) != http.StatusServiceUnavailable:
 			return errors.New("a request failed with something other than 503")

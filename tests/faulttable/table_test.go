@@ -114,13 +114,14 @@ func runCell(t *testing.T, c cell, partd string) {
 	clients := startClients(s)
 	time.Sleep(beforeFault)
 	s.assignRole() // a busy machine can cause an election
+	began := time.Now() // a partition or a full drive takes a moment to inject
 	confirm := c.fault.inject(s)
 	hit := time.Now()
 	requests := clients.wait()
 
 	outcome.measure(requests, hit)
 	s.Must(os.WriteFile(filepath.Join(c.dir(), "requests.txt"), []byte(requests.describe(hit)), 0o600))
-	if err := checkFailures(c, requests, hit); err != nil {
+	if err := checkFailures(c, requests, began); err != nil {
 		t.Errorf("%v:\n%s", err, requests.where(failed).describe(hit))
 	}
 	if outcome.RunningParts == 0 || len(requests.of(longDownloads, "get").runningAt(hit)) == 0 {
