@@ -33,8 +33,7 @@ func Reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method
 // GuardWrites has a request authorized again before it commits data. It is not for reads: what they
 // store, such as a mirrored object, is stored for the bucket and may outlast the request.
 func GuardWrites(ctx context.Context, j *object.Judge, reauthorize func(context.Context) error) context.Context {
-	j.RecordChecks()
-	return object.WithCommitCheck(ctx, reauthorize)
+	return j.Guard(ctx, reauthorize)
 }
 
 // listingMemory is for building a page of 1,000 typical entries.

@@ -30,11 +30,10 @@ func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) (metada
 // Permissions can depend on a version's tags and ACL, so the change must apply to the same state that was
 // authorized. Service.Stat looks up the version, and repeats those of the request's earlier permission checks that
 // depend on the version's tags or ACL. The registry then applies the change only if the version still equals the
-// result of Stat. If the version has changed in between, both steps are repeated. Service.copyFrom provides that
-// retry loop; despite its name, it copies nothing.
+// result of Stat. If the version has changed in between, both steps are repeated.
 func (s *Service) changeVersion(ctx context.Context, t Target, c metadata.VersionChange) (metadata.Object, error) {
 	find := func(ctx context.Context) (metadata.Object, error) { return s.Stat(ctx, t) }
-	return s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {
+	return findAndCommit(ctx, find, func(o metadata.Object) (metadata.Object, error) {
 		if c.Tags != nil && maps.Equal(*c.Tags, o.Tags) || c.PublicRead != nil && *c.PublicRead == o.PublicRead {
 			return o, nil
 		}

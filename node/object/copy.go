@@ -13,10 +13,6 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// maxCopyTries limits how many times an operation starts over because its source object changed after the
-// operation looked it up.
-const maxCopyTries = 8
-
 // Copy is a request to copy an object. Bucket and Key name the destination.
 type Copy struct {
 	Bucket, Key string
@@ -75,7 +71,7 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 	if err := cmp.Or(s.admitLock(ctx, c.Bucket, c.Lock), s.admitCustomerKey(ctx, c.Bucket, c.Encryption != nil)); err != nil {
 		return metadata.Object{}, err
 	}
-	return s.copyFrom(ctx, c.Source, func(source metadata.Object) (metadata.Object, error) {
+	return findAndCommit(ctx, c.Source, func(source metadata.Object) (metadata.Object, error) {
 		if err := c.checkSize(source); err != nil && !c.ShareAnySize {
 			return source, err
 		}
@@ -154,7 +150,7 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 // updated, so that a client that has cached another object under the new key notices the change. In a versioned
 // bucket, the source version remains and is hidden by a delete marker.
 func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
-	return s.copyFrom(ctx, source, func(source metadata.Object) (metadata.Object, error) {
+	return findAndCommit(ctx, source, func(source metadata.Object) (metadata.Object, error) {
 		if source.Bucket == bucket && source.Key == key {
 			if versioned, err := s.isVersioned(ctx, bucket); !versioned {
 				return source, err
@@ -195,21 +191,6 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 	})
 }
 
-// copyFrom calls the function `find` to look up an object, and passes the result to the function `copy`. If `copy`
-// fails with metadata.ErrObjectChanged, copyFrom repeats both steps, up to maxCopyTries times in total.
-func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (metadata.Object, error), copy func(source metadata.Object) (metadata.Object, error)) (metadata.Object, error) {
-	for try := 1; ; try++ {
-		source, err := find(ctx)
-		if err != nil {
-			return metadata.Object{}, err
-		}
-		o, err := copy(source)
-		if !errors.Is(err, metadata.ErrObjectChanged) || try == maxCopyTries {
-			return o, err
-		}
-	}
-}
-
 // copyBytes copies an object by reading and rewriting its data. That is necessary if the copy cannot share the
 // source's parts, which is the case in these situations:
 //
@@ -228,7 +209,7 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	}
 	opened, err := s.Read(ctx, from)
 	if IsAbsent(err) {
-		// The source was deleted after it was looked up. Make copyFrom call c.Source again, which decides whether
+		// The source was deleted after it was looked up. Make findAndCommit call c.Source again, which decides whether
 		// the client is told "not found" or "access denied".
 		err = metadata.ErrObjectChanged
 	}

@@ -25,27 +25,34 @@ func (s *Service) Delete(ctx context.Context, d Delete) (deleted metadata.Delete
 	if err := d.checkVersion(); err != nil {
 		return deleted, err
 	}
+	err = retryChanged(ctx, func() (err error) {
+		deleted, err = s.tryDelete(ctx, d)
+		return err
+	})
+	return deleted, err
+}
+
+// tryDelete returns metadata.ErrObjectChanged if the object changes after d.If was evaluated for it.
+func (s *Service) tryDelete(ctx context.Context, d Delete) (metadata.Deleted, error) {
 	if d.If == nil {
 		return s.remove(ctx, d, nil)
 	}
-	find := func(ctx context.Context) (metadata.Object, error) {
-		o, err := s.versions().ObjectVersion(ctx, d.Bucket, d.Key, d.VersionID)
-		if d.VersionID == "" {
-			err = d.markerError(o, err)
-		}
-		return o, err
+	o, err := s.versions().ObjectVersion(ctx, d.Bucket, d.Key, d.VersionID)
+	if d.VersionID == "" {
+		err = d.markerError(o, err)
 	}
-	_, err = s.copyFrom(ctx, find, func(o metadata.Object) (_ metadata.Object, err error) {
-		if err := d.If(o); err != nil {
-			return o, err
-		}
-		if deleted, err = s.remove(ctx, d, &o); errors.Is(err, metadata.ErrObjectNotFound) {
-			err = metadata.ErrObjectChanged
-		}
-		return o, err
-	})
+	if err == nil {
+		err = d.If(o)
+	}
 	if d.VersionID != "" && IsAbsent(err) {
 		return metadata.Deleted{VersionID: d.VersionID}, nil
+	}
+	if err != nil {
+		return metadata.Deleted{}, err
+	}
+	deleted, err := s.remove(ctx, d, &o)
+	if errors.Is(err, metadata.ErrObjectNotFound) {
+		err = metadata.ErrObjectChanged
 	}
 	return deleted, err
 }
@@ -86,11 +93,32 @@ type deleteBatch struct {
 }
 
 // DeleteMany runs n deletes, and returns the result and error of each. It obtains the requests by calling next(0)
-// to next(n-1) in order, on the caller's goroutine. next must validate and authorize each request.
+// to next(n-1) in order, on the caller's goroutine. next must validate and authorize each request. It is called
+// again for each conditional delete that is repeated because its object changed.
 func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delete, error)) ([]metadata.Deleted, []error) {
 	deleted, errs := make([]metadata.Deleted, n), make([]error, n)
+	pending := make([]int, n)
+	for i := range pending {
+		pending[i] = i
+	}
+	err := retryChanged(ctx, func() error {
+		s.tryDeletes(ctx, pending, next, deleted, errs)
+		pending = slices.DeleteFunc(pending, func(i int) bool { return !errors.Is(errs[i], metadata.ErrObjectChanged) })
+		if len(pending) > 0 {
+			return metadata.ErrObjectChanged
+		}
+		return nil
+	})
+	for _, i := range pending {
+		errs[i] = s.Doubt(err)
+	}
+	return deleted, errs
+}
+
+// tryDeletes tries the deletes at the given positions once, and stores their outcomes in deleted and errs.
+func (s *Service) tryDeletes(ctx context.Context, positions []int, next func(i int) (Delete, error), deleted []metadata.Deleted, errs []error) {
 	deletes, batches := newDeleters(), map[batchKey]deleteBatch{}
-	for i := range n {
+	for _, i := range positions {
 		d, err := next(i)
 		switch errs[i] = cmp.Or(ctx.Err(), err, d.checkVersion()); {
 		case errs[i] != nil:
@@ -100,7 +128,7 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 			batches[key] = deleteBatch{append(b.list, metadata.VersionDelete{Key: d.Key, ID: d.VersionID}), append(b.positions, i)}
 		default:
 			deletes.start(func() {
-				result, err := s.Delete(ctx, d)
+				result, err := s.tryDelete(ctx, d)
 				deleted[i], errs[i] = result, s.Doubt(err)
 			})
 		}
@@ -114,7 +142,6 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 		}
 	}
 	deletes.Wait()
-	return deleted, errs
 }
 
 // AllClosed takes the errors from DeleteMany. If every delete failed with the same error because the bucket

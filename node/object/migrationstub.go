@@ -69,10 +69,14 @@ func (s *Service) sourceError(ctx context.Context, stub *metadata.Object, err er
 	return metadata.ErrStub
 }
 
+// maxStubLookups limits how often a stub is looked up again. Clients cannot cause more than one repetition, because
+// what they write is not a stub.
+const maxStubLookups = 8
+
 // described calls lookup and returns the object that it finds. If the object is a stub whose headers, tags and
 // object lock settings are not known yet, described fetches and stores them, and returns the updated stub.
 func (s *Service) described(ctx context.Context, lookup func() (metadata.Object, error)) (metadata.Object, error) {
-	for range maxCopyTries {
+	for range maxStubLookups {
 		o, err := lookup()
 		if err != nil || o.Stub != metadata.StubListed {
 			return o, err
@@ -199,7 +203,7 @@ func (s *Service) fill(ctx context.Context, stub metadata.Object) error {
 // StatStoredParts is like StatParts, but if the object is a stub, it first copies the data, so that the object has
 // part records.
 func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
-	for range maxCopyTries {
+	for range maxStubLookups {
 		o, parts, err := s.StatParts(ctx, t)
 		if err != nil || o.Stub == metadata.NoStub {
 			return o, parts, err

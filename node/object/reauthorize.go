@@ -118,7 +118,17 @@ func (c *Credential) refresh(ctx context.Context, keys Keyring) (err error) {
 	return nil
 }
 
-type commitCheckKey struct{}
+type (
+	commitCheckKey struct{}
+	authorizerKey  struct{}
+)
+
+// Guard calls RecordChecks, and returns a context for a request that writes. The Service calls reauthorize before it
+// commits data, and before it repeats an operation whose object has changed.
+func (j *Judge) Guard(ctx context.Context, reauthorize func(context.Context) error) context.Context {
+	j.RecordChecks()
+	return WithCommitCheck(context.WithValue(ctx, authorizerKey{}, j), reauthorize)
+}
 
 // WithCommitCheck returns a context for a request that writes. The Service calls check after it has stored the
 // data, and commits the write only if check returns nil.

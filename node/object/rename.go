@@ -35,13 +35,12 @@ type Rename struct {
 // Rename moves an object to another key in the same bucket. If r has a Token, a digest of the token is stored in
 // the headers of the renamed object. Any node can therefore recognize a retry of the request, until that object is
 // replaced or deleted.
-func (s *Service) Rename(ctx context.Context, r Rename) (metadata.Object, error) {
-	for range maxCopyTries {
-		if o, err := s.tryRename(ctx, r); !errors.Is(err, metadata.ErrObjectChanged) {
-			return o, err
-		}
-	}
-	return metadata.Object{}, metadata.ErrObjectChanged
+func (s *Service) Rename(ctx context.Context, r Rename) (renamed metadata.Object, err error) {
+	err = retryChanged(ctx, func() (err error) {
+		renamed, err = s.tryRename(ctx, r)
+		return err
+	})
+	return renamed, err
 }
 
 func (s *Service) tryRename(ctx context.Context, r Rename) (metadata.Object, error) {

@@ -122,7 +122,7 @@ var errorTable = []errorRow{
 	{kms.ErrUnavailable, 503, "service_unavailable", "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
 	{metadata.ErrUnavailable, 503, "service_unavailable", "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, "service_unavailable", "This feature is not available until every node is upgraded"},
-	{metadata.ErrObjectChanged, 503, "service_unavailable", "The source kept changing during the copy. Please try again."},
+	{metadata.ErrObjectChanged, 503, "service_unavailable", "Other requests kept changing the object. Please try again."},
 	{metadata.ErrSlotsMoved, 503, "service_unavailable", "The data was assigned to other drives during the upload. Please try again."},
 	{metadata.ErrAttemptFenced, 503, "service_unavailable", "The upload took too long or this node restarted"},
 	{layout.ErrDrivesFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},

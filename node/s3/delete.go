@@ -111,10 +111,15 @@ func (c *call) deleteObjects(ctx context.Context) error {
 // deleteAll deletes a few objects at a time. It authorizes each key separately, because a policy can apply to
 // individual keys.
 func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.Deleted, []error) {
-	c.authorizer.ForKeys(len(objects))
-	check, checkBypass := c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
+	var check, checkBypass func(deleteItem) error
+	previous := len(objects)
 	bypass, _ := readFlag(c.r.Header, bypassHeader)
 	deleted, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
+		if i <= previous { // a pass over the keys begins, and permissions may have changed since the last one
+			c.authorizer.ForKeys(len(objects))
+			check, checkBypass = c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
+		}
+		previous = i
 		o := objects[i]
 		if err := checkKey(o.Key); err != nil {
 			return object.Delete{}, err

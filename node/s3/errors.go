@@ -177,7 +177,7 @@ var errorTable = []errorRow{
 	{kms.ErrUnavailable, 503, unavailable, "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
 	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable"},
 	{metadata.ErrNotYet, 503, unavailable, "This feature is not available until every node is upgraded"},
-	{metadata.ErrObjectChanged, 503, unavailable, "The source kept changing during the copy. Please try again."},
+	{metadata.ErrObjectChanged, 503, unavailable, "Other requests kept changing the object. Please try again."},
 	{metadata.ErrSlotsMoved, 503, unavailable, "The data was assigned to other drives during the upload. Please try again."},
 	{metadata.ErrAttemptFenced, 503, unavailable, "The upload took too long or this node restarted"},
 	{layout.ErrTooFewDrives, 503, unavailable, "Too few drives are online to store the data safely"},

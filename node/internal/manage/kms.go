@@ -11,14 +11,12 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/kms"
 )
-
-// kmsChangeAttempts limits how often a change is repeated because the key changed at the same time.
-const kmsChangeAttempts = 10
 
 var kmsAccess = []admin.KMSAccess{
 	metadata.KMSListedUsers: admin.KMSListedUsers, metadata.KMSAllUsers: admin.KMSAllUsers, metadata.KMSPublic: admin.KMSPublic,
@@ -139,34 +137,35 @@ func (o *Operator) rotated(ctx context.Context, key metadata.KMSKey, transitKey 
 
 // changeKMSKey replaces a key with the result of change, which must not modify the slices of its argument.
 func (o *Operator) changeKMSKey(ctx context.Context, name string, change func(metadata.KMSKey) (metadata.KMSKey, error)) (admin.KMSKey, error) {
-	for attempt := 1; ; attempt++ {
-		var key metadata.KMSKey
+	var key metadata.KMSKey
+	err := tick.RetryConflicts(ctx, metadata.ErrAccessChanged, func() error {
 		was, err := o.Registry.KMSKey(ctx, name, metadata.ReadCurrent)
-		if err == nil {
-			key, err = change(*was)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			err = o.Registry.ChangeKMSKey(ctx, *was, key)
+		if key, err = change(*was); err != nil {
+			return err
 		}
-		if err == nil {
-			return o.describeKMSKey(ctx, key)
-		}
-		if !errors.Is(err, metadata.ErrAccessChanged) || attempt == kmsChangeAttempts {
-			return admin.KMSKey{}, fromKMS(name, err)
-		}
+		return o.Registry.ChangeKMSKey(ctx, *was, key)
+	})
+	if err != nil {
+		return admin.KMSKey{}, fromKMS(name, err)
 	}
+	return o.describeKMSKey(ctx, key)
 }
 
 // ResealKMSKeys implements admin.Config.ResealKMSKeys.
 func (o *Operator) ResealKMSKeys(ctx context.Context) (changed int, lost []string, err error) {
-	for range kmsChangeAttempts {
+	err = tick.RetryConflicts(ctx, metadata.ErrAccessChanged, func() (err error) {
 		var n int
 		n, lost, err = o.KMS.Reseal(ctx)
-		if changed += n; !errors.Is(err, metadata.ErrAccessChanged) {
-			return changed, lost, err
-		}
+		changed += n
+		return err
+	})
+	if errors.Is(err, metadata.ErrAccessChanged) {
+		err = fmt.Errorf("%w: the KMS keys keep changing; try again", admin.ErrRefused)
 	}
-	return changed, lost, fmt.Errorf("%w: the KMS keys keep changing; try again", admin.ErrRefused)
+	return changed, lost, err
 }
 
 func sortedSet(ids []string) []string { return slices.Compact(slices.Sorted(slices.Values(ids))) }
