@@ -51,6 +51,9 @@ func TestBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
 				s.checkLocks()
 				s.checkQuotas()
 				s.checkIdentities()
+				if r.Version >= int(kmsSince) {
+					s.checkKMS()
+				}
 				s.obey(today.partctl, "backup create "+backups)
 				for number := fullBackup; number <= incrementalBackup+1; number++ {
 					verifyBackup(t, backups, number)
@@ -90,6 +93,9 @@ func recordBackups(t *testing.T, p programs, archive string) {
 	s.fillLocks(p)
 	s.fillIdentities(p)
 	s.fillQuotas(p)
+	if p.knows >= kmsSince {
+		s.fillKMS(p)
+	}
 	backUp(incrementalBackup, "2.delta")
 	c.Must(pack(dir, archive))
 }

@@ -40,7 +40,7 @@ const (
 	sse      = "X-Amz-Server-Side-Encryption"
 )
 
-// volume is a data directory that "partd server" of release 0.4 wrote, and the server that runs in it.
+// volume is a data directory that "partd server" of a release wrote, and the server that runs in it.
 type volume struct {
 	t       *testing.T
 	dir     string
@@ -207,9 +207,6 @@ var minioRows = map[string]func(*volume){
 	"11 policies": checkManyPolicies,
 }
 
-// shortMinIORows are those that change how the volume is opened.
-var shortMinIORows = []string{"KMS key", "another user"}
-
 func TestMinIOConventionsLockNobodyOut(t *testing.T) {
 	release := releases(t)[metadata.Version8-1]
 	if !runsBinaries(release) {
@@ -219,9 +216,6 @@ func TestMinIOConventionsLockNobodyOut(t *testing.T) {
 	original := volume{t: t, dir: filepath.Join(t.TempDir(), "data")}
 	original.fill(programsOf(t, release))
 	for name, row := range minioRows {
-		if testing.Short() && !slices.Contains(shortMinIORows, name) {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			v := &volume{t: t, dir: filepath.Join(t.TempDir(), "data"), user: original.user, uploads: original.uploads}
 			v.must(exec.CommandContext(t.Context(), "cp", "-a", original.dir, v.dir).Run())

@@ -200,6 +200,15 @@ var values = map[string]string{
 	"provision": "{buckets: {reports: }}", "buckets": "photos", "cors_origins": "https://app.example.com", "registry_cache": "64MiB",
 	"console_url": "https://console.example.com", "s3_url": "https://s3.example.com",
 	"website_domains": "sites.example.net", "website_url": "https://sites.example.net",
+	"primary_sealing_key": kmsKey, "scrub_period": "30d", "max_upload_idle": "24h",
+	"vault_address": "https://127.0.0.1:8200", "vault_namespace": "team", "vault_auth_mount": "login", "vault_approle_id": "id", "vault_kubernetes_role": "role",
+}
+
+// vaultLogins are groups of settings that exclude each other.
+var vaultLogins = [][]string{
+	{"vault_token_file"},
+	{"vault_approle_id", "vault_approle_secret_file", "vault_auth_mount"},
+	{"vault_kubernetes_role", "vault_kubernetes_token_file"},
 }
 
 func namesFile(r released.Release) string {
@@ -255,12 +264,14 @@ func TestNamesOfReleasesStay(t *testing.T) {
 					}
 				}
 			}
-			acceptSettings(t, was.Settings)
+			for _, login := range vaultLogins {
+				acceptSettings(t, was.Settings, login)
+			}
 		})
 	}
 }
 
-func acceptSettings(t *testing.T, settings map[string]string) {
+func acceptSettings(t *testing.T, settings map[string]string, vaultLogin []string) {
 	t.Helper()
 	check := exec.CommandContext(t.Context(), today.partd, "config", "check")
 	check.Env = []string{}
@@ -270,7 +281,16 @@ func acceptSettings(t *testing.T, settings map[string]string) {
 	if err := os.WriteFile(values["admin_tokens_file"], []byte("scraper metrics sixteen-bytes-or-more\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	values["vault_ca_file"] = values["client_tls_cert"]
+	secret := filepath.Join(dir, "secret")
+	values["vault_token_file"], values["vault_approle_secret_file"], values["vault_kubernetes_token_file"] = secret, secret, secret
+	if err := os.WriteFile(secret, []byte("secret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for setting, value := range settings {
+		if slices.Contains(slices.Concat(vaultLogins...), setting) && !slices.Contains(vaultLogin, setting) {
+			continue
+		}
 		if value == "-" {
 			value = values[setting]
 		}
@@ -330,7 +350,10 @@ func (c *cluster) metrics() []string {
 
 // changing are fields of partctl's answers whose values may be others tomorrow; their
 // names and types may not.
-var changing = []string{"arriving", "capacity_bytes", "chunks", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "scrub", "slots"}
+var changing = []string{"arriving", "capacity_bytes", "chunks", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "scrub", "slots", "volume"}
+
+// occasional are fields that are present only at some moments.
+var occasional = []string{"limited_by"}
 
 // lacks says what of a JSON value of before is not in the one of now, whatever that
 // has besides. Items of lists are compared in order. Without values, only names and
@@ -345,7 +368,7 @@ func lacks(at string, was, is any, namesOnly bool) (missing []string) {
 		for name, value := range was {
 			if now, ok := is[name]; ok {
 				missing = append(missing, lacks(at+"."+name, value, now, namesOnly || slices.Contains(changing, name))...)
-			} else {
+			} else if !slices.Contains(occasional, name) {
 				missing = append(missing, at+"."+name+" is gone")
 			}
 		}

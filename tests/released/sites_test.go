@@ -60,6 +60,9 @@ func TestDirectoriesOfTwoSitesKeepWorking(t *testing.T) {
 			s.checkLocks()
 			s.checkQuotas()
 			s.checkIdentities()
+			if r.Version >= int(kmsSince) {
+				s.checkKMS()
+			}
 			s.checkUnfinished()
 			s.relay.release()
 			s.checkTargets()
@@ -93,6 +96,9 @@ func recordSites(t *testing.T, r released.Release, archive string) {
 	s.fillTargets(p)
 	if p.knows >= websitesSince {
 		s.fillWebsite(p)
+	}
+	if p.knows >= kmsSince {
+		s.fillKMS(p)
 	}
 	s.Must(s.Stop(1)) // what follows is left in the log by a crash
 	s.Must(s.Start(1))
