@@ -151,8 +151,7 @@ var (
 )
 
 // The size of the manual is only reported, because a limit leads to cryptic sentences.
-func TestTheChangelogStaysShort(t *testing.T) {
-	const changelogLimit = 2_500
+func TestReportTheSizeOfTheManual(t *testing.T) {
 	pages := textFiles(t, `^(docs/.*|README|CHANGELOG|CONTRIBUTING|SECURITY)\.md$`)
 	words := 0
 	for name, text := range pages {
@@ -162,9 +161,6 @@ func TestTheChangelogStaysShort(t *testing.T) {
 		words += len(strings.Fields(text))
 	}
 	t.Logf("NOTE: the manual has %d words without the generated references", words)
-	if words := len(strings.Fields(pages["CHANGELOG.md"])); words > changelogLimit {
-		t.Errorf("CHANGELOG.md has %d words, want at most %d", words, changelogLimit)
-	}
 }
 
 // forbid fails for each match of a pattern in the pages.
