@@ -132,6 +132,7 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 	return &s3.MinIOPaths{
 		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),
 		Ready:   n.Ready,
+		Cluster: n.clusterServes,
 		LacksBucket: func(ctx context.Context, name string) bool {
 			if !n.servers.ServesClients() {
 				return false

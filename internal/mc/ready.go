@@ -25,7 +25,7 @@ const (
 
 // ready waits for the server of an alias. A name that is not defined means the node in this container.
 func ready(s *session, flags flagSet) action {
-	flags.bool("cluster-read") // a node that is ready can also read
+	onlyReads := flags.bool("cluster-read")
 	maintenance := flags.bool("maintenance")
 	return func(ctx context.Context, operands []string) error {
 		switch {
@@ -41,7 +41,11 @@ func ready(s *session, flags flagSet) action {
 		}
 		target, timeout := func() string { return s.AdminURL() + "/readyz" }, readyTimeout
 		if a != nil {
-			target = func() string { return strings.TrimRight(a.URL, "/") + "/minio/health/cluster" }
+			path := "/minio/health/cluster"
+			if *onlyReads {
+				path += "/read"
+			}
+			target = func() string { return strings.TrimRight(a.URL, "/") + path }
 			if !isLoopback(a.URL) {
 				timeout = remoteReadyTimeout
 			}

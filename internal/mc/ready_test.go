@@ -44,3 +44,11 @@ func TestReadyChecksTheHostOfAnAlias(t *testing.T) {
 		sh.fails("ready "+name, "certificate")
 	}
 }
+
+func TestReadyCanAskOnlyForReads(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/minio/health/cluster/read", func(http.ResponseWriter, *http.Request) {})
+	readOnly := httptest.NewServer(mux)
+	defer readOnly.Close()
+	newShell(t, "MC_HOST_other=http://user:secret@"+readOnly.Listener.Addr().String()).ok("ready --cluster-read other")
+}

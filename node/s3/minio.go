@@ -22,6 +22,10 @@ type MinIOPaths struct {
 	// Ready returns nil if the node can serve clients.
 	Ready func(context.Context) error
 
+	// Cluster reports whether the cluster can serve reads and writes. It is called only after Ready has succeeded.
+	// If it is nil, the checks of the cluster follow Ready.
+	Cluster func() (reads, writes bool)
+
 	// LacksBucket reports whether a bucket is known not to exist.
 	LacksBucket func(ctx context.Context, name string) bool
 
@@ -35,8 +39,11 @@ type MinIOPaths struct {
 
 	mu      sync.Mutex
 	checked time.Time
-	ready   bool
+	health  health
 }
+
+// health holds the result of each check. Each implies the one before it.
+type health struct{ ready, reads, writes bool }
 
 const (
 	// readyAge is how long a result of Ready is reused. Anyone may ask, and it writes to a drive.
@@ -58,7 +65,7 @@ func (m *MinIOPaths) Serve(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead || r.Header["Authorization"] != nil || strings.Contains(query, "Signature=") {
 			return false
 		}
-		m.serveHealth(w, r, rest == "health/live")
+		m.serveHealth(w, r, rest)
 		return true
 	}
 	if !m.AdminAPI && m.IsAdmin(r) && m.LacksBucket(r.Context(), "minio") {
@@ -75,13 +82,13 @@ func (m *MinIOPaths) IsAdmin(r *http.Request) bool {
 		hostBucket(front.NormalHost(r.Host), m.Domains) == ""
 }
 
-func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, live bool) {
+func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, check string) {
 	introduce(w.Header(), newRequestID())
 	w.Header().Set("Cache-Control", "no-store")
 	switch {
 	case r.URL.Query().Get("maintenance") == "true": // asks whether the node may be stopped, so 200 could be a lie
 		turnAway(w, r, http.StatusNotImplemented, signature.NotImplemented, "The maintenance check is not supported. Use partctl node ok-to-stop.")
-	case live && (m.wasReady.Load() || time.Now().After(m.StartingUntil)), m.isReady(r.Context()):
+	case m.passes(r.Context(), check):
 		w.WriteHeader(http.StatusOK)
 	default:
 		w.Header().Set("Retry-After", "1")
@@ -89,15 +96,38 @@ func (m *MinIOPaths) serveHealth(w http.ResponseWriter, r *http.Request, live bo
 	}
 }
 
-func (m *MinIOPaths) isReady(ctx context.Context) bool {
+func (m *MinIOPaths) passes(ctx context.Context, check string) bool {
+	switch check {
+	case "health/live":
+		return m.wasReady.Load() || time.Now().After(m.StartingUntil) || m.recentHealth(ctx).ready
+	case "health/cluster":
+		return m.recentHealth(ctx).writes
+	case "health/cluster/read":
+		return m.recentHealth(ctx).reads
+	}
+	return m.recentHealth(ctx).ready
+}
+
+func (m *MinIOPaths) recentHealth(ctx context.Context) health {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(m.checked) >= readyAge {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readyTimeout) // other requests share the result
 		defer cancel()
-		m.ready = m.Ready(ctx) == nil
+		m.health = m.checkHealth(ctx)
 		m.checked = time.Now()
-		m.wasReady.CompareAndSwap(false, m.ready)
+		m.wasReady.CompareAndSwap(false, m.health.ready)
 	}
-	return m.ready
+	return m.health
+}
+
+func (m *MinIOPaths) checkHealth(ctx context.Context) health {
+	if m.Ready(ctx) != nil {
+		return health{}
+	}
+	reads, writes := true, true
+	if m.Cluster != nil {
+		reads, writes = m.Cluster()
+	}
+	return health{ready: true, reads: reads, writes: reads && writes}
 }
