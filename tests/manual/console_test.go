@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/partstore/partstore/internal/manual"
 )
 
 var (
@@ -62,13 +60,9 @@ func TestConsoleBehindNginx(t *testing.T) {
 		m.follow("guides/reverse-proxy.md#trust-the-proxy", 1)
 		m.follow(guide, 2)
 	}
-	certificate := proxy.run(`cd /etc/ssl && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout store.key -out store.pem \
-		-subj /CN=proxy -addext subjectAltName=DNS:store.example.com,DNS:console.example.com 2>/dev/null
-		cp store.key console.key && cp store.pem console.pem && cat store.pem`)
-	proxy.write("/etc/nginx/conf.d/partstore.conf", manual.Read(t, "guides/reverse-proxy.md#configure-nginx").Blocks[0].Text)
-	proxy.run("cat >/etc/nginx/conf.d/partstore-console.conf <<'END'\n" + manual.Read(t, guide, 3).Blocks[0].Text + "\nEND")
-	proxy.run(`ip address flush dev eth0 && ip address add 10.0.0.100/24 dev eth0
-		rm -f /etc/nginx/sites-enabled/* && mkdir /var/lib/nginx /var/log/nginx && nginx >/run/terminal 2>&1`)
+	certificate := proxy.createProxyCertificate()
+	proxy.run("ip address flush dev eth0 && ip address add 10.0.0.100/24 dev eth0")
+	proxy.startNginx()
 	browser.write("/srv/ca.pem", certificate)
 	browser.run("export CURL_CA_BUNDLE=/srv/ca.pem && echo 10.0.0.100 console.example.com store.example.com >>/etc/hosts")
 	browser.follow(guide, 4)
