@@ -44,8 +44,10 @@ func must(t testing.TB, err error) {
 var starting sync.Mutex
 
 func startSite(t *testing.T, c cell, partd string) *site {
-	starting.Lock()
-	defer starting.Unlock()
+	if !testing.Short() { // the gate has few cells and little time
+		starting.Lock()
+		defer starting.Unlock()
+	}
 	network, err := lan.New(c.shape.nodes)
 	must(t, err)
 	t.Cleanup(network.Close)
