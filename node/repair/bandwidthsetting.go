@@ -2,6 +2,7 @@ package repair
 
 import (
 	"cmp"
+	"container/list"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -127,7 +128,7 @@ type Pacer struct {
 	first    chan struct{}     // used as a lock for which the waiting turns queue; the turn that is first in line holds it
 	changed  chan struct{}     // wakes the turn that is first in line
 	making   int               // turns in progress
-	counted  map[*turn]bool    // those of them that count toward the window; see impaired.go
+	counted  list.List         // those of them that count toward the window; see impaired.go
 	memory   int64             // buffer memory of the turns in progress
 	ended    time.Time         // when the last turn ended
 	unrested time.Duration     // how long that turn had worked between its last rest (see concurrency.go) and its end

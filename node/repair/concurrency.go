@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"container/list"
 	"context"
 	"time"
 
@@ -28,6 +29,8 @@ type turn struct {
 	memory   int64
 	borrowed bool      // memory was borrowed from HealerConfig.Budget
 	since    time.Time // when the turn began or last rested, plus the time spent waiting for bandwidth since then
+
+	counted *list.Element // the turn in Pacer.counted, or nil; guarded by Pacer.mu
 }
 
 // chunkMemory estimates the buffer memory for rebuilding a chunk. It counts the buffers of the k source chunks,
@@ -53,7 +56,6 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 	p.mu.Lock()
 	if p.first == nil {
 		p.first, p.changed = make(chan struct{}, 1), make(chan struct{}, 1)
-		p.counted = map[*turn]bool{}
 	}
 	p.demand[u]++
 	p.mu.Unlock()
@@ -112,10 +114,10 @@ func (t *turn) try(atOnce int) time.Duration {
 	switch rest := p.ended.Add(restAfter(p.unrested, 1, window)).Sub(now); {
 	case atOnce > 0 && p.making >= atOnce:
 		p.limited(LimitConcurrency, now)
-	case len(p.counted) == 0 && rest > 0:
+	case p.counted.Len() == 0 && rest > 0:
 		p.limited(LimitClients, now)
 		return min(rest, policyPoll)
-	case len(p.counted) >= int(max(window, 1)):
+	case p.counted.Len() >= int(max(window, 1)):
 		if window < maxWindow {
 			p.limited(LimitClients, now)
 		}
@@ -123,9 +125,9 @@ func (t *turn) try(atOnce int) time.Duration {
 		p.limited(LimitMemory, now)
 	default:
 		p.making++
-		p.counted[t] = true
+		t.counted = p.counted.PushBack(t)
 		t.h.turns.Add(1)
-		p.peak, t.since = max(p.peak, len(p.counted)), now
+		p.peak, t.since = max(p.peak, p.counted.Len()), now
 		return 0
 	}
 	return policyPoll
@@ -136,7 +138,7 @@ func (t *turn) try(atOnce int) time.Duration {
 func (t *turn) takeMemory() bool {
 	cfg := &t.h.cfg
 	p := cfg.Pacer
-	if cfg.Budget != nil && len(p.counted) > 0 {
+	if cfg.Budget != nil && p.counted.Len() > 0 {
 		if t.borrowed = p.memory+t.memory <= cfg.MaxMemory && cfg.Budget.Borrow(t.memory); !t.borrowed {
 			return false
 		}
@@ -163,7 +165,7 @@ func (t *turn) yield(ctx context.Context) error {
 	for p, began := t.h.cfg.Pacer, time.Now(); ; {
 		t.h.adjustWindow(ctx)
 		p.mu.Lock()
-		rest := restAfter(worked, len(p.counted), p.currentWindow()) - time.Since(began)
+		rest := restAfter(worked, p.counted.Len(), p.currentWindow()) - time.Since(began)
 		if rest > 0 {
 			p.limited(LimitClients, time.Now())
 		}
@@ -188,7 +190,7 @@ func (t *turn) end() {
 	p.making--
 	t.h.turns.Add(-1)
 	p.memory -= t.memory
-	if p.counted[t] {
+	if t.counted != nil {
 		p.discount(t)
 		p.ended, p.unrested = time.Now(), time.Since(t.since)
 	}

@@ -30,7 +30,9 @@ func (h *Healer) whileImpairedAndBusy(ctx context.Context) error {
 func (p *Pacer) discountImpaired(view *layout.View) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for t := range p.counted {
+	for e := p.counted.Front(); e != nil; {
+		t := e.Value.(*turn)
+		e = e.Next()
 		if t.h.impaired(view) {
 			p.discount(t)
 		}
@@ -39,6 +41,7 @@ func (p *Pacer) discountImpaired(view *layout.View) {
 
 // discount takes a turn out of the window. The caller must hold p.mu.
 func (p *Pacer) discount(t *turn) {
-	delete(p.counted, t)
+	p.counted.Remove(t.counted)
+	t.counted = nil
 	p.demand[t.urgency]--
 }

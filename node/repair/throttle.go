@@ -133,7 +133,7 @@ func (h *Healer) adjustWindow(ctx context.Context) {
 	} else {
 		p.window = nextWindow(p.currentWindow(), p.peak, clients)
 	}
-	p.peak = len(p.counted)
+	p.peak = p.counted.Len()
 	p.wake()
 }
 
