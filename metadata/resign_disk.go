@@ -30,14 +30,14 @@ func (r *Raft) watchLeaderDisk() {
 	})
 }
 
-// diskPatience is how long the leader's disk may hold up the registry.
-func (r *Raft) diskPatience() time.Duration {
+// leaderDiskTimeout is how long the leader's disk may hold up the registry.
+func (r *Raft) leaderDiskTimeout() time.Duration {
 	return max(callTimeout, stuckTimeouts*r.cfg.HeartbeatTimeout)
 }
 
 func (r *Raft) resignIfAppendsAreSlow(term uint64) {
 	run := r.latency.slowRun()
-	if run.appends < 2 || run.took < r.diskPatience() {
+	if run.appends < 2 || run.took < r.leaderDiskTimeout() {
 		return
 	}
 	applied := r.fsm.applied.load()
@@ -62,7 +62,7 @@ func (r *Raft) resignIfApplyIsStuck(term uint64) {
 	}
 	// Start counting only once the others are ahead, because an expensive command is slow on every node.
 	ahead := r.votersThatReport(func(a response) bool { return a.index > applied })
-	if r.canElect(ahead) && !advances(r.stretch(max(r.diskPatience(), 2*r.adaptive.now()), stuckAppends)) && r.ctx.Err() == nil {
+	if r.canElect(ahead) && !advances(r.stretch(max(r.leaderDiskTimeout(), 2*r.adaptive.now()), stuckAppends)) && r.ctx.Err() == nil {
 		r.resign(term, "this node cannot apply registry changes that other voters have applied; check the drive of data_dir")
 	}
 }
