@@ -106,7 +106,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 	cfg := c.cfg
 	c.view = view.NewTracker(view.Config{
 		Self: c.id, Name: cfg.Name, Registry: c.registry, Gossip: c.gossip, Peers: c.calls.Peers, Attempts: c.attempts, Logger: c.log,
-		LocalDrive: c.drives.Served, HasDrives: func() bool { return len(c.drives.List()) > 0 }, ServingSince: c.servers.ServingSince,
+		LocalDrive: c.drives.Direct, HasDrives: func() bool { return len(c.drives.List()) > 0 }, ServingSince: c.servers.ServingSince,
 		SmallPartLimit: cfg.SmallPartLimit, PeerTLS: cfg.peerTLS(),
 	})
 	c.loadMonitor = clientload.NewMonitor(clientload.Config{

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -25,10 +26,11 @@ import (
 // faultyDrive injects faults into the drive in the data directory of one node. As on a real drive, a stat is served
 // from the cache.
 type faultyDrive struct {
-	node    int
-	delay   atomic.Int64 // of each read, write and sync
-	failing atomic.Bool
-	begun   atomic.Int32 // chunks that the drive has been asked to create
+	node      int
+	delay     atomic.Int64 // of each read, write and sync
+	failing   atomic.Bool
+	readsWork bool         // the delay spares reads
+	begun     atomic.Int32 // chunks that the drive has been asked to create
 }
 
 func (d *faultyDrive) setDelay(delay time.Duration) { d.delay.Store(int64(delay)) }
@@ -45,7 +47,7 @@ func (d *faultyDrive) configure(cfg *node.Config) {
 			d.begun.Add(1)
 		case op.Mutates() && d.failing.Load():
 			return syscall.EIO
-		case op.Mutates() || op.Kind == vfs.OpRead:
+		case op.Mutates() || op.Kind == vfs.OpRead && !d.readsWork:
 			for began := time.Now(); time.Since(began) < time.Duration(d.delay.Load()); {
 				time.Sleep(10 * time.Millisecond)
 			}
@@ -196,4 +198,20 @@ func TestAHungDriveGoesOfflineAndIsRebuilt(t *testing.T) {
 	}
 	d.setDelay(0)
 	c.AwaitStatus(1, "the drive is back", func(s admin.Status) bool { return len(s.Upkeep.DrivesHung) == 0 && s.Stores.Up == 4 })
+}
+
+func TestAFrozenDriveThatIsNeededStillServesReads(t *testing.T) {
+	d := &faultyDrive{node: 1, readsWork: true}
+	c := startWithBucket(t, 1, layout.Scheme{}, d.configure)
+	body := payload(1, 100<<10)
+	c.Must(c.Client(1).PutObject(t.Context(), bucket, "old", bytes.NewReader(body), int64(len(body))))
+	d.setDelay(time.Hour)
+	defer d.setDelay(0)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	if c.Client(1).PutObject(ctx, bucket, "new", bytes.NewReader(body), int64(len(body))) == nil {
+		t.Fatal("the frozen drive stored an upload")
+	}
+	c.AwaitStatus(1, "health names the drive", func(s admin.Status) bool { return namesDrive(s, admin.ReasonDriveHung, c.Dir(1)) })
+	checkExact(t, c, testrand.New(t), 1, "old", body)
 }

@@ -32,7 +32,7 @@ const (
 // by the clock, so that a pause of this process is not blamed on the drive.
 type pace struct {
 	sample      vfs.Activity  // the calls that have not been evaluated yet
-	latency     time.Duration // mean duration of the calls of the last sample; 0 before the first
+	latency     time.Duration // time per call in the last sample, without waiting for other calls; 0 before the first
 	poorSamples int           // consecutive samples in which the drive did worse than a poor disk
 	slowFor     time.Duration // how long the drive has been slow; 0 if it is not
 	stuckFor    time.Duration // how long a call has been running without a sign of progress
@@ -59,7 +59,7 @@ func (p *pace) update(a vfs.Activity, tested bool) {
 	if !complete {
 		return
 	}
-	p.latency = p.sample.Took / time.Duration(max(1, p.sample.Calls))
+	p.latency = min(p.sample.Took, p.sample.Busy) / time.Duration(max(1, p.sample.Calls))
 	if isPoor(p.sample) {
 		p.poorSamples++
 	} else {
@@ -77,14 +77,22 @@ func isPoor(a vfs.Activity) bool {
 // suspect reports whether the drive is slow, unless other drives are no faster.
 func (p *pace) suspect() bool { return p.poorSamples >= suspectSamples }
 
-// compare decides whether the drive is slow, given the latencies of other drives of the cluster. It sorts others.
+// compare decides whether the drive is slow, given the latencies of other drives of the cluster.
 func (p *pace) compare(others []time.Duration) {
-	slices.Sort(others)
-	if p.suspect() && len(others) > 0 && p.latency >= slowFactor*others[len(others)/2] {
+	if p.suspect() && isOutlier(p.latency, others) {
 		p.slowFor += checkInterval
 	} else {
 		p.slowFor = 0
 	}
+}
+
+// isOutlier reports whether the median of others is normal, and latency is far above it.
+func isOutlier(latency time.Duration, others []time.Duration) bool {
+	if len(others) == 0 {
+		return false
+	}
+	median := slices.Sorted(slices.Values(others))[len(others)/2]
+	return median < vfs.LongCall && latency >= slowFactor*median
 }
 
 // reportedSlow reports whether the drive has been slow for long enough to tell the operator.

@@ -76,6 +76,7 @@ func TestOnlyFaultyDrivesAreSlowOrHung(t *testing.T) {
 		"a disk being scrubbed":     {modelDrive{perCall: disk, writers: 1, readers: 16, others: ssd}, verdicts{}},
 		"a disk with 1,000 clients": {modelDrive{perCall: disk, writers: 100, readers: 900, others: ssd}, verdicts{}},
 		"slow everywhere":           {modelDrive{perCall: faulty, writers: 2, others: faulty}, verdicts{}},
+		"unevenly slow everywhere":  {modelDrive{perCall: 5 * faulty, writers: 2, others: faulty}, verdicts{}},
 		"spinning up":               {modelDrive{perCall: disk, pause: 20 * time.Second, writers: 8, others: ssd}, verdicts{stalled: true}},
 		"slow":                      {modelDrive{perCall: faulty, writers: 1, others: disk}, verdicts{slow: true}},
 		"slow with a queue":         {modelDrive{perCall: faulty, writers: 40, others: disk}, verdicts{slow: true}},

@@ -2,6 +2,7 @@ package drives
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/view"
@@ -33,6 +35,7 @@ const (
 type paceWatch struct {
 	latest    atomic.Pointer[pace]
 	tested    atomic.Bool // a trial write has ended since the last check
+	bypassed  atomic.Bool // the drive hangs, and every group can be read without it
 	lastTrial time.Time
 }
 
@@ -85,6 +88,7 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 	}
 	p.compare(others)
 	d.watch.latest.Store(p)
+	d.watch.bypassed.Store(p.hung() && dm.readableWithout(d))
 
 	if p.stalled() || p.slowFor > 0 {
 		dm.startTrial(ctx, d, p)
@@ -100,6 +104,14 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 		dm.cfg.Logger.Info("drive is no longer slow", "store", d.ID(), "dir", d.Dir)
 	}
 	return p
+}
+
+// readableWithout reports whether all placement groups can be read without d.
+func (dm *Manager) readableWithout(d *Drive) bool {
+	left := *dm.open.View.Last()
+	left.Stores = maps.Clone(left.Stores)
+	delete(left.Stores, d.ID())
+	return admin.CountGroups(&left).Unreadable == 0
 }
 
 // startTrial starts a write to a drive that uploads avoid, if one is due. Only its effect on the drive's activity

@@ -123,9 +123,19 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 	return nil, false
 }
 
-// Served is like Get, but returns the drive as a chunkstore.Store. It does not return a drive that is offline
-// because it hangs, so that reads and healing use other drives without waiting.
+// Served is like Get, but returns the drive as a chunkstore.Store. It does not return a hung drive that reads
+// and healing can do without, so that they do not wait for it. One that is needed may still serve reads, as a
+// frozen file system does.
 func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
+	if d, ok := ds.Get(id); ok && !d.watch.bypassed.Load() {
+		return d, true
+	}
+	return nil, false
+}
+
+// Direct is like Served, but returns no hung drive at all. The node then reaches the drive as other nodes do,
+// through its peer server, because a direct call could not time out.
+func (ds *Set) Direct(id layout.StoreID) (chunkstore.Store, bool) {
 	if d, ok := ds.Get(id); ok && !d.pace().hung() {
 		return d, true
 	}
