@@ -113,7 +113,7 @@ func runCell(t *testing.T, c cell, partd string) {
 	s.awaitClean()
 	clients := startClients(s)
 	time.Sleep(beforeFault)
-	s.assignRole() // a busy machine can cause an election
+	s.assignRole()      // a busy machine can cause an election
 	began := time.Now() // a partition or a full drive takes a moment to inject
 	confirm := c.fault.inject(s)
 	hit := time.Now()
