@@ -213,7 +213,7 @@ func (c *core) createManagement() {
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
 	})
 	c.planner = &plan.Planner{
-		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last,
+		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
 		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
 	}
 	c.upgrade = upgrade.NewRaiser(upgrade.Config{Registry: c.registry, Member: c.member, Status: c.status, View: c.view, Gossip: c.gossip, Logger: c.log})

@@ -116,7 +116,7 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock) (*met
 		return nil, errors.Join(tooOld, err)
 	}
 	n.onClose(closeData, n.drives.Close)
-	n.onClose(closeData, n.engine.Close)
+	n.onClose(closeData, n.closeEngine)
 	if tooOld != nil {
 		return nil, tooOld
 	}

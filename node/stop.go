@@ -91,6 +91,22 @@ func (n *Node) Close() error {
 	return errors.Join(errs...)
 }
 
+// engineTimeout limits how long Close waits for canceled reads and writes of chunks.
+const engineTimeout = 5 * time.Second
+
+// closeEngine waits for the reads and writes of chunks, except for those that are blocked on a hung drive.
+func (n *Node) closeEngine() error {
+	closed := make(chan error, 1)
+	go func() { closed <- n.engine.Close() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(engineTimeout):
+		n.log.Warn("a drive is not responding; shutting down without waiting for it")
+		return nil
+	}
+}
+
 var errClosed = errors.New("node closed")
 
 // onClose registers f to be called in the given stage of Close.

@@ -2,12 +2,21 @@ package object
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"time"
 
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/shares"
 )
+
+// storeAgainPause is the least time before a failed rewrite is repeated. Nearly full drives may have space by then,
+// because the other parts that the same fault has hit delete their first chunks.
+const storeAgainPause = time.Second
 
 // reachQuorum returns a part that has a write quorum of durable chunks, as safety rule 1 requires. p must not have
 // been proposed. If drives failed while p was written, it may have only enough chunks to be read. reachQuorum then
@@ -19,6 +28,10 @@ func (s *Service) reachQuorum(ctx context.Context, p stored) (stored, error) {
 			return stored{}, fmt.Errorf("drives failed during each of %d writes: %w", try, erasure.ErrWriteQuorum)
 		}
 		again, err := s.storeAgain(ctx, p)
+		lacksDrives := errors.Is(err, erasure.ErrWriteQuorum) || errors.Is(err, layout.ErrDrivesFull)
+		if lacksDrives && try+1 < maxPlacements && tick.Sleep(ctx, storeAgainPause+rand.N(storeAgainPause)) == nil {
+			continue
+		}
 		s.drop(ctx, p)
 		if err != nil {
 			return stored{}, fmt.Errorf("store the part again after a drive failed: %w", err)

@@ -215,3 +215,20 @@ func TestAFrozenDriveThatIsNeededStillServesReads(t *testing.T) {
 	c.AwaitStatus(1, "health names the drive", func(s admin.Status) bool { return namesDrive(s, admin.ReasonDriveHung, c.Dir(1)) })
 	checkExact(t, c, testrand.New(t), 1, "old", body)
 }
+
+func TestOnlyTheNodeOfAnIdleHungDriveMayStopAndItDoes(t *testing.T) {
+	d := &faultyDrive{node: 3}
+	c := startWithBucket(t, 3, twoPlusOne, d.configure)
+	other, owner := nodeNamed(c, 1, 2).ID, nodeNamed(c, 1, 3).ID
+	c.Await("node 2 may stop", func() error { return mayStop(c, other) })
+	d.setDelay(time.Hour)
+	defer d.setDelay(0)
+	if err := mayStop(c, other); err == nil || !strings.Contains(err.Error(), "on node3") {
+		t.Errorf("stopping node 2: %v; want a refusal that names the drive", err)
+	}
+	c.Await("node 3 may stop", func() error { return mayStop(c, owner) })
+	stopped := make(chan error, 1)
+	go func() { stopped <- c.Stop(3) }()
+	c.Eventually("node 3 has stopped", func() bool { return len(stopped) > 0 })
+	c.Must(<-stopped)
+}

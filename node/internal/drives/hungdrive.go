@@ -15,7 +15,7 @@ import (
 
 // Timeouts for detecting a hung drive, which blocks I/O instead of returning an error.
 const (
-	spinUpTimeout  = 20 * time.Second  // how long the registry's mirror waits for a drive that may have spun down
+	spinUpTimeout  = 20 * time.Second  // how long the node waits for a drive that may have spun down
 	OfflineTimeout = view.OfflineAfter // how long a drive's I/O may make no progress before the drive is reported offline
 )
 
@@ -107,5 +107,5 @@ func (dm *Manager) abandonMirror(d *Drive) {
 // wouldDelayMirror reports whether the drive is slow, or was found to hang recently.
 func (d *Drive) wouldDelayMirror() bool {
 	at := d.probes.hungAt.Load()
-	return at != nil && time.Since(*at) < OfflineTimeout || d.pace().reportedSlow()
+	return at != nil && time.Since(*at) < OfflineTimeout || d.pace().slowFor > 0
 }

@@ -103,8 +103,10 @@ func (p *pace) stalled() bool {
 	return p.stuckFor >= min(max(view.StalledAfter, slowFactor*p.latency), maxStalledAfter)
 }
 
-// mayBeSpinningUp reports whether a spin-up can explain why the drive is stalled.
-func (p *pace) mayBeSpinningUp() bool { return p.awakeFor == 0 && p.stuckFor < spinUpTimeout }
+// stalledAwake reports whether the drive is stalled, and a spin-up cannot explain that.
+func (p *pace) stalledAwake() bool {
+	return p.stalled() && (p.awakeFor > 0 || p.stuckFor >= spinUpTimeout)
+}
 
 // hung reports whether the drive is offline because its I/O makes no progress.
 func (p *pace) hung() bool { return p.stuckFor >= OfflineTimeout }

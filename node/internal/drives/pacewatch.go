@@ -93,13 +93,14 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 	if p.stalled() || p.slowFor > 0 {
 		dm.startTrial(ctx, d, p)
 	}
-	if p.stalled() && !p.mayBeSpinningUp() {
+	if p.stalledAwake() {
 		dm.abandonMirror(d)
 	}
 	switch {
+	case p.slowFor > 0 && before.slowFor == 0:
+		dm.open.Registry.PlaceMirror()
 	case p.reportedSlow() && !before.reportedSlow():
 		dm.cfg.Logger.Warn("drive is much slower than the others; uploads avoid it", "store", d.ID(), "dir", d.Dir, "latency", p.latency)
-		dm.open.Registry.PlaceMirror()
 	case p.slowFor == 0 && before.reportedSlow():
 		dm.cfg.Logger.Info("drive is no longer slow", "store", d.ID(), "dir", d.Dir)
 	}

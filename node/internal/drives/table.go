@@ -222,9 +222,7 @@ func (t *table) end() {
 func (t *table) close() (err error) {
 	t.end()
 	for _, d := range slices.Backward(t.open()) {
-		d.probes.trial.Wait()
-		d.probes.paceTrial.Wait()
-		err = errors.Join(err, d.Close())
+		err = errors.Join(err, t.closeUnlessHung(d))
 	}
 	return err
 }

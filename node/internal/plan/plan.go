@@ -27,4 +27,7 @@ type Planner struct {
 	Seconds func(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, drives int) int64
 	// Speed is how fast each of so many nodes rebuilds and copies chunks.
 	Speed func(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed
+
+	// Unresponsive tests the given drives, and returns those that do not respond.
+	Unresponsive func(context.Context, []layout.StoreID) []layout.StoreID
 }

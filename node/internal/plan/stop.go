@@ -40,6 +40,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 		return v, err
 	}
 	left := without(AsReported(p.View(), nodes), stop)
+	silent := p.removeSilentDrives(ctx, left)
 	v = evaluateStop(left, members.Members, stop)
 	v.SharedHardware = admin.SharingOf(nodes) != nil
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
@@ -47,10 +48,33 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	}
 	err = EvaluateParts(ctx, left, p.Registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
+	if len(v.Problems) > 0 && len(silent) > 0 {
+		v.Problems = append(v.Problems, "these drives do not respond; try again if they are spinning up: "+strings.Join(silent, ", "))
+	}
 	if len(v.Problems) > 0 && len(others) > 0 {
 		v.Problems = append(v.Problems, "nodes in maintenance count as stopped until it ends: "+strings.Join(others, ", "))
 	}
 	return v, err
+}
+
+// removeSilentDrives marks the drives in left as down that are stalled or do not respond to a write, and returns
+// their names.
+func (p *Planner) removeSilentDrives(ctx context.Context, left *layout.View) (names []string) {
+	var stalled, untested []layout.StoreID
+	for id, s := range left.Stores {
+		if s.Alive && s.Pace == layout.PaceStalled {
+			stalled = append(stalled, id)
+		} else if s.Writable {
+			untested = append(untested, id)
+		}
+	}
+	for _, id := range append(stalled, p.Unresponsive(ctx, untested)...) {
+		node := left.Stores[id].Node
+		left.Stores[id] = layout.StoreState{ID: id, Node: node}
+		names = append(names, fmt.Sprintf("%s on %s", id, left.Nodes[node].Name))
+	}
+	slices.Sort(names)
+	return names
 }
 
 func isMember(t metadata.Topology, id layout.NodeID) bool {
@@ -97,12 +121,12 @@ func leavesOneCopy(members []admin.Member, stop []layout.NodeID) bool {
 	return voters == 1 && left == 1 && len(members) > 1
 }
 
-// without is a view in which some nodes are down. So are the stalled drives, which may never respond again.
+// without is a view in which some nodes are down.
 func without(view *layout.View, stop []layout.NodeID) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
 	for id, s := range left.Stores {
-		if slices.Contains(stop, s.Node) || s.Pace == layout.PaceStalled {
+		if slices.Contains(stop, s.Node) {
 			left.Stores[id] = layout.StoreState{ID: id, Node: s.Node}
 		}
 	}
