@@ -104,8 +104,11 @@ func (p *appendLatency) slowRun() appendRun {
 }
 
 // stuck reports whether an append has been in progress for longer than timeout.
-func (p *appendLatency) stuck(timeout time.Duration) bool {
+func (p *appendLatency) stuck(timeout time.Duration) bool { return p.running() > timeout }
+
+// running returns for how long the current append has been in progress, or 0 if there is none.
+func (p *appendLatency) running() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.began.IsZero() && time.Since(p.began) > timeout
+	return max(0, since(p.began))
 }

@@ -48,6 +48,9 @@ type Status struct {
 	Mirror      string
 	MirrorFault error // why there is no mirror, although a drive is available for one
 
+	// for how long the current write to this node's log has been running; 0 if there is none
+	Appending time.Duration
+
 	Servers []Server // the Raft configuration, sorted by node ID
 	Failed  error    // why this node's registry is out of service, or nil
 }
@@ -90,6 +93,7 @@ func (r *Raft) Status() Status {
 		Room:         r.space.now().String(),
 		Digest:       r.fsm.digests.newest(),
 		Audit:        r.fsm.digests.audits.status(),
+		Appending:    r.latency.running(),
 		Failed:       r.failure(),
 	}
 	s.Mirror, s.MirrorFault = r.mirrored()

@@ -215,7 +215,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A node could not write or sync a registry file. It stops using its registry, retries every 2 s, and resumes automatically when the drive works again."
+          summary: "A node could not write or sync a registry file, or a write has been blocked for 30 seconds. It stops using its registry, and resumes automatically when the drive works again."
           description: "Impact: the registry has one copy fewer until the drive works again. Fix: check the drive that holds data_dir, and the kernel log (dmesg)."
           runbook: docs/reference/health-codes.md#registry_disk
       - alert: PartstoreNodeOutdated

@@ -365,7 +365,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonDisk, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
-		means: "a node could not write or sync a registry file. It stops using its registry, retries every 2 s, and resumes automatically when the drive works again",
+		means: "a node could not write or sync a registry file, or a write has been blocked for 30 seconds. It stops using its registry, and resumes automatically when the drive works again",
 		risk:  "the registry has one copy fewer until the drive works again",
 		do:    "check the drive that holds `data_dir`, and the kernel log (`dmesg`)",
 		found: func(s *Status) string {

@@ -69,6 +69,8 @@ type Node struct {
 	// Fault is what the disk of the node's registry did; "" unless the node
 	// waits for it.
 	Fault string `json:"fault,omitempty"`
+	// RegistryStalled says that a write to that disk has been running for seconds. If that lasts, Fault is set.
+	RegistryStalled bool `json:"registry_stalled,omitempty"`
 
 	// Mirror is where another drive of the node has a mirror of its data directory, and
 	// MirrorFault why none has one that could; "" if other nodes have the registry.

@@ -86,7 +86,9 @@ func (s *Status) registryTolerance(domains map[layout.NodeID]string) int {
 	if len(s.Voters) == 1 && !s.OthersDown() && len(countBy(slices.Concat(s.Voters, s.Copies), domains)) > 1 {
 		return 1
 	}
-	return layout.FailuresTolerated(countBy(s.Voters, domains), (len(s.Voters)-1)/2)
+	working := slices.DeleteFunc(slices.Clone(s.Voters), func(n NodeRef) bool { return slices.Contains(s.Faulty, n) })
+	majority := len(s.Voters)/2 + 1
+	return layout.FailuresTolerated(countBy(working, domains), max(0, len(working)-majority))
 }
 
 // countBy returns how many of the nodes each domain has. A node whose domain is not known has its own.

@@ -41,6 +41,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	}
 	left := without(AsReported(p.View(), nodes), stop)
 	silent := p.removeSilentDrives(ctx, left)
+	faulty := removeFaultyRegistries(members.Members, nodes)
 	v = evaluateStop(left, members.Members, stop)
 	v.SharedHardware = admin.SharingOf(nodes) != nil
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
@@ -48,6 +49,9 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	}
 	err = EvaluateParts(ctx, left, p.Registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
+	if v.Voters < v.Majority && len(faulty) > 0 {
+		v.Problems = append(v.Problems, "the registry cannot be written to disk on: "+strings.Join(faulty, ", "))
+	}
 	if len(v.Problems) > 0 && len(silent) > 0 {
 		v.Problems = append(v.Problems, "these drives do not respond; try again if they are spinning up: "+strings.Join(silent, ", "))
 	}
@@ -74,6 +78,19 @@ func (p *Planner) removeSilentDrives(ctx context.Context, left *layout.View) (na
 		names = append(names, fmt.Sprintf("%s on %s", id, left.Nodes[node].Name))
 	}
 	slices.Sort(names)
+	return names
+}
+
+// removeFaultyRegistries marks the members as down that run but cannot store log entries, and returns their names.
+func removeFaultyRegistries(members []admin.Member, nodes []admin.Node) (names []string) {
+	for i, m := range members {
+		if slices.ContainsFunc(nodes, func(n admin.Node) bool {
+			return n.ID == m.ID && (n.RegistryStalled || n.Fault != "" || n.Room == "none")
+		}) {
+			members[i].Alive = false
+			names = append(names, m.Name)
+		}
+	}
 	return names
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/holds"
 	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/view"
 )
 
 // Report is a node's description of its own state. Nodes request it from each other as JSON, and combine the
@@ -71,6 +72,8 @@ type Report struct {
 
 	UntrustedProxies []netip.Addr `json:"untrusted_proxies,omitempty"`
 
+	RegistryStalled bool `json:"registry_stalled,omitempty"` // see admin.Node
+
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 
 	Queue *admin.Queue `json:"queue,omitempty"`
@@ -101,6 +104,10 @@ func (cl *Cluster) Own() Report {
 	s.AppliedIndex, s.Room, s.StallSeconds, s.Alone, s.CutOff = reg.AppliedIndex, reg.Room, reg.Slow.Seconds(), reg.Alone, reg.CutOff
 	if s.Mirror = reg.Mirror; reg.MirrorFault != nil {
 		s.MirrorFault = reg.MirrorFault.Error()
+	}
+	s.RegistryStalled = reg.Appending >= view.StalledAfter
+	if reg.Appending >= view.OfflineAfter {
+		s.Fault = "the drive of the data directory is not responding"
 	}
 	if errors.Is(reg.Failed, metadata.ErrDiskFault) {
 		s.Fault = reg.Failed.Error()
