@@ -144,6 +144,7 @@ func TestCrashesBetweenChunksAndRecord(t *testing.T) {
 			return nil
 		})
 	}
+	changeRepair(c, 1, metadata.RepairPause) // re-encoding would replace the chunks that are counted below
 	kept := map[string][]byte{}
 	crash, frees := 0, 0
 	for ; crash == 0 || more(); crash += together {

@@ -114,7 +114,8 @@ func TestAFlappingNodeMovesNothing(t *testing.T) {
 	watch.Wait()
 	t.Logf("%d times in %s; %d operations, %d of them at a second node; %d looks at the health, which was %q, and %d that do not count",
 		flaps, time.Since(began).Round(time.Second), r.done.Load(), r.retried.Load(), seen.looks, seen.codes, seen.busy)
-	delete(seen.codes, admin.ReasonDriveUnchecked) // for a moment after each start
+	delete(seen.codes, admin.ReasonDriveUnchecked)  // for a moment after each start
+	delete(seen.codes, admin.ReasonDriveIncomplete) // until the chunks that running uploads skipped are healed
 	if len(seen.codes) != 1 {
 		t.Errorf("health had %d codes, want one: %q", len(seen.codes), seen.codes)
 	}

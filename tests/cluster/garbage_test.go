@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -108,6 +109,7 @@ func stored(c *testcluster.Cluster) map[layout.ChunkID]bool {
 func TestSpaceComesBack(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t, eagerly)
+	changeRepair(c, 1, metadata.RepairPause) // re-encoding would replace the chunks that are counted below
 	kept := map[string][]byte{}
 	for i := range 6 {
 		key := fmt.Sprint("kept-", i)
