@@ -121,21 +121,20 @@ func (dm *Manager) closeDrive(d *Drive, why error) {
 // closeUnlessHung closes a drive at shutdown. If the drive hangs, it is left as after a crash, so that the node
 // still releases its data directory and can be started again.
 func (t *table) closeUnlessHung(d *Drive) error {
-	closed := make(chan error, 1)
-	go func() { // This goroutine blocks for as long as the drive hangs.
-		d.probes.trial.Wait()
-		d.probes.paceTrial.Wait()
-		closed <- d.Close()
-	}()
-	for p := d.pace(); ; {
+	p, closed := d.pace(), make(chan error, 1)
+	if !p.stalledAwake() {
+		go func() { // This goroutine blocks for as long as the drive hangs.
+			d.probes.trial.Wait()
+			d.probes.paceTrial.Wait()
+			closed <- d.Close()
+		}()
+	}
+	for !p.stalledAwake() {
 		select {
 		case err := <-closed:
 			return err
 		case <-time.After(checkInterval):
-		}
-		p.update(d.TakeActivity(), false)
-		if p.stalledAwake() {
-			break
+			p.update(d.TakeActivity(), false)
 		}
 	}
 	d.Detach()
