@@ -32,7 +32,8 @@ func (r *Raft) watchLeaderNetwork() {
 			return
 		}
 		// Let a planned transfer go first. It picks the best connected voter, whereas any voter may win an election.
-		for r.lead.plansTransfer.Load() && r.ctx.Err() == nil {
+		// The wait is limited, because the same fault can hold up that transfer.
+		for began := time.Now(); r.lead.plansTransfer.Load() && time.Since(began) < callTimeout && r.ctx.Err() == nil; {
 			_ = tick.Sleep(r.ctx, r.cfg.HeartbeatTimeout/4)
 		}
 		if r.ctx.Err() == nil {

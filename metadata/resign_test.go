@@ -172,6 +172,15 @@ func TestALeaderThatLosesLargePacketsResigns(t *testing.T) {
 	}
 }
 
+func TestAStuckTransferDoesNotHoldUpAResignation(t *testing.T) {
+	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
+		w.lead.lead.plansTransfer.Store(true)
+		w.of(w.lead.node.id).dropsOut.Store(true)
+		w.serve(w.others, 2*smallPacket)
+		w.wantReplaced("large messages")
+	})
+}
+
 func TestALeaderWithAFailingDiskResigns(t *testing.T) {
 	for takes, reason := range map[time.Duration]string{400 * time.Millisecond: "much longer", 1800 * time.Millisecond: "much longer", 15 * time.Second: "stuck"} {
 		t.Run(takes.String(), func(t *testing.T) {
