@@ -20,7 +20,10 @@ type exception struct {
 }
 
 // exceptions lists the only cells in which a request may fail.
-var exceptions = []exception{}
+var exceptions = []exception{{
+	cells:  ".*/large-packets/leader",
+	reason: "The faulty leader can win one more election before it detects the fault, so replacing it can outlast a request's timeout.",
+}}
 
 // longestOutage limits the time from the first 503 response to the last.
 const longestOutage = 15 * time.Second
