@@ -148,6 +148,8 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 		// has a quorum. The call to Members tests that, because it is a linearizable read.
 		_, err := member.registry.Members(ctx)
 		return formReply{Accepted: err == nil, Cluster: a.cfg.Dir.Cluster()}, err
+	case req.Generation > 1 && a.sentByDuplicate(ctx, req):
+		return formReply{}, errDuplicate
 	}
 	return member.addMember(ctx, req.Node, max(1, req.Generation))
 }

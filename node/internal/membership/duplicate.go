@@ -71,4 +71,18 @@ func (a *Agent) checkDuplicate(ctx context.Context, m cluster.Member) error {
 	return nil // if the other process keeps running, gossip reports it again and this check is repeated
 }
 
+// sentByDuplicate reports whether another, registered process is running as the sender of req. A copy can find its
+// registry stale before it learns that it is a copy, and must not then replace the running node as a member.
+func (a *Agent) sentByDuplicate(ctx context.Context, req formRequest) bool {
+	m, alive := a.cfg.Calls.Gossip.Member(req.Node)
+	if !alive || req.Run == (layout.RequestID{}) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, formationTimeout/2) // the sender is waiting
+	defer cancel()
+	reply, err := a.callFormation(ctx, m.PeerAddr(), formRequest{Kind: formDuplicate, Node: a.cfg.Dir.self})
+	running := reply.Process
+	return err == nil && running != nil && running.Node == req.Node && running.Run != req.Run && running.Incarnation != 0
+}
+
 var errDuplicate = errors.New("the data directory is a copy of a running node's; empty it to create a new node")

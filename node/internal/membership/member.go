@@ -83,7 +83,7 @@ func (a *Agent) askToJoin(ctx context.Context, generation metadata.Generation) (
 		if m.ID == a.cfg.Dir.self || !m.Formed || m.Cluster != a.cfg.Dir.Cluster() {
 			continue
 		}
-		reply, err := a.callFormation(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: a.cfg.Dir.self, Generation: generation})
+		reply, err := a.callFormation(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: a.cfg.Dir.self, Generation: generation, Run: a.run})
 		switch {
 		case err != nil:
 			errs = append(errs, err)

@@ -46,6 +46,9 @@ type formRequest struct {
 	Version metadata.Version `json:"version,omitempty"`
 	Raises  bool             `json:"raises,omitempty"`
 	Hold    bool             `json:"hold,omitempty"`
+
+	// Run identifies the process that asks to join; see processReply. Releases before 0.6 omit it.
+	Run layout.RequestID `json:"run,omitzero"`
 }
 
 type formKind string
