@@ -135,6 +135,7 @@ func takeoverLists(t admin.Takeover) []takeoverList {
 	return []takeoverList{
 		{"Warnings", t.Warnings}, {"Changed by MinIO", t.Changes}, {"Incomplete buckets", t.Incomplete},
 		{"Without a verified copy", t.Uncopied}, {"Files that were kept", t.Kept},
+		{"Lost access (restore what you need, then run: partctl migrate acknowledge)", t.LostAccess},
 	}
 }
 

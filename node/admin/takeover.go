@@ -37,11 +37,14 @@ type Takeover struct {
 	Warnings []string `json:"warnings,omitempty"` // settings, identities and changes that were not taken over
 	Uncopied []string `json:"uncopied,omitempty"` // found by the last verification
 	Kept     []string `json:"kept,omitempty"`     // files that free has left in Dir
+
+	// LostAccess names the users, keys and S3 permissions that were not taken over, until an operator acknowledges them.
+	LostAccess []string `json:"lost_access,omitempty"`
 }
 
 // NeedsAttention reports whether the copy may lack something that will not be copied without an operator.
 func (t Takeover) NeedsAttention() bool {
-	return t.Problem != "" || t.Failed > 0 || t.State == TakeoverIncomplete || t.State == TakeoverChecking || t.State == TakeoverChanged
+	return t.Problem != "" || t.Failed > 0 || len(t.LostAccess) > 0 || t.State == TakeoverIncomplete || t.State == TakeoverChecking || t.State == TakeoverChanged
 }
 
 // DescribeTakeover explains a value of Takeover.State, and gives the next step.

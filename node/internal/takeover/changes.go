@@ -98,8 +98,8 @@ func (t *Takeover) resync(ctx context.Context) error {
 	if err := refuseRunningMinIO(t.cfg.Dir); err != nil {
 		return err
 	}
-	if err := t.importNewIdentities(ctx); err != nil {
-		return fmt.Errorf("import MinIO's users: %w", err)
+	if err := t.catchUpAccess(ctx); err != nil {
+		return err
 	}
 	known := t.snapshot().Buckets
 	for _, name := range sortedKeys(known) {

@@ -37,9 +37,7 @@ type state struct {
 	Activity string                 `json:"activity"` // the result of activity when MinIO's changes were last looked for
 	Buckets  map[string]bucketState `json:"buckets"`  // those that have or had a migration
 
-	Identities string   `json:"identities,omitempty"`  // digest of MinIO's identities; "" until they are imported
-	Imported   []string `json:"imported,omitempty"`    // each as KIND/NAME
-	KeepConfig bool     `json:"keep_config,omitempty"` // some identities exist only in MinIO's files
+	accessState
 
 	Changes  []string `json:"changes,omitempty"` // what MinIO has changed, and a resync has not handled yet
 	Warnings []string `json:"warnings,omitempty"`

@@ -21,7 +21,7 @@ func (t *Takeover) Status() admin.Takeover {
 	t.mu.Unlock()
 	status := admin.Takeover{
 		Dir: t.cfg.Dir, Problem: problem, Refusal: s.Refusal, Verified: verified,
-		Changes: s.Changes, Warnings: s.Warnings, Uncopied: s.Uncopied, Kept: s.Kept,
+		Changes: s.Changes, Warnings: s.Warnings, Uncopied: s.Uncopied, Kept: s.Kept, LostAccess: s.LostAccess,
 	}
 	copyState := t.describeBuckets(&status, s)
 	switch {
