@@ -17,6 +17,14 @@ func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ENAMETOOLONG)
 }
 
+// notFoundIfAbsent is for every step of reading, because files and folders can be deleted at any time.
+func notFoundIfAbsent(err error) error {
+	if isAbsent(err) {
+		return ErrNotFound
+	}
+	return err
+}
+
 // stat describes a file or folder. It refuses a name that passes through a symbolic link, which could
 // publish any file of the host, or make a walk endless.
 func (v *Volume) stat(name string) (info fs.FileInfo, err error) {
@@ -62,23 +70,35 @@ func (v *Volume) statFile(name string) (fs.FileInfo, error) {
 	return info, nil
 }
 
-// openFile opens a regular file for reading, and returns its size.
-func (v *Volume) openFile(name string) (*os.File, int64, error) {
-	info, err := v.statFile(name)
-	if err != nil {
-		return nil, 0, err
+// openFile opens a regular file for reading, and describes it.
+func (v *Volume) openFile(name string) (*os.File, fs.FileInfo, error) {
+	if _, err := v.statFile(name); err != nil {
+		return nil, nil, err
 	}
 	f, err := v.root.Open(name)
-	return f, info.Size(), err
+	if err != nil {
+		return nil, nil, notFoundIfAbsent(err)
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return f, info, nil
+}
+
+// isUnchanged reports whether a file was neither replaced nor written between two descriptions.
+func isUnchanged(before, now fs.FileInfo) bool {
+	return os.SameFile(before, now) && before.Size() == now.Size() && before.ModTime().Equal(now.ModTime())
 }
 
 // readFile returns a file of at most limit bytes.
 func (v *Volume) readFile(name string, limit int64) ([]byte, error) {
-	f, size, err := v.openFile(name)
+	f, info, err := v.openFile(name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
+	size := info.Size()
 	if size > limit {
 		return nil, failure(ReasonUnsupported, "%q has %d bytes, and the limit is %d", name, size, limit)
 	}

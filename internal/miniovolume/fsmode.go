@@ -26,14 +26,17 @@ func (v *Volume) loadFS(bucket, key string) ([]*storedVersion, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &storedVersion{id: NullVersion, path: name, size: info.Size(), modTime: info.ModTime().UTC(), metadata: map[string]string{}}
+	s := &storedVersion{id: NullVersion, path: name, file: info, size: info.Size(), modTime: info.ModTime().UTC(), metadata: map[string]string{}}
 	var data []byte
 	if bucket != SystemBucket {
-		if data, err = v.readFile(SystemBucket+"/buckets/"+name+"/fs.json", maxFSMetaSize); err != nil && !errors.Is(err, ErrNotFound) {
+		if data, err = v.readFile(fsMetaFile(bucket, key), maxFSMetaSize); err != nil && !errors.Is(err, ErrNotFound) {
 			return nil, err
 		}
 	}
 	if len(data) == 0 { // MinIO did not write the file, or has only used fs.json as a lock
+		if _, err := v.statFile(name); err != nil { // both files were deleted just now
+			return nil, err
+		}
 		s.metadata["content-type"] = typeOfName(key)
 	} else if err := s.parseFSMeta(data); err != nil {
 		return nil, err
@@ -44,14 +47,18 @@ func (v *Volume) loadFS(bucket, key string) ([]*storedVersion, error) {
 	return []*storedVersion{s}, nil
 }
 
+func fsMetaFile(bucket, key string) string {
+	return SystemBucket + "/buckets/" + bucket + "/" + key + "/fs.json"
+}
+
 // loadEmptyFolder describes a folder, which is an object only while it is empty.
 func (v *Volume) loadEmptyFolder(folder string) ([]*storedVersion, error) {
-	info, err := v.stat(folder)
-	if err != nil {
-		return nil, err
-	}
 	entries, err := v.firstEntries(folder, 1)
 	if err != nil || len(entries) > 0 {
+		return nil, err
+	}
+	info, err := v.stat(folder)
+	if err != nil || v.emptiedByFreeing(info) {
 		return nil, err
 	}
 	metadata := map[string]string{"etag": emptyETag, "content-type": defaultType}

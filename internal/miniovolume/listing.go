@@ -38,7 +38,7 @@ func (v *Volume) openFolder(folder string) (*os.File, time.Time, error) {
 	}
 	// A folder that is opened through os.Root costs a system call for each entry.
 	f, err := os.Open(v.dir + "/" + folder)
-	return f, info.ModTime(), err
+	return f, info.ModTime(), notFoundIfAbsent(err)
 }
 
 // firstEntries returns up to n entries of a folder, in no order.
@@ -52,7 +52,7 @@ func (v *Volume) firstEntries(folder string, n int) ([]fs.DirEntry, error) {
 	if errors.Is(err, io.EOF) {
 		return nil, nil
 	}
-	return entries, err
+	return entries, notFoundIfAbsent(err)
 }
 
 // list returns the names of a folder's listing. The caller must not change them.
@@ -87,7 +87,7 @@ func (v *Volume) readNames(f *os.File) (names []string, size int, err error) {
 			slices.Sort(names)
 			return names, size, nil
 		} else if err != nil {
-			return nil, 0, err
+			return nil, 0, notFoundIfAbsent(err)
 		}
 		for _, entry := range entries {
 			name := entry.Name()

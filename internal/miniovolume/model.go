@@ -40,10 +40,16 @@ type Bucket struct {
 // Object is a key and its versions.
 type Object struct {
 	Key      string
-	Versions []Version // newest first; empty only if Unreadable is set
+	Versions []Version // newest first; empty only if Unreadable or Leftover is set
 
 	// Unreadable is set if the versions are unknown. If a folder cannot be listed, Key is its prefix.
 	Unreadable *UnreadableError
+
+	// Leftover is a folder, relative to the volume, with data of a key that has no xl.meta. MinIO leaves one
+	// if it is killed during an upload. Such a key is no object, and only WalkAll yields it.
+	Leftover string
+
+	hidden []*storedVersion // the versions that MinIO does not show
 }
 
 // Version is one version of an object, or a delete marker, as MinIO would show it to a client.

@@ -2,7 +2,6 @@ package miniovolume
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -34,7 +33,15 @@ func (v *Volume) lookUp(bucket, key string) (Object, bool) {
 		load = v.loadFS
 	}
 	stored, err := load(bucket, key)
-	if errors.Is(err, ErrNotFound) || err == nil && len(stored) == 0 {
+	object := Object{Key: key}
+	for _, s := range stored {
+		if s.isHidden() {
+			object.hidden = append(object.hidden, s)
+		} else {
+			object.Versions = append(object.Versions, v.describe(bucket, key, s))
+		}
+	}
+	if errors.Is(err, ErrNotFound) || err == nil && len(object.Versions) == 0 {
 		return Object{}, false
 	}
 	if err == nil && (len(key) > maxKeyLength || !utf8.ValidString(key)) {
@@ -43,42 +50,50 @@ func (v *Volume) lookUp(bucket, key string) (Object, bool) {
 	if err != nil {
 		return Object{Key: key, Unreadable: nameFailure(bucket, key, "", err)}, true
 	}
-	object := Object{Key: key, Versions: make([]Version, len(stored))}
-	for i, s := range stored {
-		object.Versions[i] = v.describe(bucket, key, s)
-	}
 	return object, true
+}
+
+// xlFolder returns the folder of a key, or false if MinIO cannot store the key.
+func xlFolder(bucket, key string) (string, bool) {
+	if stem, ok := strings.CutSuffix(key, "/"); ok {
+		return bucket + "/" + stem + dirSuffix, true
+	}
+	return bucket + "/" + key, !strings.HasSuffix(key, dirSuffix)
 }
 
 // loadXL reads the xl.meta of a key.
 func (v *Volume) loadXL(bucket, key string) ([]*storedVersion, error) {
-	if strings.HasSuffix(key, dirSuffix) {
+	folder, ok := xlFolder(bucket, key)
+	if !ok {
 		return nil, ErrNotFound
 	}
-	folder := bucket + "/" + key
-	if key != "" && strings.HasSuffix(key, "/") {
-		folder = strings.TrimSuffix(folder, "/") + dirSuffix
-	}
-	f, size, err := v.openFile(folder + "/" + xlMeta)
+	f, info, err := v.openFile(folder + "/" + xlMeta)
 	if errors.Is(err, ErrNotFound) {
-		return nil, v.explainMissingMetadata(folder)
-	} else if err != nil {
+		if _, err := v.statFile(folder + "/xl.json"); err == nil {
+			return nil, errLegacy
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	versions, err := parseXLMeta(f, size)
+	versions, err := parseXLMeta(f, info.Size())
 	for _, s := range versions {
-		s.path = folder
+		s.path, s.file = folder, info
 	}
 	return versions, err
 }
 
 var uuidPattern = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// explainMissingMetadata returns ErrNotFound for a folder without xl.meta, unless it holds an object's data.
-func (v *Volume) explainMissingMetadata(folder string) error {
-	if _, err := v.statFile(folder + "/xl.json"); err == nil {
-		return errLegacy
+// findLeftover returns a folder with data of a key that has no xl.meta, or "".
+func (v *Volume) findLeftover(bucket, key string) string {
+	folder, ok := xlFolder(bucket, key)
+	if !ok || v.format != FormatXL {
+		return ""
+	}
+	if _, err := v.statFile(folder + "/" + xlMeta); err == nil { // all its versions are hidden
+		return ""
 	}
 	// Most such folders are prefixes, and may be huge, so only the first entries are examined.
 	const examined = 16
@@ -89,8 +104,8 @@ func (v *Volume) explainMissingMetadata(folder string) error {
 		}
 		files, _ := v.firstEntries(folder+"/"+entry.Name(), 1)
 		if len(files) > 0 && files[0].Type().IsRegular() && strings.HasPrefix(files[0].Name(), "part.") {
-			return fmt.Errorf("its xl.meta is missing; restore it, or delete the leftover data in %q", folder+"/"+entry.Name())
+			return folder + "/" + entry.Name()
 		}
 	}
-	return ErrNotFound
+	return ""
 }

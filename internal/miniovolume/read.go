@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -133,7 +132,7 @@ func (r *versionReader) nextPart() (err error) {
 func (r *versionReader) openXLPart(part storedPart) (_ io.ReaderAt, err error) {
 	s := r.version.stored
 	if _, inline := s.internal("inline-data"); !inline || s.inlineAt == 0 {
-		r.file, _, err = r.volume.openFile(s.path + "/" + s.dataDir + "/part." + strconv.Itoa(part.number))
+		r.file, _, err = r.volume.openFile(s.partFile(part))
 		if !errors.Is(err, ErrNotFound) || s.inlineAt == 0 {
 			return r.file, err
 		}
@@ -141,11 +140,11 @@ func (r *versionReader) openXLPart(part storedPart) (_ io.ReaderAt, err error) {
 	if len(s.parts) > 1 {
 		return nil, ErrNotFound
 	}
-	var size int64
-	if r.file, size, err = r.volume.openFile(s.path + "/" + xlMeta); err != nil {
+	var info os.FileInfo
+	if r.file, info, err = r.volume.openFile(s.path + "/" + xlMeta); err != nil {
 		return nil, err
 	}
-	return findInline(io.NewSectionReader(r.file, s.inlineAt, max(size-s.inlineAt, 0)), s.id, s.dataDir)
+	return findInline(io.NewSectionReader(r.file, s.inlineAt, max(info.Size()-s.inlineAt, 0)), s.id, s.dataDir)
 }
 
 // decompressPart returns the content of a compressed part of this size from offset on. Without an index,

@@ -157,7 +157,7 @@ func TestUnreadableObjectsAreNamedAndCostNothingElse(t *testing.T) {
 	for key, o := range map[string]volumetest.Object{
 		"ssec": {SSEC: true}, "kes": {KES: true}, "tiered": {Tiered: true}, "legacy": {Legacy: true}, "moved": {Encrypt: true},
 		"bad-date": {Metadata: map[string]string{"x-amz-object-lock-retain-until-date": "soon"}},
-		"bad-meta": {}, "bad-meta/good": {}, "no-meta": {}, "no-data": {}, "\xfe": {}, "zz": {},
+		"bad-meta": {}, "bad-meta/good": {}, "no-data": {}, "\xfe": {}, "zz": {},
 	} {
 		o.Data = data
 		w.Put("bkt", key, o)
@@ -166,13 +166,12 @@ func TestUnreadableObjectsAreNamedAndCostNothingElse(t *testing.T) {
 	w.WriteFile("bkt/empty-meta/xl.meta", nil)
 	w.WriteFile("bkt/future/xl.meta", []byte("XL2 \x01\x00\x04\x00\xc6\x00\x00\x00\x00"))
 	w.WriteFile("bkt/json/xl.json", []byte("{}"))
-	noError(t, os.Remove(filepath.Join(w.Dir, w.MetadataFile("bkt", "no-meta"))))
 	noError(t, os.Remove(filepath.Join(w.Dir, w.DataFile("bkt", "no-data"))))
 	noError(t, os.Rename(filepath.Join(w.Dir, "bkt/moved"), filepath.Join(w.Dir, "bkt/renamed")))
 	want := map[string]Reason{
 		"ssec": ReasonSSEC, "kes": ReasonKES, "tiered": ReasonTiered, "renamed": ReasonKey,
 		"legacy": ReasonUnsupported, "json": ReasonUnsupported, "future": ReasonUnsupported, "\xfe": ReasonUnsupported,
-		"bad-date": ReasonDamaged, "bad-meta": ReasonDamaged, "empty-meta": ReasonDamaged, "no-meta": ReasonDamaged, "no-data": ReasonDamaged,
+		"bad-date": ReasonDamaged, "bad-meta": ReasonDamaged, "empty-meta": ReasonDamaged, "no-data": ReasonDamaged,
 		"bad-meta/good": "", "zz": "",
 	}
 	v := openWritten(t, w, volumetest.KMSKey)

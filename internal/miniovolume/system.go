@@ -48,7 +48,7 @@ func (v *Volume) ReadSystem(key string) ([]byte, error) {
 // objects that cannot be read. A folder that cannot be listed ends it with an error.
 func (v *Volume) ListSystem(prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		v.walk(SystemBucket, prefix, "", func(object Object, err error) bool {
+		walker{volume: v, bucket: SystemBucket, prefix: prefix}.walk(func(object Object, err error) bool {
 			if err != nil {
 				return yield("", err)
 			}

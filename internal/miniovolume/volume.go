@@ -79,6 +79,7 @@ func parseFormat(data []byte) (Format, string, error) {
 			Sets    [][]string
 		}
 	}
+	data, _ = minioFormat(data)
 	if err := json.Unmarshal(data, &f); err != nil {
 		return "", "", fmt.Errorf("%s is damaged: %w", formatFile, err)
 	}

@@ -17,26 +17,35 @@ const maxPrefixLength = 2 * maxKeyLength
 // To resume after a key, pass it with "\x00" appended. To skip all keys with a prefix, pass it with "\xff"
 // appended. Resuming costs a binary search in each folder on the way.
 func (v *Volume) Walk(bucket, prefix, from string) iter.Seq2[Object, error] {
-	return func(yield func(Object, error) bool) {
-		if err := v.checkBucket(bucket); err != nil {
-			yield(Object{}, err)
-			return
-		}
-		v.walk(bucket, prefix, from, yield)
-	}
+	return walker{volume: v, bucket: bucket, prefix: prefix, from: from}.walkBucket
 }
 
-func (v *Volume) walk(bucket, prefix, from string, yield func(Object, error) bool) {
-	w := walker{volume: v, bucket: bucket, prefix: prefix, from: max(from, prefix), yield: yield}
-	w.folder("")
+// WalkAll is Walk without a prefix. It also yields the keys that have only leftover data; see Object.Leftover.
+func (v *Volume) WalkAll(bucket, from string) iter.Seq2[Object, error] {
+	return walker{volume: v, bucket: bucket, from: from, leftovers: true}.walkBucket
 }
 
 // walker is one walk. Its methods return false when the walk is over.
 type walker struct {
 	volume               *Volume
 	bucket, prefix, from string
+	leftovers            bool   // whether to yield them
 	last                 string // the key that was yielded last
 	yield                func(Object, error) bool
+}
+
+// walkBucket is walk for a name that may not be that of a bucket.
+func (w walker) walkBucket(yield func(Object, error) bool) {
+	if err := w.volume.checkBucket(w.bucket); err != nil {
+		yield(Object{}, err)
+		return
+	}
+	w.walk(yield)
+}
+
+func (w walker) walk(yield func(Object, error) bool) {
+	w.from, w.yield = max(w.from, w.prefix), yield
+	w.folder("")
 }
 
 // folder visits the keys that start with base, which is empty or ends with a slash.
@@ -149,6 +158,10 @@ func (w *walker) object(key string) bool {
 		return true
 	}
 	object, ok := w.volume.lookUp(w.bucket, key)
+	if !ok && w.leftovers {
+		object = Object{Key: key, Leftover: w.volume.findLeftover(w.bucket, key)}
+		ok = object.Leftover != ""
+	}
 	return !ok || w.emit(object)
 }
 

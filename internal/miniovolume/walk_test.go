@@ -128,3 +128,26 @@ func TestFolderThatCannotBeWalkedIsNamed(t *testing.T) {
 	}
 	wantReason(t, failed, deep, ReasonUnsupported)
 }
+
+func TestDataWithoutMetadataIsNamedButIsNoObject(t *testing.T) {
+	w := bucketWriter(t, volumetest.Options{})
+	for _, key := range []string{"a", "half", "half/below", "hidden"} {
+		w.Put("bkt", key, volumetest.Object{Data: []byte("x"), Purged: key == "hidden"})
+	}
+	noError(t, os.Remove(filepath.Join(w.Dir, w.MetadataFile("bkt", "half"))))
+	v := openWritten(t, w, "")
+	if got := walkedKeys(t, v, "", ""); !slices.Equal(got, []string{"a", "half/below"}) {
+		t.Errorf("keys %q", got)
+	}
+	if o, err := v.Object("bkt", "half"); !errors.Is(err, ErrNotFound) {
+		t.Errorf("%+v, %v", o, err)
+	}
+	var all []string
+	for o, err := range v.WalkAll("bkt", "") {
+		noError(t, err)
+		all = append(all, o.Key+":"+o.Leftover)
+	}
+	if want := []string{"a:", "half:" + filepath.Dir(w.DataFile("bkt", "half")), "half/below:"}; !slices.Equal(all, want) {
+		t.Errorf("got %q, want %q", all, want)
+	}
+}

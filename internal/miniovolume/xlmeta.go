@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -41,7 +43,8 @@ type storedVersion struct {
 	metadata     map[string]string // user and system metadata, with lower-case names
 	err          error             // why this version cannot be read
 
-	path      string // the object's folder, or its file in FS mode
+	path      string      // the object's folder, or its file in FS mode
+	file      fs.FileInfo // of xl.meta, or of the file in FS mode, when the version was read
 	dataDir   string
 	blockSize int64
 	inlineAt  int64 // where the inline data of xl.meta starts; 0 if there is none
@@ -63,6 +66,18 @@ func (s *storedVersion) internal(name string) (string, bool) {
 	return value, ok
 }
 
+// isHidden reports whether MinIO does not show the version. A free version only records tiered data that is to be
+// deleted. A version with a purge status was deleted by a client, and only waits for the deletion to be replicated.
+func (s *storedVersion) isHidden() bool {
+	_, free := s.internal("free-version")
+	purge, _ := s.internal("purgestatus")
+	return free || purge != ""
+}
+
+func (s *storedVersion) partFile(part storedPart) string {
+	return s.path + "/" + s.dataDir + "/part." + strconv.Itoa(part.number)
+}
+
 // parseXLMeta returns the versions in an xl.meta file, newest first.
 func parseXLMeta(r io.ReaderAt, size int64) ([]*storedVersion, error) {
 	minor, metadata, inlineAt, err := readContainer(r, size)
@@ -82,13 +97,8 @@ func parseXLMeta(r io.ReaderAt, size int64) ([]*storedVersion, error) {
 		if parts += len(s.parts); parts > maxAllParts {
 			return nil, failure(ReasonUnsupported, "its versions have more than %d parts", maxAllParts)
 		}
-		// A free version only records tiered data that is to be deleted. A version with a purge status was
-		// deleted by a client, and only waits for the deletion to be replicated.
-		_, free := s.internal("free-version")
-		if purge, _ := s.internal("purgestatus"); !free && purge == "" {
-			s.inlineAt = inlineAt
-			versions = append(versions, s)
-		}
+		s.inlineAt = inlineAt
+		versions = append(versions, s)
 	}
 	if minor < 3 { // older containers are in the order of writing
 		slices.Reverse(versions)
