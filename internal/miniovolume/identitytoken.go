@@ -54,7 +54,7 @@ func (c tokenClaims) text(name string) (value string) {
 }
 
 // sessionPolicy returns the policy that limits the account. It returns nil only if the token states
-// that the account has all permissions of its parent.
+// that the account has all permissions of its parent. The importer decides what a blank policy means.
 func (c tokenClaims) sessionPolicy() (json.RawMessage, error) {
 	switch kind := c.text("sa-policy"); {
 	case kind == "inherited-policy" && c["sessionPolicy"] == nil:
@@ -62,13 +62,12 @@ func (c tokenClaims) sessionPolicy() (json.RawMessage, error) {
 	case kind != "inherited-policy" && kind != "embedded-policy":
 		return nil, errors.New("its session token does not say which policy applies")
 	}
-	var policy struct{ Version string }
 	text, err := base64.StdEncoding.DecodeString(c.text("sessionPolicy"))
-	if err != nil || decodeIdentity(text, &policy) != nil {
-		return nil, errors.New("the policy in its session token cannot be read")
+	if strings.TrimSpace(string(text)) == "null" {
+		text = []byte("{}") // in the archive, null stands for a missing policy
 	}
-	if policy.Version == "" {
-		return nil, errors.New("the policy in its session token has no Version; some releases of MinIO refuse all requests of such an account")
+	if err != nil || decodeIdentity(text, &struct{}{}) != nil {
+		return nil, errors.New("the policy in its session token cannot be read")
 	}
 	return text, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/miniopolicy"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3"
@@ -140,9 +141,12 @@ func (c policyConverter) parse(text []byte) (s statement, err error) {
 	default:
 		return s, errNamesUsers
 	}
+	if c.minio && slices.ContainsFunc(s.Resource, miniopolicy.IsAnyResource) {
+		s.Resource = list[string]{"arn:aws:s3:::" + c.bucket, "arn:aws:s3:::" + c.bucket + "/*"}
+	}
 	for _, operator := range slices.Sorted(maps.Keys(s.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(s.Condition[operator])) {
-			if name, _, _ := strings.Cut(strings.ToLower(key), "/"); !slices.Contains(portableKeys, name) {
+			if !c.isPortable(key) {
 				return s, fmt.Errorf("the condition key %.50q may have another value here", key)
 			}
 		}
@@ -158,6 +162,12 @@ func (c policyConverter) parse(text []byte) (s statement, err error) {
 		_, err = c.encode(policyDocument[statement]{Version: "2012-10-17", Statement: []statement{s}})
 	}
 	return s, err
+}
+
+// isPortable reports whether a condition key has the same value here. Only MinIO's KMS keys keep their names.
+func (c policyConverter) isPortable(key string) bool {
+	name, _, _ := strings.Cut(strings.ToLower(key), "/")
+	return slices.Contains(portableKeys, name) || c.minio && name == "s3:x-amz-server-side-encryption-aws-kms-key-id"
 }
 
 func (s statement) allows() bool { return s.Effect == "Allow" }

@@ -33,7 +33,7 @@ type Dialect struct {
 // left out. Unlike an import, it refuses a statement that it would have to drop or rewrite. The
 // document includes the original text if both fit the size limit.
 func (l Dialect) Translate(text []byte) (stored []byte, notes []string, err error) {
-	statements, notes, err := l.translate(text)
+	statements, notes, err := l.translator().exactly(text)
 	if err != nil {
 		return nil, nil, iam.InvalidError(err.Error())
 	}
@@ -44,7 +44,10 @@ func (l Dialect) Translate(text []byte) (stored []byte, notes []string, err erro
 	return stored, notes, err
 }
 
-func (l Dialect) translate(text []byte) (statements []statement, notes []string, err error) {
+func (l Dialect) translator() translator { return translator{inline: l.Inline, root: l.Root} }
+
+// exactly translates a policy, unless a statement would change its meaning.
+func (t translator) exactly(text []byte) (statements []statement, notes []string, err error) {
 	if !json.Valid(text) || !utf8.Valid(text) {
 		return nil, nil, errors.New("the policy is not valid JSON")
 	}
@@ -54,10 +57,9 @@ func (l Dialect) translate(text []byte) (statements []statement, notes []string,
 		return nil, nil, err
 	case d.Version != "2012-10-17" && d.Version != "":
 		return nil, nil, fmt.Errorf("invalid policy Version %.100q: use 2012-10-17", d.Version)
-	case len(d.Statement) == 0 && !l.Inline:
+	case len(d.Statement) == 0 && !t.inline:
 		return nil, nil, errors.New("the policy has no statements")
 	}
-	t := translator{inline: l.Inline, root: l.Root}
 	for i, s := range d.Statement {
 		if err := t.check(s); err != nil {
 			return nil, nil, fmt.Errorf("statement %d is not supported: %w", i+1, err)
@@ -91,8 +93,10 @@ func (t translator) check(s statement) error {
 func (l Dialect) Original(stored []byte) []byte {
 	if d, err := decodeStored(stored); err == nil {
 		if text, ok := strings.CutPrefix(d.ID, originalPrefix); ok {
-			if statements, _, err := l.translate([]byte(text)); err == nil && bytes.Equal(encode(statements...), encode(d.Statement...)) {
-				return []byte(text)
+			for _, t := range []translator{l.translator(), l.translator().of05()} {
+				if statements, _, err := t.exactly([]byte(text)); err == nil && bytes.Equal(encode(statements...), encode(d.Statement...)) {
+					return []byte(text)
+				}
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/miniopolicy"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
@@ -110,6 +111,15 @@ func decode(text []byte) (d document, err error) {
 type translator struct {
 	inline bool   // the policy limits a key
 	root   string // the name of MinIO's root user, if the policy limits one of its keys
+
+	// as05 translates as release 0.5 did, to recognize what it has imported. It lost the statements that have a
+	// resource without an ARN or a condition on the KMS key.
+	as05 bool
+}
+
+func (t translator) of05() translator {
+	t.as05 = true
+	return t
 }
 
 // policy returns the new statements, and a note for each difference.
@@ -155,7 +165,7 @@ func (t translator) statement(s statement) (_ []statement, err error) {
 	if s.Condition, err = t.condition(s); err != nil {
 		return nil, err
 	}
-	s.Resource, s.NotResource = t.values(s.Resource), t.values(s.NotResource)
+	s.Resource, s.NotResource = t.resources(s.Resource), t.resources(s.NotResource)
 	translated := s.split()
 	if t.inline && s.allows() && !s.names(policy.S3DeleteObjectVersion) { // only an inline policy must name it
 		for i := range translated {
@@ -179,6 +189,17 @@ func (t translator) values(values list) (rewritten list) {
 	return rewritten
 }
 
+// resources also rewrites "**", which is how MinIO stores the resource "*".
+func (t translator) resources(resources list) list {
+	rewritten := t.values(resources)
+	for i, resource := range rewritten {
+		if miniopolicy.IsAnyResource(resource) && !t.as05 {
+			rewritten[i] = arn + "*"
+		}
+	}
+	return rewritten
+}
+
 // sharedKeys are the condition keys that have the same values in both stores.
 var sharedKeys = strings.Fields(`aws:currenttime aws:epochtime aws:referer aws:securetransport aws:sourceip aws:useragent
 	s3:authtype s3:delimiter s3:locationconstraint s3:max-keys s3:prefix s3:requestobjecttag s3:requestobjecttagkeys
@@ -193,6 +214,7 @@ func (t translator) condition(s statement) (condition, error) {
 		for key, values := range sorted(tests) {
 			switch kind, _, _ := strings.Cut(strings.ToLower(key), "/"); {
 			case slices.Contains(sharedKeys, kind), strings.HasPrefix(kind, "jwt:"):
+			case kind == "s3:x-amz-server-side-encryption-aws-kms-key-id" && !t.as05:
 			case kind == "s3:existingobjecttag" && !s.names(policy.S3PutObject) && !s.names(policy.S3DeleteObject):
 			case (kind == "aws:username" || kind == "aws:userid") && t.root == "" && c[operator]["aws:username"] == nil:
 				key = "aws:username"
