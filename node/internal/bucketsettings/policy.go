@@ -60,6 +60,12 @@ var alsoDenied = append([][2]string{
 	{"s3:GetObject", "s3:GetObjectAttributes"}, {"s3:GetObject", "s3:GetObjectVersionAttributes"},
 }, versionForms...)
 
+// The parts of warnings that LosesAccess looks for. Migrations store their warnings.
+const (
+	madePrivate      = "the bucket is private here: "
+	statementLeftOut = " is left out: "
+)
+
 var errNamesUsers = errors.New("it names users of the source")
 
 type policyConverter struct {
@@ -72,7 +78,7 @@ type policyConverter struct {
 func (c policyConverter) convert(document []byte) (stored []byte, warnings []string, err error) {
 	stored, warnings, err = c.rewrite(document)
 	if err != nil && c.minio { // without a policy, all anonymous requests are denied
-		return nil, []string{"the bucket is private here: " + err.Error()}, nil
+		return nil, []string{madePrivate + err.Error()}, nil
 	}
 	return stored, warnings, err
 }
@@ -88,7 +94,7 @@ func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []str
 		case err == nil:
 			out.Statement = append(out.Statement, s)
 		case s.allows(), c.minio && errors.Is(err, errNamesUsers):
-			warnings = append(warnings, fmt.Sprintf("statement %d is left out: %v", i+1, err))
+			warnings = append(warnings, fmt.Sprintf("statement %d%s%v", i+1, statementLeftOut, err))
 		default:
 			return nil, nil, fmt.Errorf("the Deny in statement %d cannot be copied: %w", i+1, err)
 		}

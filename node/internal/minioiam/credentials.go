@@ -74,7 +74,6 @@ func (m *importer) userSpec(s *step) (spec iam.UserSpec, err error) {
 func (m *importer) account(s *step) (err error) {
 	a := m.accounts[s.Name]
 	spec := iam.KeySpec{User: m.userIDs[a.Parent], ID: s.Name, Secret: a.SecretKey, Description: a.description()}
-	t := translator{inline: true}
 	switch _, ofUser := m.users[a.Parent]; {
 	case a.Claims.Sub+a.Claims.LDAPUser+a.Claims.RoleARN != "":
 		return errExternal
@@ -86,9 +85,9 @@ func (m *importer) account(s *step) (err error) {
 	case a.Parent == "" || a.Parent != m.root:
 		return fmt.Errorf("its user %.100q is not in the archive; if that is MinIO's root user, name it with --root-user", a.Parent)
 	default:
-		spec.User, t.root = iam.Root, m.root
+		spec.User = iam.Root
 	}
-	if spec.Scope, s.Notes, err = a.scope(t); err != nil {
+	if spec.Scope, s.Notes, err = a.scope(m.translatorOf(a)); err != nil {
 		return err
 	}
 	if a.Expiration.Unix() > 0 {
@@ -106,6 +105,16 @@ func (m *importer) account(s *step) (err error) {
 	}
 	create(s, m.cluster.keys, key.ID, key, m.service.Registry.CreateKey)
 	return nil
+}
+
+// translatorOf returns the translator of a service account's inline policy.
+func (m *importer) translatorOf(a serviceAccount) translator {
+	t := m.translator
+	t.inline = true
+	if _, ofUser := m.users[a.Parent]; !ofUser {
+		t.root = m.root
+	}
+	return t
 }
 
 // scope returns the inline policy, or nil if the key has all permissions of its parent.

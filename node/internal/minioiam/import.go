@@ -2,6 +2,9 @@
 //
 // An import only creates rows, each with all its limits, so it can stop and be repeated at any point.
 // An item that cannot be imported is skipped with all that depends on it, because it may hold a Deny.
+//
+// A CatchUp also changes and deletes rows. It undoes no revocation, and gives no user a permission that it has on
+// neither side.
 package minioiam
 
 import (
@@ -27,6 +30,8 @@ type importer struct {
 	root    string // MinIO's root user
 	cluster rows
 	steps   []step
+
+	translator translator // of named policies
 
 	// What was not skipped, by its name in the archive.
 	hasPolicy, hasGroup map[string]bool
@@ -64,11 +69,8 @@ func Import(ctx context.Context, s *iam.Service, q admin.UserImport) (admin.Impo
 	if err != nil {
 		return result, iam.InvalidError(fmt.Sprintf(`cannot read the archive: %v; use the file that "mc admin cluster iam export" writes`, err))
 	}
-	m := &importer{
-		archive: a, service: s, root: cmp.Or(q.RootUser, s.RootKeyID),
-		hasPolicy: map[string]bool{}, hasGroup: map[string]bool{}, userIDs: map[string]string{},
-	}
-	if err := m.load(ctx); err != nil {
+	m := newImporter(a, s, q.RootUser)
+	if err := m.cluster.load(ctx, s.Registry); err != nil {
 		return result, err
 	}
 	m.plan()
@@ -86,14 +88,22 @@ func Import(ctx context.Context, s *iam.Service, q admin.UserImport) (admin.Impo
 	return result, nil
 }
 
-func (m *importer) load(ctx context.Context) error {
-	r := m.service.Registry
+// newImporter returns an importer for an empty cluster.
+func newImporter(a *archive, s *iam.Service, rootUser string) *importer {
+	return &importer{
+		archive: a, service: s, root: cmp.Or(rootUser, s.RootKeyID),
+		cluster:   rows{map[string]metadata.NamedPolicy{}, map[string]metadata.UserGroup{}, map[string]metadata.User{}, map[string]metadata.AccessKey{}},
+		hasPolicy: map[string]bool{}, hasGroup: map[string]bool{}, userIDs: map[string]string{},
+	}
+}
+
+func (r *rows) load(ctx context.Context, registry iam.Registry) error {
 	return cmp.Or(
-		index(ctx, &m.cluster.policies, r.Policies, func(p metadata.NamedPolicy) string { return p.Name }),
-		index(ctx, &m.cluster.groups, r.UserGroups, func(g metadata.UserGroup) string { return g.Name }),
-		index(ctx, &m.cluster.users, r.Users, func(u metadata.User) string { return u.ID }),
-		index(ctx, &m.cluster.keys, r.Keys, func(k metadata.AccessKey) string { return k.ID }),
-		r.Require(metadata.Version8),
+		index(ctx, &r.policies, registry.Policies, func(p metadata.NamedPolicy) string { return p.Name }),
+		index(ctx, &r.groups, registry.UserGroups, func(g metadata.UserGroup) string { return g.Name }),
+		index(ctx, &r.users, registry.Users, func(u metadata.User) string { return u.ID }),
+		index(ctx, &r.keys, registry.Keys, func(k metadata.AccessKey) string { return k.ID }),
+		registry.Require(metadata.Version8),
 	)
 }
 
@@ -110,16 +120,16 @@ var errExternal = errors.New(`it belongs to an LDAP or OpenID Connect identity; 
 
 func (m *importer) plan() {
 	for name := range sorted(m.policies) {
-		m.add("policy", name, m.policy)
+		m.add(kindPolicy, name, m.policy)
 	}
 	for name := range sorted(m.groups) {
-		m.add("group", name, m.group)
+		m.add(kindGroup, name, m.group)
 	}
 	for name := range sorted(m.users) {
-		m.add("user", name, m.user)
+		m.add(kindUser, name, m.user)
 	}
 	for name := range sorted(m.accounts) {
-		m.add("key", name, m.account)
+		m.add(kindKey, name, m.account)
 	}
 	for _, name := range union(missing(m.userPolicies, m.users), missing(m.externalPolicies, m.users), missing(m.groupPolicies, m.groups)) {
 		m.add("mapping", name, func(*step) error { return errExternal })
@@ -178,7 +188,7 @@ func (m *importer) policy(s *step) error {
 	if err != nil {
 		return err
 	}
-	statements, notes := translator{}.policy(d)
+	statements, notes := m.translator.policy(d)
 	name := policyName(s.Name)
 	if s.Notes = notes; name != s.Name {
 		s.note("its name here is %s", name)
