@@ -12,6 +12,7 @@ type Takeover interface {
 	Status() admin.Takeover
 	Free(discardUncopied bool) error
 	Resync() error
+	AcknowledgeLostAccess(digest string) error
 }
 
 // ShowTakeoverEndpoint returns the state of the MinIO volume.
@@ -31,6 +32,13 @@ func (o *Operator) FreeVolumeEndpoint() admin.Binding {
 // ResyncVolumeEndpoint starts to take over what MinIO has changed in the volume.
 func (o *Operator) ResyncVolumeEndpoint() admin.Binding {
 	return admin.ResyncVolume.Handle(func(context.Context, admin.None) (admin.Takeover, error) { return o.onTakeover(Takeover.Resync) })
+}
+
+// AcknowledgeLostAccessEndpoint clears the list of lost access that the caller has seen.
+func (o *Operator) AcknowledgeLostAccessEndpoint() admin.Binding {
+	return admin.AcknowledgeLostAccess.Handle(func(_ context.Context, q admin.Acknowledgement) (admin.Takeover, error) {
+		return o.onTakeover(func(t Takeover) error { return t.AcknowledgeLostAccess(q.Digest) })
+	})
 }
 
 func (o *Operator) onTakeover(do func(Takeover) error) (admin.Takeover, error) {

@@ -3,13 +3,12 @@ package takeover
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"slices"
 	"strings"
 
@@ -19,12 +18,6 @@ import (
 
 // identities is the archive that miniovolume exports: the content of each JSON file, by name.
 type identities map[string][]byte
-
-// kindsOfFiles says which kind of admin.ImportedItem the members of a file belong to.
-var kindsOfFiles = map[string]string{
-	"policies.json": "policy", "groups.json": "group", "users.json": "user", "svcaccts.json": "key",
-	"user_mappings.json": "user", "group_mappings.json": "group",
-}
 
 func (t *Takeover) readIdentities() (archive []byte, files identities, err error) {
 	if archive, err = t.volume.ExportIdentities(); err != nil {
@@ -55,118 +48,108 @@ func (files identities) digest() string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// without returns the archive without the items in omit, which are given as KIND/NAME.
-func (files identities) without(omit []string) ([]byte, error) {
-	var archive bytes.Buffer
-	w := zip.NewWriter(&archive)
-	for name, content := range files {
-		if kind := kindsOfFiles[path.Base(name)]; kind != "" {
-			var members map[string]json.RawMessage
-			err := json.Unmarshal(content, &members)
-			for _, item := range omit {
-				if member, ok := strings.CutPrefix(item, kind+"/"); ok {
-					delete(members, member)
-				}
-			}
-			if err == nil {
-				content, err = json.Marshal(members)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
-			}
-		}
-		f, err := w.Create(name)
-		if err == nil {
-			_, err = f.Write(content)
-		}
-		if err != nil {
-			return nil, err
-		}
+// importFirstIdentities must precede the first migration, because a migration is the sign of an earlier import.
+func (t *Takeover) importFirstIdentities(ctx context.Context) error { return t.catchUpIdentities(ctx) }
+
+// catchUpIdentities merges MinIO's users, groups, policies and keys with those here.
+func (t *Takeover) catchUpIdentities(ctx context.Context) error {
+	topology, err := t.registry.Topology(ctx)
+	if err != nil {
+		return err
 	}
-	err := w.Close()
-	return archive.Bytes(), err
-}
-
-func itemName(item admin.ImportedItem) string { return item.Kind + "/" + item.Name }
-
-func (t *Takeover) runImport(ctx context.Context, archive []byte, dryRun bool) (admin.ImportedUsers, error) {
-	return minioiam.Import(ctx, t.cfg.Manager.IAM, admin.UserImport{Archive: archive, RootUser: t.cfg.Keys.RootUser, DryRun: dryRun})
-}
-
-// importFirstIdentities imports everything, unless the registry shows that an earlier start has done so.
-func (t *Takeover) importFirstIdentities(ctx context.Context) error {
 	archive, files, err := t.readIdentities()
 	if err != nil {
 		return err
+	}
+	last := t.snapshot()
+	sameRegistry := last.AccessCluster == topology.Cluster
+	if sameRegistry && !last.MergeBegun && last.Identities == files.digest() {
+		return nil
+	}
+	plan, err := t.planIdentities(ctx, archive, files, sameRegistry)
+	if err != nil {
+		return err
+	}
+	lost, known := last.newLosses(plan.Losses)
+	lost = append(lost, plan.Conflicts...)
+	t.logLostAccess(lost)
+	err = t.update(func(s *state) {
+		if !sameRegistry {
+			s.doubtSettingRecords()
+		}
+		s.AccessCluster, s.IdentityRecord, s.MergeBegun = topology.Cluster, &plan.Pending, true
+		s.KnownLosses = known
+		s.addLostAccess(lost)
+	})
+	if err != nil {
+		return err
+	}
+	if err := plan.Apply(ctx); err != nil {
+		return err
+	}
+	return t.recordImport(files, plan)
+}
+
+func (t *Takeover) planIdentities(ctx context.Context, archive []byte, files identities, sameRegistry bool) (minioiam.Plan, error) {
+	s := t.snapshot()
+	c, err := minioiam.NewCatchUp(ctx, t.cfg.Manager.IAM, archive, t.cfg.Keys.RootUser, *cmp.Or(s.IdentityRecord, &minioiam.Record{}))
+	if err != nil {
+		return minioiam.Plan{}, err
 	}
 	rows, err := t.migrations()
 	if err != nil {
-		return err
+		return minioiam.Plan{}, err
 	}
-	// Migrations start after the import. If there are any, the state file was lost, and only it must be rebuilt.
-	result, err := t.runImport(ctx, archive, len(rows) > 0)
-	if err != nil {
-		return err
+	untouched := isUntouched(systemPath(t.cfg.Dir, "config", "iam"), s.firstStart(rows))
+	switch {
+	case sameRegistry:
+		return c.Plan(!untouched), nil
+	case s.IdentityRecord != nil:
+		c.AssumeRestored()
+	case s.Identities != "": // release 0.5 wrote the state
+		for _, item := range s.Imported {
+			kind, name, _ := strings.Cut(item, "/")
+			c.AssumeImported(kind, name, untouched || s.Identities == files.digest() && !s.mayHaveSkipped(kind, name))
+		}
+		c.Recognize05()
+	case len(rows) > 0: // the state file was lost
+		c.AssumeAllImported(s.firstStart(rows), untouched)
+		c.AssumeRestored()
+		c.Recognize05()
 	}
-	return t.recordImport(files, result)
+	if !slices.ContainsFunc(sortedKeys(rows), func(name string) bool { return !rows[name].Indexed.IsZero() }) {
+		c.StartOverIfEmpty() // the backup is from before the import
+	}
+	return c.Plan(!untouched), nil
 }
 
-// importNewIdentities imports those that MinIO has added. It changes no existing one, and leaves out those that were
-// imported before and have been deleted here since.
-func (t *Takeover) importNewIdentities(ctx context.Context) error {
-	s := t.snapshot()
-	archive, files, err := t.readIdentities()
-	if err != nil || files.digest() == s.Identities {
-		return err
-	}
-	plan, err := t.runImport(ctx, archive, true)
-	if err != nil {
-		return err
-	}
-	var deletedHere []string
-	inVolume := map[string]bool{}
+// mayHaveSkipped reports whether a resync of release 0.5 may have seen a change to an item. It took none over.
+func (s state) mayHaveSkipped(kind, name string) bool {
+	prefix := minioiam.NotImported(kind, name)
+	return len(s.Warnings) >= maxNamed || slices.ContainsFunc(s.Warnings, func(text string) bool { return strings.HasPrefix(text, prefix) })
+}
+
+// recordImport ends a merge. Its warnings name the skipped items, also after their loss is acknowledged.
+func (t *Takeover) recordImport(files identities, plan minioiam.Plan) error {
+	var imported, skipped []string
 	for _, item := range plan.Items {
-		inVolume[itemName(item)] = true
-		if _, before := slices.BinarySearch(s.Imported, itemName(item)); before && item.Result == admin.ImportCreated {
-			deletedHere = append(deletedHere, itemName(item))
-		}
-	}
-	for _, name := range s.Imported {
-		if !inVolume[name] {
-			err = errors.Join(err, t.warn("MinIO has deleted %q after it was imported; if it still exists here, delete it yourself", name))
-		}
-	}
-	if err == nil {
-		archive, err = files.without(deletedHere)
-	}
-	if err != nil {
-		return err
-	}
-	result, err := t.runImport(ctx, archive, false)
-	if err != nil {
-		return err
-	}
-	return t.recordImport(files, result)
-}
-
-func (t *Takeover) recordImport(files identities, result admin.ImportedUsers) error {
-	imported := slices.Clone(t.snapshot().Imported)
-	for _, item := range result.Items {
 		notes := strings.Join(item.Notes, "; ")
 		if item.Result == admin.ImportSkipped {
-			if err := t.warn("MinIO's %s %q is not imported: %s", item.Kind, item.Name, notes); err != nil {
-				return err
-			}
+			skipped = append(skipped, minioiam.NotImported(item.Kind, item.Name)+notes)
 			continue
 		}
-		if imported = append(imported, itemName(item)); notes != "" && item.Result == admin.ImportCreated {
+		imported = append(imported, item.Kind+"/"+item.Name)
+		if notes != "" {
 			t.log.Info("an imported identity differs from MinIO's", "kind", item.Kind, "name", item.Name, "notes", notes)
 		}
 	}
 	slices.Sort(imported)
-	skipped := result.Count(admin.ImportSkipped)
-	t.log.Info("imported MinIO's users, groups, policies and access keys", "created", result.Count(admin.ImportCreated), "skipped", skipped)
+	t.log.Info("imported MinIO's users, groups, policies and access keys", "items", len(imported), "skipped", len(skipped), "conflicts", len(plan.Conflicts))
 	return t.update(func(s *state) {
-		s.Identities, s.Imported, s.KeepConfig = files.digest(), slices.Compact(imported), skipped > 0
+		s.Identities, s.Imported = files.digest(), imported
+		s.IdentityRecord, s.MergeBegun = &plan.Done, false
+		s.KeepConfig = len(skipped) > 0
+		warnings := append(slices.DeleteFunc(slices.Clone(s.Warnings), minioiam.IsNotImported), skipped...)
+		s.Warnings = warnings[:min(len(warnings), maxNamed)]
 	})
 }

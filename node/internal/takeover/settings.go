@@ -7,6 +7,8 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/internal/miniovolume"
@@ -54,26 +56,35 @@ func isCopiedLater(b miniovolume.Bucket, setting string) bool {
 	return strings.HasPrefix(setting, "quota") && quotaOf(b) > 0 || strings.HasPrefix(setting, "notification") && len(notificationRules(b)) > 0
 }
 
-// CopySettings copies the quotas and notification rules that are still missing. Call it once the configured webhooks
-// exist, and not while Run is running. Run repeats it for the buckets that were still being indexed.
+// CopySettings copies the quotas and notification rules that are missing or changed. Call it once the configured
+// webhooks exist, and not while Run is running. Run repeats it for the buckets that were still being indexed.
 func (t *Takeover) CopySettings(ctx context.Context) (err error) {
-	changed := map[string]bucketState{}
-	for name, b := range t.snapshot().Buckets {
-		if !b.Pending || t.snapshot().Phase != "" {
+	s := t.snapshot()
+	changed, records := map[string]bucketState{}, map[string]settingsRecord{}
+	for name, b := range s.Buckets {
+		record := s.SettingRecords[name]
+		if !b.Pending && len(record.Due) == 0 || s.Phase != "" {
 			continue
 		}
-		done, failed := t.copySettings(ctx, name)
+		done, failed := t.copySettings(ctx, name, b.Pending, record.Due)
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("copy the settings of bucket %q: %w", name, failed))
 		} else if done {
-			b.Pending = false
-			changed[name] = b
+			b.Pending, record.Due = false, nil
+			changed[name], records[name] = b, record
 		}
 	}
-	return errors.Join(err, t.updateBuckets(changed))
+	if len(changed) == 0 {
+		return err
+	}
+	return errors.Join(err, t.update(func(s *state) {
+		maps.Copy(s.Buckets, changed)
+		s.putSettingRecords(records)
+	}))
 }
 
-func (t *Takeover) copySettings(ctx context.Context, name string) (done bool, err error) {
+// copySettings replaces the settings that are due. The first time, it also copies those that MinIO has.
+func (t *Takeover) copySettings(ctx context.Context, name string, first bool, due []metadata.Setting) (done bool, err error) {
 	row, err := t.registry.Migration(ctx, name)
 	there, errThere := t.volume.Bucket(name)
 	if errors.Is(err, metadata.ErrNoMigration) || errors.Is(err, metadata.ErrBucketNotFound) || errors.Is(errThere, miniovolume.ErrNoBucket) {
@@ -82,16 +93,19 @@ func (t *Takeover) copySettings(ctx context.Context, name string) (done bool, er
 	if err = errors.Join(err, errThere); err != nil {
 		return false, err
 	}
+	rules, quota := notificationRules(there), quotaOf(there)
+	copyRules := first && len(rules) > 0 || slices.Contains(due, metadata.SettingNotification)
+	copyQuota := first && quota > 0 || slices.Contains(due, settingQuota)
 	here, err := t.registry.Bucket(ctx, name)
-	if rules := notificationRules(there); err == nil && len(rules) > 0 {
+	if err == nil && copyRules {
 		if err = t.cfg.Notifications.Configure(ctx, here, rules); err != nil && !errors.Is(err, metadata.ErrUnavailable) && !errors.Is(err, metadata.ErrBucketIndexing) && ctx.Err() == nil {
 			err = t.warn("bucket %q: its notification rules are not copied: %v", name, err)
 		}
 	}
-	if errors.Is(err, metadata.ErrBucketIndexing) || err == nil && row.Indexed.IsZero() && quotaOf(there) > 0 { // a quota could stop the index
+	if errors.Is(err, metadata.ErrBucketIndexing) || err == nil && row.Indexed.IsZero() && quota > 0 { // a quota could stop the index
 		return false, nil
 	}
-	if quota := quotaOf(there); err == nil && quota > 0 {
+	if err == nil && copyQuota {
 		_, err = t.cfg.Manager.SetQuota(ctx, admin.QuotaChange{QuotaSubject: admin.QuotaSubject{Bucket: name}, Bytes: &quota})
 	}
 	return err == nil, err
