@@ -282,6 +282,7 @@ const (
 	Version7                 = txn.Version7
 	Version8                 = txn.Version8
 	Version9                 = txn.Version9
+	Version10                = txn.Version10
 	VersioningEnabled        = objects.VersioningEnabled
 	VersioningSuspended      = objects.VersioningSuspended
 	WishGone                 = topology.WishGone

@@ -25,6 +25,7 @@ type (
 	SourceVersion    = objects.SourceVersion
 	Stub             = transfer.Stub
 	StubQuery        = transfer.StubQuery
+	ImportHistory    = transfer.ImportHistory
 	Verdict          = transfer.Verdict
 )
 

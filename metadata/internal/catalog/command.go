@@ -144,6 +144,9 @@ var kinds = [256]struct {
 	txn.KindCatchUp:            {empty: func() txn.Command { return &transfer.CatchUp{} }, since: txn.Version8, grows: true},
 	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, allowOneCopy: true},
 	txn.KindReopenMigration:    {empty: func() txn.Command { return &transfer.ReopenMigration{} }, since: txn.Version9, grows: true},
+	txn.KindBeginMerge:         {empty: func() txn.Command { return &transfer.BeginMerge{} }, since: txn.Version10, grows: true},
+	txn.KindMergeVersion:       {empty: func() txn.Command { return &transfer.MergeVersion{} }, since: txn.Version10, grows: true},
+	txn.KindRefillVersion:      {empty: func() txn.Command { return &transfer.RefillVersion{} }, since: txn.Version10, grows: true},
 
 	// The consumers of change feeds must still be able to record their progress in a full registry.
 	txn.KindSubscribe:    {empty: func() txn.Command { return &feeds.Subscribe{} }, since: txn.Version7, grows: true},

@@ -19,6 +19,12 @@ func catchUpSamples() []txn.Command {
 		&transfer.CatchUp{Job: job, State: objects.MigrationCopying, Version: objects.SourceVersion{Key: "ü", VersionID: "v2", DeleteMarker: false, Size: 7, ETag: "abc", Modified: time.Unix(1700000000, 0).UTC()}, Verdict: transfer.VerdictNewer, Above: "v3"},
 		&transfer.ConcludeMigration{Request: testRequest(151), Job: job, State: objects.MigrationCopying, Conclusion: transfer.ConcludeUnchecked, Differences: 300},
 		&transfer.ReopenMigration{Request: testRequest(175), Job: job, Differences: 300},
+		&transfer.BeginMerge{Request: testRequest(176), MigrationRequest: objects.MigrationRequest{Bucket: "photos", Target: "old", Versioning: objects.VersioningEnabled}},
+		&transfer.MergeVersion{Request: testRequest(177), Job: job, Version: listedAtSource("ü", "v2", 7, 1), Replaces: new(listedAtSource("ü", "v2", 6, 2)), Above: "v3"},
+		&transfer.RefillVersion{
+			Request: testRequest(178), Upload: testUpload(1), Content: objects.Content{ID: testUpload(2), Parts: 2},
+			Version: transfer.StubRef{Bucket: "photos", Key: "ü", ID: "v2", Size: 7, ETag: "abc", Modified: testClock},
+		},
 	}
 }
 

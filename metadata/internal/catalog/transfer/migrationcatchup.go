@@ -91,26 +91,33 @@ func (x *CatchUp) add(b *objects.BucketState, j *objects.Migration, old *objects
 	if r, err := b.M.Admit(objects.UsageChange{Bucket: b, Delta: delta}); access.Refused(r, err) {
 		return r, err
 	}
-	var superseded time.Time
-	if b.Versioning != objects.Unversioned {
-		if o.Seq = objects.FirstSeq - 1; x.Above != "" {
-			above, err := objects.FindVersion(b.M.Batch, b.Name, o.Key, x.Above)
-			if above == nil || !above.Imported() || above.Seq == 1 || x.Above == o.Version() {
-				return txn.Refuse(txn.ErrObjectChanged), err
-			}
-			o.Seq, superseded = above.Seq-1, above.Modified
-		}
-		if old == nil || old.Seq != o.Seq {
-			if r, err := freeSeq(b, o.Key, o.Seq); access.Refused(r, err) {
-				return r, err
-			}
-		}
+	superseded, r, err := placeImport(b, &o, old, x.Above)
+	if access.Refused(r, err) {
+		return r, err
 	}
-	var err error
 	if old != nil {
 		err = removeImport(b, j, old)
 	}
 	return txn.Result{}, errors.Join(err, insertImport(b, j, &o, superseded), saveCatchUp(b, j))
+}
+
+// placeImport gives o the change number directly below the import aboveID, or the highest of all imports if that is "".
+// It returns the time of the version above. `old` is the version that o will replace, or nil.
+func placeImport(b *objects.BucketState, o *objects.Object, old *objects.VersionRow, aboveID objects.VersionID) (superseded time.Time, r txn.Result, err error) {
+	if b.Versioning == objects.Unversioned {
+		return superseded, r, nil
+	}
+	if o.Seq = objects.FirstSeq - 1; aboveID != "" {
+		above, err := objects.FindVersion(b.M.Batch, b.Name, o.Key, aboveID)
+		if above == nil || !above.Imported() || above.Seq == 1 || aboveID == o.Version() {
+			return superseded, txn.Refuse(txn.ErrObjectChanged), err
+		}
+		o.Seq, superseded = above.Seq-1, above.Modified
+	}
+	if old == nil || old.Seq != o.Seq {
+		r, err = freeSeq(b, o.Key, o.Seq)
+	}
+	return superseded, r, err
 }
 
 // freeSeq makes the change number seq available for a new version of the key. It returns success if no version has
@@ -214,7 +221,12 @@ func removeImport(b *objects.BucketState, j *objects.Migration, v *objects.Versi
 		}
 		err = errors.Join(err, b.Release(v))
 	}
-	if err = errors.Join(err, b.Remove(v, false)); err != nil || !v.Current {
+	return errors.Join(err, unlinkVersion(b, v))
+}
+
+// unlinkVersion removes the rows of a version. If it was current, the next older one takes its place.
+func unlinkVersion(b *objects.BucketState, v *objects.VersionRow) error {
+	if err := b.Remove(v, false); err != nil || !v.Current {
 		return err
 	}
 	below, err := objects.VersionBelow(b.M.Batch, v)

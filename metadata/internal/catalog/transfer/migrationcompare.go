@@ -43,7 +43,7 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 	}
 	want := objectOf(s, j.Bucket)
 	modified := want.Modified.UnixMicro() // rows store times in microseconds
-	if v != nil && v.DeleteMarker == want.DeleteMarker && v.Size == want.Size && v.ETag == want.ETag && v.Modified.UnixMicro() == modified {
+	if v != nil && isSameVersion(&v.Object, s) {
 		return VerdictSame, v, nil
 	}
 	t, err := objects.TraceOf(rows, j.Bucket, s.Key, s.Version())
@@ -62,6 +62,12 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 		return VerdictUnknown, v, err
 	}
 	return VerdictMissing, v, err
+}
+
+// isSameVersion reports whether o has the kind, size, ETag and time of s.
+func isSameVersion(o *objects.Object, s *objects.SourceVersion) bool {
+	want := objectOf(s, o.Bucket)
+	return o.DeleteMarker == want.DeleteMarker && o.Size == want.Size && o.ETag == want.ETag && o.Modified.UnixMicro() == want.Modified.UnixMicro()
 }
 
 // readOpenMigration returns the current state of j, or ErrMigrationChanged if j has ended since the caller read

@@ -58,20 +58,6 @@ func (x *WriteReplica) repairs(old *objects.VersionRow) bool {
 	return old != nil && old.Damaged && x.Content != nil && o.Seq == old.Seq && o.ETag == old.ETag && o.Modified.Equal(old.Modified)
 }
 
-// repair replaces the data of a damaged version. The version itself is not deleted, so object lock does not
-// prevent this.
-func (x *WriteReplica) repair(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
-	v := *old
-	if r, err := b.M.CheckContent(x.Content, &v.Object); access.Refused(r, err) {
-		return r, err
-	}
-	if v.Size != old.Size {
-		return txn.Refuse(txn.ErrInvalid), nil
-	}
-	v.Checksum, v.Damaged = old.Checksum, false
-	return txn.Result{}, errors.Join(b.AdoptContent(x.Content), b.Release(old), b.Remove(old, false), b.Insert(&v), b.Save())
-}
-
 // MarkDamaged is called when a part of an upload is lost. It marks every version in a replica bucket whose data is
 // stored in that upload. It does nothing for other buckets, or below cluster version 8.
 func (r *Catalog) MarkDamaged(ctx context.Context, id layout.UploadID) error {

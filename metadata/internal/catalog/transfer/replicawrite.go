@@ -136,7 +136,7 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	case err != nil || digest != x.SeenDigest:
 		return txn.Refuse(txn.ErrObjectChanged), err
 	case x.Op == ReplicaPut && x.repairs(old):
-		return x.repair(b, old)
+		return replaceContent(b, old, x.Content)
 	case x.Op == ReplicaPut, x.Op == ReplicaRecover:
 		return x.put(b, old)
 	case x.Op == ReplicaAppend && old != nil && x.Content != nil:

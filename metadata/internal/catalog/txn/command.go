@@ -134,6 +134,9 @@ const (
 	KindCatchUp            Kind = 150
 	KindConcludeMigration  Kind = 151
 	KindReopenMigration    Kind = 175
+	KindBeginMerge         Kind = 176
+	KindMergeVersion       Kind = 177
+	KindRefillVersion      Kind = 178
 
 	KindBuildIndex Kind = 114
 	KindClearIndex Kind = 115

@@ -31,8 +31,10 @@ const (
 	Version8 Version = 8 // the checkpoints with which a replica bucket tracks the history of its source
 	Version9 Version = 9 // a slot that is reassigned repeatedly keeps a record of the drive that first held it
 
+	Version10 Version = 10 // the commands that merge a source's changes into a bucket
+
 	// Known is the newest version that this binary supports.
-	Known = Version9
+	Known = Version10
 
 	// Never is higher than any real version. If a developer adds a kind of command and forgets to assign it a
 	// version, the command requires Never, and so cannot be proposed.
