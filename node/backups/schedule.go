@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,6 +74,8 @@ type State struct {
 type Schedule struct {
 	cfg Config
 
+	writing sync.Mutex // held by backUp
+
 	mu     sync.Mutex
 	began  time.Time // since when backups are needed
 	newest time.Time
@@ -122,8 +125,21 @@ func (s *Schedule) Run(ctx context.Context) error {
 
 var errNotNeeded = errors.New("no backup is needed")
 
-// round makes a backup if one is due, and then deletes those that are too many.
-func (s *Schedule) round(ctx context.Context) error {
+// BackUpNow makes a backup even if none is due, and returns its file.
+func (s *Schedule) BackUpNow(ctx context.Context) (file string, err error) {
+	if err := s.backUp(ctx, 0); err != nil {
+		return "", err
+	}
+	return s.State().File, nil
+}
+
+// round makes a backup if one is due.
+func (s *Schedule) round(ctx context.Context) error { return s.backUp(ctx, s.cfg.Interval) }
+
+// backUp makes a backup if the newest is at least maxAge old, and then deletes those that are too many.
+func (s *Schedule) backUp(ctx context.Context, maxAge time.Duration) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	now := s.cfg.Now()
 	if s.cfg.Needed != nil && !s.cfg.Needed() {
 		s.mu.Lock()
@@ -144,13 +160,14 @@ func (s *Schedule) round(ctx context.Context) error {
 		return err
 	}
 	s.setNewest(made)
-	if len(made) == 0 || now.Sub(made[len(made)-1]) >= s.cfg.Interval {
+	if len(made) == 0 || now.Sub(made[len(made)-1]) >= maxAge {
 		if err := s.add(ctx, s.file(now), shared); vfs.IsFull(err) || errors.Is(err, errNoSpace) {
 			return errors.Join(err, s.freeSpace(ctx, made))
 		} else if err != nil {
 			return err
 		}
 		made = append(made, now.UTC().Truncate(MinInterval))
+		made = slices.CompactFunc(made, time.Time.Equal) // it has replaced one of the same second
 		s.setNewest(made)
 		s.cfg.Logger.Info("backed up the registry", "file", s.file(now), "took", s.cfg.Now().Sub(now))
 	}
