@@ -83,6 +83,9 @@ type comparer struct {
 
 // Compare compares a bucket whose index is complete with its source, and records the result.
 func (m *Migrator) Compare(ctx context.Context, row metadata.Migration, o Options) (Comparison, error) {
+	if freed, err := m.Local.hasFreed(ctx, row.Target); err != nil || freed && o.Delete {
+		return Comparison{}, cmp.Or(err, ErrSourceFreed)
+	}
 	c, err := m.compare(ctx, row, o)
 	if err != nil || !m.recordsComparisons() {
 		return c, err
@@ -274,7 +277,12 @@ func (c *comparer) unlisted(ctx context.Context, v metadata.SourceVersion) error
 			return &source.Error{Err: fmt.Errorf("%w: it lacks at least %d versions that exist, such as %.200q", errListingIncomplete, maxUnlisted, v.Key)}
 		}
 		return nil
-	case c.Delete:
+	}
+	// Freeing can begin during a comparison, so this check must follow the request.
+	if freed, err := c.Local.hasFreed(ctx, c.row.Target); freed || err != nil {
+		return err
+	}
+	if c.Delete {
 		if removed, err := c.remove(ctx, v); removed || err != nil {
 			return err
 		}

@@ -108,6 +108,9 @@ func (t *transfer) draft() object.ContentDraft {
 
 // adopt leaves out the source's checksum, which may be wrong. The content has one of its own bytes.
 func (t *transfer) adopt(ctx context.Context, c metadata.Content, verified bool) error {
+	if t.stub.Stub == metadata.NoStub {
+		return t.refill(ctx, t.stub, c)
+	}
 	f := metadata.Fill{Content: c, SizeOnly: !verified}
 	if t.stub.Stub == metadata.StubListed {
 		f.Description = new(t.facts.Description)

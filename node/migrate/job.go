@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -71,6 +72,8 @@ func (j *job) run(ctx context.Context) {
 				j.note(ctx, err, true)
 				return
 			}
+		case j.m.Local.suspends(j.Target):
+			j.note(ctx, nil, false)
 		case row.Failed > 0 && time.Now().After(retryAt):
 			err = j.pass(ctx, true)
 			retryEvery = min(2*retryEvery, lastRetry*j.m.Interval)
@@ -137,25 +140,50 @@ func (j *job) completeIndex(ctx context.Context, row metadata.Migration) error {
 	}
 }
 
-// pass starts a copy of each stub in key order, but first of those that clients have read.
-func (j *job) pass(ctx context.Context, retry bool) error {
-	for q := (metadata.StubQuery{Limit: stubsPerPass}); ; {
+// pass starts a copy of each stub in key order, but first of those that clients have read. It leaves out the stubs
+// for which there is no space, and then returns an error.
+func (j *job) pass(ctx context.Context, retry bool) (noSpace error) {
+	for q := (metadata.StubQuery{Limit: stubsPerPass}); !j.m.Local.suspends(j.Target); {
 		page, err := j.m.Registry.Stubs(ctx, j.Bucket, q)
 		if err != nil {
 			return err
 		}
+		leftOut := 0
 		for i := range page {
 			for range len(j.hints) {
 				j.start(ctx, <-j.hints, false)
 			}
-			if q.After = &page[i].Object; retry || page[i].Failure == "" {
-				j.start(ctx, place{page[i].Key, page[i].Seq}, retry)
+			if q.After = &page[i].Object; !retry && page[i].Failure != "" {
+				continue
 			}
+			at := place{page[i].Key, page[i].Seq}
+			if err := j.checkSpace(at, page[i].Size); err != nil {
+				noSpace = err
+				leftOut++
+				continue
+			}
+			j.start(ctx, at, retry)
 		}
-		if len(page) < q.Limit || ctx.Err() != nil {
-			return ctx.Err()
+		if len(page) < q.Limit || leftOut == q.Limit || ctx.Err() != nil {
+			return cmp.Or(ctx.Err(), noSpace)
 		}
 	}
+	return nil
+}
+
+// checkSpace returns an error if a copy that has not begun would not fit now.
+func (j *job) checkSpace(at place, size int64) error {
+	j.mu.Lock()
+	begun := j.busy[at]
+	j.mu.Unlock()
+	if begun {
+		return nil
+	}
+	release, err := j.m.Local.reserve(j.Target, size)
+	if err == nil {
+		release()
+	}
+	return err
 }
 
 // start waits for a free slot and begins to copy a stub, unless that is under way.
@@ -175,6 +203,11 @@ func (j *job) start(ctx context.Context, at place, retry bool) {
 		if err != nil {
 			j.note(ctx, err, false)
 		} else if len(found) == 1 && found[0].Key == at.key && found[0].Seq == at.seq && (retry || found[0].Failure == "") {
+			release, err := j.m.Local.reserve(j.Target, found[0].Size)
+			if err != nil {
+				return // the next pass reports it, unless only other copies held the space
+			}
+			defer release()
 			j.note(ctx, j.copy(j.slots.copies.With(ctx), found[0]), false)
 		}
 	})

@@ -45,6 +45,7 @@ type comparingRegistry interface {
 	RemoveImport(ctx context.Context, j metadata.Migration, s metadata.SourceVersion) error
 	FinishMigration(ctx context.Context, j metadata.Migration) (metadata.Migration, error)
 	ConcludeMigration(ctx context.Context, j metadata.Migration, c metadata.Conclusion, differences int64) (metadata.Migration, error)
+	RefillVersion(ctx context.Context, o metadata.Object, content metadata.Content) error
 }
 
 var _ comparingRegistry = (*metadata.Raft)(nil)
@@ -63,7 +64,7 @@ type Store interface {
 	Abort(ctx context.Context, ref metadata.UploadRef) error
 }
 
-// Config says what a Migrator works with. Everything but Memory and Warn is required.
+// Config says what a Migrator works with. Everything but Memory, Warn and Local is required.
 type Config struct {
 	Registry Registry
 	Store    Store
@@ -79,6 +80,8 @@ type Config struct {
 	Memory *shares.Pool
 	// Warn records an event for the operator, and must not block.
 	Warn func(reason string)
+	// Local is set on a node that runs on a MinIO volume.
+	Local *Local
 }
 
 // Migrator is one node's part in all migrations.

@@ -90,7 +90,7 @@ func explainMigration(q metadata.MigrationRequest, err error) error {
 	case errors.Is(err, metadata.ErrObjectLocked):
 		return fmt.Errorf("%w: the migration stays open, because it would remove a version that a client may have locked here: %w; "+
 			"let the migration copy that version, or remove its lock, then repeat the command", admin.ErrRefused, err)
-	case errors.Is(err, metadata.ErrQuotaExceeded), errors.Is(err, metadata.ErrInvalid):
+	case errors.Is(err, migrate.ErrSourceFreed), errors.Is(err, metadata.ErrQuotaExceeded), errors.Is(err, metadata.ErrInvalid):
 		return fmt.Errorf("%w: %v", admin.ErrRefused, err) //nolint:errorlint // the request itself is valid
 	case errors.Is(err, metadata.ErrStubsLeft), errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrMigrationChanged):
 		return fmt.Errorf("%w: %w; see \"partctl migrate status --bucket %s\"", admin.ErrRefused, err, q.Bucket)
