@@ -10,9 +10,21 @@ import (
 
 func (c Config) takeoverConfig() takeover.Config {
 	return takeover.Config{
-		Dir: c.MinIOVolume, DataDir: c.DataDir, Logger: c.Logger,
+		Dir: c.MinIOVolume, DataDir: c.DataDir, Logger: c.Logger, Drives: c.chunkDirs,
 		Keys: miniovolume.Keys{KMSSecretKey: c.MinIOKMSSecretKey, RootUser: c.MinIORootUser, RootPassword: c.MinIORootPassword},
 	}
+}
+
+// chunkDirs returns an existing directory on the file system of each drive.
+func (c Config) chunkDirs() []string {
+	var drives []string
+	for _, dir := range c.driveDirs() {
+		drives = append(drives, nearestExistingDir(dir))
+	}
+	if !c.NoChunksInDataDir {
+		drives = append(drives, nearestExistingDir(c.DataDir))
+	}
+	return drives
 }
 
 // CheckMinIOVolume returns an error if the node must not start on MinIOVolume, for example because the volume cannot
@@ -21,14 +33,7 @@ func (c Config) CheckMinIOVolume(environ []string) (warnings []string, err error
 	if c.MinIOVolume == "" {
 		return nil, nil
 	}
-	var drives []string
-	for _, dir := range c.driveDirs() {
-		drives = append(drives, nearestExistingDir(dir))
-	}
-	if !c.NoChunksInDataDir {
-		drives = append(drives, nearestExistingDir(c.DataDir))
-	}
-	if warnings, err = takeover.Check(c.takeoverConfig(), drives, environ); err != nil {
+	if warnings, err = takeover.Check(c.takeoverConfig(), environ); err != nil {
 		return nil, fmt.Errorf("cannot start on the MinIO volume %s, which is unchanged: %w", c.MinIOVolume, err)
 	}
 	return warnings, nil
@@ -41,7 +46,12 @@ func (c *core) createTakeover() {
 	}
 	cfg := c.cfg.takeoverConfig()
 	cfg.Manager, cfg.Notifications, cfg.Logger = c.manager, c.notifications, c.log
+	cfg.RaiseVersion = func(ctx context.Context) { c.upgrade.RaiseNow(ctx) }
+	if c.backups != nil {
+		cfg.BackUp = c.backups.BackUpNow
+	}
 	c.takeover = takeover.New(cfg)
+	c.migrator.Local = c.takeover.Source()
 	c.manager.Takeover = c.takeover
 	c.manager.ServesClients = func() bool { return true } // the takeover starts its migrations before clients are served
 }

@@ -65,7 +65,11 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	if err := c.holds.HoldVersions(ctx, c.registry); err != nil {
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
-	w.spawn("lifecycle", c.lifecycle.Run)
+	runLifecycle := c.lifecycle.Run
+	if c.takeover != nil { // MinIO may have removed a rule since the last start
+		runLifecycle = c.onceServing(runLifecycle)
+	}
+	w.spawn("lifecycle", runLifecycle)
 	if c.cfg.MaxUploadIdle > 0 {
 		idle := &object.IdleUploads{Lifecycle: c.lifecycle, Registry: c.registry, MaxIdle: c.cfg.MaxUploadIdle, Receiving: c.anyReceiving}
 		w.spawn("idle uploads", idle.Run)

@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -47,22 +45,31 @@ func newMigrateFree(e *env) *cobra.Command {
 		Use:   "free",
 		Short: "Verify the copy of the MinIO volume, then delete MinIO's files",
 		Long: `Read every object of the MinIO volume that the node runs on, and compare it with
-its copy. If each one is equal, or was overwritten or deleted here, delete
-MinIO's files. MinIO then no longer starts on the volume. Files that are not
-MinIO's are kept and listed.
+its copy. Copy it again if the copy is damaged. If each one is equal, or was
+overwritten or deleted here, back up the registry and delete MinIO's files.
+MinIO then no longer starts on the volume. MinIO's identity files are kept, and
+so are files that belong to no object.
+
+If the volume is too full for a second copy, add --as-copied. That ends the way
+back to MinIO at once.
 
 The node continues if you press Ctrl-C, and after a restart. The exit status is
-3 if it has not deleted the files.`,
-		Example: "  partctl migrate free --yes",
-		Args:    exactly(),
+3 if it has not deleted all the files.`,
+		Example: `  partctl migrate free --yes
+  partctl migrate free --as-copied --yes`,
+		Args: exactly(),
 	}
 	var q admin.FreeRequest
-	cmd.Flags().BoolVar(&q.DiscardUncopied, "discard-uncopied", false, "also delete the objects and users that have no verified copy, which loses them permanently")
+	cmd.Flags().BoolVar(&q.DiscardUncopied, "discard-uncopied", false, "also delete the versions without a verified copy that an earlier run has listed, which loses them permanently")
+	cmd.Flags().BoolVar(&q.AsCopied, "as-copied", false, "delete each object's files as soon as its copy is verified")
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 		will := "This verifies the copy, and then permanently deletes MinIO's files. You cannot go back to MinIO afterwards."
+		if q.AsCopied {
+			will = "This permanently deletes MinIO's files as their copies are verified. From now on, you cannot go back to MinIO."
+		}
 		if q.DiscardUncopied {
-			will += "\nObjects and users that were not copied are lost."
+			will += "\nThe versions that an earlier run listed are lost, including MinIO's side of each conflict."
 		}
 		if err := e.askFirst(ctx, *yes, will); err != nil {
 			return err
@@ -82,32 +89,87 @@ The node continues if you press Ctrl-C, and after a restart. The exit status is
 }
 
 func newMigrateResync(e *env) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "resync",
 		Short: "Take over what MinIO has changed in the volume since the first start",
-		Long: `Copy the objects, buckets and users that MinIO has added to the volume that the
-node runs on, and the objects that it has overwritten. Stop MinIO first.
+		Long: `Compare the volume that the node runs on with its copy, and take over MinIO's
+changes to objects, buckets, users and permissions. Stop MinIO first. A node
+does this automatically when it starts after MinIO has run.
 
-What clients have written or deleted here is kept. MinIO's deletes, and its
-changes to settings, tags, locks and existing users, are not repeated here.
-The exit status is 3 if the changes could not be taken over.`,
-		Example: "  partctl migrate resync",
-		Args:    exactly(),
-		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			if _, err := admin.ResyncVolume.Call(ctx, c, admin.None{}); err != nil {
-				return err
-			}
-			t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool { return t.Problem != "" || t.State != admin.TakeoverResyncing })
-			if err != nil {
-				return err
-			}
-			return degradedIf(t.NeedsAttention() || t.Refusal != "", e.printTakeover(ctx, c, t))
-		}),
+What clients have written or deleted here is kept. Objects that MinIO has
+deleted are only listed. The exit status is 3 if the copy needs your attention.`,
+		Example: `  partctl migrate resync
+  partctl migrate resync --copy-missing`,
+		Args: exactly(),
 	}
+	copyMissing := cmd.Flags().Bool("copy-missing", false, "also copy the versions that are listed as not here, which can bring back deleted ones")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		endpoint := admin.ResyncVolume
+		if *copyMissing {
+			endpoint = admin.CopyMissingFromVolume
+		}
+		if _, err := endpoint.Call(ctx, c, admin.None{}); err != nil {
+			return err
+		}
+		return e.awaitResync(ctx, c)
+	})
+	return cmd
+}
+
+func newMigrateResolve(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "resolve --keep minio|partstore",
+		Short: "Choose a side for the keys that both MinIO and Partstore have changed",
+		Long: `Decide the conflicts that "partctl migrate volume" lists: all of them, those of a
+bucket, or that of one key. In a bucket with versioning, both versions are kept,
+and you choose the current one. Otherwise the other side's data is lost.
+
+The exit status is 3 if no conflict matches, or the copy still needs attention.`,
+		Example: `  partctl migrate resolve --keep minio --yes
+  partctl migrate resolve --keep partstore --bucket photos --key cat.jpg`,
+		Args: exactly(),
+	}
+	var q admin.ResolveRequest
+	cmd.Flags().StringVar((*string)(&q.Keep), "keep", "", "whose data to keep: minio or partstore")
+	cmd.Flags().StringVar(&q.Bucket, "bucket", "", "decide only the conflicts in this bucket")
+	cmd.Flags().StringVar(&q.Key, "key", "", "decide only the conflict of this key; needs --bucket")
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		if err := q.Check(); err != nil {
+			return fmt.Errorf("%w: %w", errUsage, err)
+		}
+		if cmd.Flags().Changed("bucket") && q.Bucket == "" || cmd.Flags().Changed("key") && q.Key == "" {
+			return fmt.Errorf("%w: --bucket and --key must not be empty", errUsage)
+		}
+		will := "This keeps what clients wrote here. Without versioning, MinIO's data of these keys is lost when you free its files."
+		if q.Keep == admin.KeepMinIO {
+			will = "This takes MinIO's data. Without versioning, it permanently replaces what clients wrote here under these keys."
+		}
+		if err := e.askFirst(ctx, *yes, will); err != nil {
+			return err
+		}
+		if _, err := admin.ResolveVolume.Call(ctx, c, q); err != nil {
+			return err
+		}
+		return e.awaitResync(ctx, c)
+	})
+	return cmd
+}
+
+func (e *env) awaitResync(ctx context.Context, c *admin.Client) error {
+	t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool { return t.Problem != "" || t.State != admin.TakeoverResyncing })
+	if err != nil {
+		return err
+	}
+	return degradedIf(t.NeedsAttention() || t.Refusal != "", e.printTakeover(ctx, c, t))
 }
 
 func takeoverIsBusy(t admin.Takeover) bool {
-	return t.State != admin.TakeoverCopied && t.State != admin.TakeoverIncomplete && t.State != admin.TakeoverChanged && t.State != admin.TakeoverFreed
+	switch t.State {
+	case admin.TakeoverCopied, admin.TakeoverPaused, admin.TakeoverIncomplete, admin.TakeoverChanged, admin.TakeoverFreed:
+		return false
+	}
+	return true
 }
 
 func awaitTakeover(ctx context.Context, c *admin.Client, done func(admin.Takeover) bool) (admin.Takeover, error) {
@@ -120,97 +182,4 @@ func awaitTakeover(ctx context.Context, c *admin.Client, done func(admin.Takeove
 			return t, err
 		}
 	}
-}
-
-// maxFreeFindings limits the findings in the text output of "migrate free".
-const maxFreeFindings = 20
-
-// takeoverList is a list of findings with its heading.
-type takeoverList struct {
-	title string
-	items []string
-}
-
-func takeoverLists(t admin.Takeover) []takeoverList {
-	return []takeoverList{
-		{"Warnings", t.Warnings}, {"Changed by MinIO", t.Changes}, {"Incomplete buckets", t.Incomplete},
-		{"Without a verified copy", t.Uncopied}, {"Files that were kept", t.Kept},
-		{"Lost access (restore what you need, then run: partctl migrate acknowledge)", t.LostAccess},
-	}
-}
-
-// print shows the first limit items, and counts the others.
-func (l takeoverList) print(w io.Writer, limit int) {
-	if len(l.items) > 0 {
-		fmt.Fprintln(w, l.title+":")
-	}
-	for _, item := range l.items[:limit] {
-		fmt.Fprintln(w, " ", item)
-	}
-	if more := len(l.items) - limit; more > 0 {
-		fmt.Fprintf(w, "  and %d more; to list them, run: partctl migrate volume\n", more)
-	}
-}
-
-// printFreed prints the result of "migrate free". The lists share maxFreeFindings, so that a long one hides no other.
-func printFreed(w io.Writer, t admin.Takeover) {
-	lists := takeoverLists(t)
-	limits, left := make([]int, len(lists)), maxFreeFindings
-	for range maxFreeFindings {
-		for i, list := range lists {
-			if left > 0 && limits[i] < len(list.items) {
-				limits[i]++
-				left--
-			}
-		}
-	}
-	for i, list := range lists {
-		list.print(w, limits[i])
-	}
-	printTakeoverProgress(w, t)
-	printTakeoverStatus(w, t)
-}
-
-// printTakeover also shows the migrations of the incomplete buckets, which name the objects that have failed.
-func (e *env) printTakeover(ctx context.Context, c *admin.Client, t admin.Takeover) error {
-	var incomplete []admin.Migration
-	for _, bucket := range t.Incomplete {
-		if m, err := c.Migration(ctx, bucket, admin.DefaultMigrationFailures); err == nil {
-			incomplete = append(incomplete, m)
-		} else if !errors.Is(err, admin.ErrNotFound) {
-			return err
-		}
-	}
-	return e.print(t, func(w io.Writer) {
-		printTakeoverProgress(w, t)
-		for _, list := range takeoverLists(t) {
-			list.print(w, len(list.items))
-		}
-		for _, m := range incomplete {
-			fmt.Fprintln(w)
-			describeMigration(w, m)
-		}
-		printTakeoverStatus(w, t)
-	})
-}
-
-func printTakeoverProgress(w io.Writer, t admin.Takeover) {
-	fmt.Fprintf(w, "MinIO volume %s: %s\n", terminal.Word(t.Dir), t.State)
-	if t.State != admin.TakeoverFreed {
-		fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
-			t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
-	}
-	if t.Verified.Versions > 0 {
-		fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
-	}
-}
-
-func printTakeoverStatus(w io.Writer, t admin.Takeover) {
-	if t.Problem != "" {
-		fmt.Fprintln(w, "Problem (the node keeps trying):", t.Problem)
-	}
-	if t.Refusal != "" {
-		fmt.Fprintln(w, "The last request failed:", t.Refusal)
-	}
-	fmt.Fprintf(w, "Status: %s.\n", admin.DescribeTakeover(t.State))
 }

@@ -18,12 +18,10 @@ const (
 	expiryRule   = `<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter></Filter><Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>`
 )
 
-// startAndResync starts a server, and waits until it has taken over MinIO's changes.
-func startAndResync(t *testing.T, dir string) volumeServer {
+// startAndCopy starts a server, and waits until it has copied the volume.
+func startAndCopy(t *testing.T, dir string) volumeServer {
 	t.Helper()
 	s := startOnVolume(t, dir)
-	_, err := admin.ResyncVolume.Call(t.Context(), s.admin, admin.None{})
-	s.must(err)
 	s.await(admin.TakeoverCopied)
 	return s
 }
@@ -53,7 +51,7 @@ func TestAReturnKeepsTheRevocationsOfBothSides(t *testing.T) {
 			for _, user := range []string{"stays123", "left-minio", "left-here"} {
 				putUser(w, user)
 			}
-			s := startAndResync(t, w.Dir)
+			s := startAndCopy(t, w.Dir)
 			s.await(admin.TakeoverCopied)
 			expectS3(t, volumeRoot, "GET", s.url+"/site?policy", 200)
 			expectS3(t, volumeRoot, "GET", s.url+"/site?lifecycle", 200)
@@ -70,7 +68,7 @@ func TestAReturnKeepsTheRevocationsOfBothSides(t *testing.T) {
 			if editState != nil {
 				s.must(editState(filepath.Join(w.Dir, datadir.VolumeDataDir, datadir.TakeoverNote)))
 			}
-			s = startAndResync(t, w.Dir)
+			s = startAndCopy(t, w.Dir)
 			for user, status := range map[string]int{"stays123": 200, "left-minio": 403, "left-here": 403} {
 				expectS3(t, user, "GET", s.url+"/site", status)
 			}
@@ -106,7 +104,7 @@ func TestLostAccessShowsUntilItIsAcknowledged(t *testing.T) {
 	w := volumetest.New(t, volumetest.Options{})
 	w.Bucket("site", volumetest.Settings{Policy: lossy})
 	putUser(w, "first user")
-	s := startAndResync(t, w.Dir)
+	s := startAndCopy(t, w.Dir)
 	first := s.wantLost(admin.TakeoverCopied, "first user", `bucket "site"`)
 	_, err := admin.AcknowledgeLostAccess.Call(t.Context(), s.admin, first)
 	s.must(err)
@@ -116,7 +114,7 @@ func TestLostAccessShowsUntilItIsAcknowledged(t *testing.T) {
 	w.WriteFile(".minio.sys/tmp/upload", nil)
 	w.Bucket("site", volumetest.Settings{Policy: lossy, Lifecycle: expiryRule})
 	putUser(w, "second user")
-	s = startAndResync(t, w.Dir)
+	s = startAndCopy(t, w.Dir)
 	if _, err := admin.AcknowledgeLostAccess.Call(t.Context(), s.admin, first); !errors.Is(err, admin.ErrRefused) {
 		t.Errorf("acknowledging another list: %v", err)
 	}

@@ -180,12 +180,19 @@ func TestTakeOverAVolumeWithKills(t *testing.T) {
 	w.Put("store", "added", volumetest.Object{Data: []byte("added"), ModTime: time.Now()})
 	putUser(w, "bob123456")
 	s = startOnVolume(t, w.Dir)
-	if got := s.await(admin.TakeoverChanged); len(got.Changes) != 2 || s.free(false) == nil {
-		t.Fatalf("want two changes, and free to be refused: %+v", got)
+	s.want("/store/by-minio", "new")
+	s.await(admin.TakeoverCopied)
+
+	// MinIO runs beside the server, as it can in another container.
+	w.Put("store", "beside", volumetest.Object{Data: []byte("beside")})
+	w.WriteFile(".minio.sys/tmp/beside", nil)
+	if got := s.await(admin.TakeoverChanged); len(got.Changes) != 1 || s.free(false) == nil {
+		t.Fatalf("want one change, and free to be refused: %+v", got)
 	}
 	_, err := admin.ResyncVolume.Call(t.Context(), s.admin, admin.None{})
 	s.must(err)
 	s.await(admin.TakeoverCopied)
+	s.want("/store/beside", "beside")
 	s.must(s.free(false))
 	s.kill()
 
@@ -193,7 +200,12 @@ func TestTakeOverAVolumeWithKills(t *testing.T) {
 	if got := s.await(admin.TakeoverFreed); !slices.Equal(got.Kept, []string{"store/notes.txt"}) {
 		t.Errorf("kept %q", got.Kept)
 	}
-	if left := minioFiles(t, w.Dir); len(left) != 2 || !strings.Contains(left[".minio.sys/format.json"], "moved-to-partstore") {
+	left := minioFiles(t, w.Dir)
+	if left[".minio.sys/config/iam/users/bob123456/identity.json/xl.meta"] == "" {
+		t.Error("MinIO's identity files are deleted")
+	}
+	maps.DeleteFunc(left, func(name, _ string) bool { return strings.HasPrefix(name, ".minio.sys/config/") })
+	if len(left) != 2 || !strings.Contains(left[".minio.sys/format.json"], "moved-to-partstore") {
 		t.Errorf("left in the volume: %q", slices.Sorted(maps.Keys(left)))
 	}
 	for path, body := range map[string]string{"/store/a": large, "/store/overwritten": "", "/store/by-minio": "new", "/store/added": "added"} {

@@ -8,6 +8,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
+const retiredFormat = `{"version":"1","format":"moved-to-partstore","note":"The objects are now in ../.partstore, which only Partstore can read."}` + "\n"
+
 // startUnfinished starts a server whose migration of the bucket photos stays open, because two objects cannot be copied.
 func startUnfinished(t *testing.T) (*volumetest.Writer, volumeServer) {
 	t.Helper()
@@ -32,7 +34,7 @@ func TestAnOpenMigrationOnAFreedVolumeNeedsAttention(t *testing.T) {
 	w, s := startUnfinished(t)
 	s.kill()
 	// The data directory is now like a backup from during the copy that was restored into a freed volume.
-	w.WriteFile(".minio.sys/format.json", []byte(`{"version":"1","format":"moved-to-partstore","note":"The objects are now in ../.partstore, which only Partstore can read."}`+"\n"))
+	w.WriteFile(".minio.sys/format.json", []byte(retiredFormat))
 	s = startOnVolume(t, w.Dir)
 	s.wantOneFinding("(2) are lost unless you restore a newer backup")
 	status, err := s.admin.Status(t.Context())

@@ -13,7 +13,7 @@ import (
 // IsOwnFolder reports whether a node may create a folder of this name in its data directory.
 func IsOwnFolder(name string) bool {
 	switch name {
-	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, newRegistryDir, RestoringDir, RestoredSettingsDir:
+	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, newRegistryDir, RestoringDir, RestoredSettingsDir, TakeoverInventory:
 		return true
 	}
 	return strings.HasPrefix(name, ReplacedPrefix) || strings.HasPrefix(name, QuarantinedPrefix)

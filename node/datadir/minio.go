@@ -11,8 +11,9 @@ const VolumeDataDir = ".partstore"
 
 // The files in the data directory of such a node, besides TakeoverNote.
 const (
-	TakeoverList = ".takeover-list"  // the objects whose files are being deleted
-	freedNote    = ".takeover-freed" // exists once MinIO's files are deleted
+	TakeoverList      = ".takeover-list"      // in release 0.5, the objects whose files are being deleted
+	TakeoverInventory = ".takeover-inventory" // a folder that says what has become of each version in the volume
+	freedNote         = ".takeover-freed"     // exists once MinIO's files are deleted
 )
 
 const minioSystemDir = ".minio.sys"

@@ -10,6 +10,15 @@ import (
 // The machine stands in for the container.
 func TestReplaceMinIO(t *testing.T) {
 	t.Parallel()
+	replaceMinIO(t, "guides/replace-minio.md#free-the-old-files")
+}
+
+func TestReplaceMinIOAndFreeAsCopied(t *testing.T) {
+	t.Parallel()
+	replaceMinIO(t, "guides/replace-minio.md#if-the-volume-is-more-than-half-full")
+}
+
+func replaceMinIO(t *testing.T, howToFree string) {
 	m, w := machines(t, 1)[0], volumetest.New(t, volumetest.Options{})
 	w.Bucket("photos", volumetest.Settings{})
 	w.Put("photos", "cat.jpg", volumetest.Object{Data: []byte("meow")})
@@ -18,7 +27,7 @@ func TestReplaceMinIO(t *testing.T) {
 	m.until("curl -fsS http://127.0.0.1:9000/minio/health/ready")
 
 	m.follow("guides/replace-minio.md#check")
-	if out := m.follow("guides/replace-minio.md#free-the-old-files"); !strings.Contains(out, ": freed") {
+	if out := m.follow(howToFree); !strings.Contains(out, ": freed") {
 		t.Errorf("the output does not have the state freed:\n%s", out)
 	}
 	m.run("test ! -e data/photos")

@@ -14,9 +14,8 @@ import (
 
 // accessState is the part of the state that is about MinIO's identities, permissions and bucket settings.
 type accessState struct {
-	Identities string   `json:"identities,omitempty"`  // digest of MinIO's identities; "" until they are imported
-	Imported   []string `json:"imported,omitempty"`    // each as KIND/NAME; release 0.5 has only these two fields
-	KeepConfig bool     `json:"keep_config,omitempty"` // some identities exist only in MinIO's files
+	Identities string   `json:"identities,omitempty"` // digest of MinIO's identities; "" until they are imported
+	Imported   []string `json:"imported,omitempty"`   // each as KIND/NAME; release 0.5 has only these two fields
 
 	AccessCluster  layout.ClusterID          `json:"access_cluster,omitzero"` // whose registry the records describe
 	IdentityRecord *minioiam.Record          `json:"identity_record,omitempty"`

@@ -13,23 +13,28 @@ import (
 )
 
 const (
-	// measureTime limits how long the first start adds up the sizes of the objects.
+	// measureTime limits how long the first start counts the versions of a volume that has less than ampleSpace free.
+	// In that time, it could not count enough to fill more.
 	measureTime = 3 * time.Second
-	// spaceReserve is needed besides the copies, for the registry's log and the drive's reserve.
-	spaceReserve = 256 << 20
-	// spacePerVersion is an estimate of the metadata and padding of one version.
-	spacePerVersion = 1 << 10
+	ampleSpace  = 1 << 30
+	// spaceReserve is needed besides the index, for the registry's log.
+	spaceReserve = 8 << 20
+	// spacePerVersion is an estimate of the metadata of one version.
+	spacePerVersion = 512
 )
 
-// Check returns an error if a node must not start on the volume. It writes nothing. drives are the directories in
-// which the node stores chunks, and environ is the environment that MinIO had.
-func Check(cfg Config, drives, environ []string) (warnings []string, err error) {
+// Check returns an error if a node must not start on the volume. It writes nothing. environ is the environment that
+// MinIO had.
+func Check(cfg Config, environ []string) (warnings []string, err error) {
 	s, err := loadState(cfg.DataDir)
 	if err != nil || s.Phase != "" || isRetired(cfg.Dir) && !datadir.LacksIdentity(cfg.DataDir) {
 		return nil, err
 	}
 	if isRetired(cfg.Dir) {
 		return nil, fmt.Errorf("the objects of %s were moved to %s, which holds no node now; restore it from a backup, or empty %[1]s to start over", cfg.Dir, cfg.DataDir)
+	}
+	if miniovolume.IsPartlyFreed(cfg.Dir) && datadir.LacksIdentity(cfg.DataDir) {
+		return nil, fmt.Errorf("some objects of %s were moved to %s, which holds no node now; restore it from a backup", cfg.Dir, cfg.DataDir)
 	}
 	if err := refuseRunningMinIO(cfg.Dir); err != nil {
 		return nil, err
@@ -62,61 +67,33 @@ func Check(cfg Config, drives, environ []string) (warnings []string, err error) 
 	if err != nil {
 		return nil, err
 	}
-	free, err := freeSpace(drives)
-	if err != nil {
-		return nil, err
+	space, err := vfs.OS{}.Space(cfg.Dir)
+	if err == nil && space.Free < ampleSpace {
+		err = checkIndexSpace(v, buckets, space.Free-registryReserve(space.Capacity), time.Now().Add(measureTime))
 	}
-	warnings, err = checkSpace(v, buckets, free, time.Now().Add(measureTime))
-	return append(review.Warnings, warnings...), err
+	return review.Warnings, err
 }
 
-// freeSpace adds up the free space of the file systems that hold dirs.
-func freeSpace(dirs []string) (free int64, err error) {
-	counted := map[any]bool{}
-	for _, dir := range dirs {
-		device, err := vfs.Device(dir)
-		if err != nil {
-			return 0, err
-		}
-		space, err := vfs.OS{}.Space(dir)
-		if err != nil {
-			return 0, err
-		}
-		if !counted[device] {
-			counted[device], free = true, free+space.Free
-		}
-	}
-	return free, nil
-}
-
-// checkSpace returns an error if the copy needs more than free bytes, and a warning if it cannot tell by the deadline.
-func checkSpace(v *miniovolume.Volume, buckets []miniovolume.Bucket, free int64, deadline time.Time) (warnings []string, err error) {
+// checkIndexSpace returns an error if the versions that it counts by the deadline need an index of more than free bytes.
+func checkIndexSpace(v *miniovolume.Volume, buckets []miniovolume.Bucket, free int64, deadline time.Time) error {
 	need := int64(spaceReserve)
 	for _, b := range buckets {
 		for o, err := range v.Walk(b.Name, "", "") {
 			if err != nil {
-				return nil, err
+				return err
 			}
-			for _, version := range o.Versions {
-				need += version.Size + spacePerVersion
+			need += int64(len(o.Versions)) * spacePerVersion
+			if time.Now().After(deadline) {
+				break
 			}
-			if !time.Now().After(deadline) {
-				continue
-			}
-			if need > free {
-				return nil, errNoSpace(need, free)
-			}
-			return []string{fmt.Sprintf("the MinIO volume is too large to measure at the start. The copy needs as much space as the objects have uncompressed, "+
-				"and %d MiB are free; the log reports a shortage once the buckets are indexed", free>>20)}, nil
 		}
 	}
 	if need > free {
-		return nil, errNoSpace(need, free)
+		return fmt.Errorf("the index of its objects needs at least %d MiB more free space; "+
+			"enlarge the volume, or migrate to another one (docs/guides/migrate-from-minio.md)", (need-free)>>20+1)
 	}
-	return nil, nil
+	return nil
 }
 
-func errNoSpace(need, free int64) error {
-	return fmt.Errorf("the copy needs at least %d MiB of free space, but only %d MiB are free; "+
-		"enlarge the volume, or migrate to another one (docs/guides/migrate-from-minio.md)", need>>20, free>>20)
-}
+// registryReserve returns the free space below which the registry accepts no new records.
+func registryReserve(capacity int64) int64 { return min(capacity/20, 256<<20) }

@@ -1,30 +1,156 @@
 package takeover
 
 import (
+	"context"
 	"fmt"
-	"slices"
-	"strings"
+	"math"
+	"time"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/admin"
 )
 
-const deletedEarly = "was deleted here before its copy ended"
+// summary is what the status shows of one inventory. It does not change once it is published. Each list has at most
+// maxNamed items.
+type summary struct {
+	bucket   string
+	gone     bool     // the bucket does not exist here
+	basis    progress // of the migration before the survey; zero if the inventory is from an earlier start
+	maxSpace int64    // the most that the copies of one key can get
 
-// deletedFinding describes a bucket whose migration is gone although it was not complete. The registry deletes a
-// migration with its bucket, so nothing says whether clients deleted every version or the migration dropped some.
-func deletedFinding(bucket string) string {
-	return fmt.Sprintf("bucket %q %s, or its migration was canceled. If you do not need its objects, run: partctl migrate free --discard-uncopied. "+
-		"To copy them again, into a new or empty bucket, run: partctl migrate start --from %s --bucket %[1]s", bucket, deletedEarly, admin.TakeoverTarget)
+	pending, findings int64
+	bytes             int64 // of the originals that are or will be copied
+
+	uncopied, conflicts, deleted, tooLarge, leftovers []string
 }
 
-// withDeleted returns the findings of the last verification, with those about deleted buckets replaced by current.
-func withDeleted(verified, current []string) []string {
-	others := slices.DeleteFunc(slices.Clone(verified), func(text string) bool {
-		return strings.HasPrefix(text, "bucket ") && strings.Contains(text, deletedEarly)
-	})
-	all := slices.Concat(current, others)
-	return all[:min(len(all), maxNamed)]
+func (t *Takeover) newSummary(bucket string, gone bool) *summary {
+	available, err := t.space.available(minimumShare)
+	rows, errRows := t.migrations()
+	if err != nil || errRows != nil { // the copy reports both
+		return &summary{bucket: bucket, gone: gone, maxSpace: math.MaxInt64}
+	}
+	if !miniovolume.IsPartlyFreed(t.cfg.Dir) {
+		for _, row := range rows {
+			available += row.Copied.Bytes // their originals can be freed
+		}
+	}
+	return &summary{bucket: bucket, gone: gone, maxSpace: available}
+}
+
+// loadSummary publishes the summary of the inventory from an earlier start, if there is one.
+func (t *Takeover) loadSummary(ctx context.Context, bucket string) error {
+	_, gone, err := t.migrationOf(ctx, bucket)
+	if err != nil {
+		return err
+	}
+	inventory, err := t.openInventory(bucket)
+	if err != nil || !inventory.exists() {
+		return err
+	}
+	defer inventory.close()
+	for result := t.newSummary(bucket, gone); ctx.Err() == nil; {
+		r, err := inventory.next()
+		if err != nil {
+			return err
+		}
+		if r.Key == "" {
+			t.setSummary(result)
+			return nil
+		}
+		result.add(r)
+	}
+	return ctx.Err()
+}
+
+func (t *Takeover) setSummary(s *summary) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.summaries[s.bucket] = s
+}
+
+// summaryOf returns nil until the bucket has been surveyed.
+func (t *Takeover) summaryOf(bucket string) *summary {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.summaries[bucket]
+}
+
+// describes reports whether the summary, which may be nil, still holds for a migration.
+func (s *summary) describes(row metadata.Migration) bool {
+	return s != nil && (s.basis == progressOf(row) || !isOpenMigration(row) && s.pending == 0 && s.findings == 0)
+}
+
+func (s *summary) add(r record) {
+	if r.Leftover != "" {
+		s.leftovers = appendNamed(s.leftovers, fmt.Sprintf("%q has data without xl.meta, as an interrupted upload leaves it. It is no object, and its files are kept", r.Leftover))
+	}
+	need := int64(0)
+	for _, e := range r.Entries {
+		if e.Presence == inVolume && e.Outcome == pending {
+			s.pending++
+			need += spaceFor(e.Original.Size)
+		}
+		if e.Outcome == pending || e.Outcome == copied {
+			s.bytes += e.Original.Size
+		}
+		if e.Presence == removed && e.Outcome == copied {
+			s.deleted = appendNamed(s.deleted, s.name(r.Key, e))
+		}
+		if e.isFinding() {
+			s.addFinding(r.Key, e)
+		}
+	}
+	if need > max(0, s.maxSpace) {
+		s.tooLarge = appendNamed(s.tooLarge, fmt.Sprintf("%q needs %d MiB more free space", s.bucket+"/"+r.Key, (need-s.maxSpace)>>20+1))
+	}
+}
+
+func (s *summary) name(key string, e entry) string {
+	return fmt.Sprintf("%q (version %s)", s.bucket+"/"+key, e.Original.ID)
+}
+
+func (s *summary) addFinding(key string, e entry) {
+	s.findings++
+	switch {
+	case s.gone:
+		s.uncopied = []string{fmt.Sprintf("bucket %q was deleted here before its copy ended, or nothing proves that it was copied (versions: %d)", s.bucket, s.findings)}
+	case e.Conflict != noConflict:
+		s.conflicts = appendNamed(s.conflicts, s.name(key, e)+": "+describeFinding(e))
+	default:
+		s.uncopied = appendNamed(s.uncopied, s.name(key, e)+": "+describeFinding(e))
+	}
+}
+
+func describeFinding(e entry) (text string) {
+	written := e.Original.time().Format(time.RFC3339)
+	switch {
+	case e.Conflict == contentConflict:
+		text = "MinIO wrote it at " + written + ", but here the key is deleted or has other data"
+	case e.Conflict == orderConflict:
+		text = "MinIO wrote it at " + written + ", but here another version is current"
+	case e.Conflict == labelConflict:
+		text = "MinIO has changed its tags or its lock, and they differ here"
+	case e.Outcome == unverified:
+		return e.Reason
+	case e.Outcome == damaged:
+		text = "MinIO's file is intact, but its copy cannot be read"
+	case e.Outcome == dropped:
+		text = "it was given up before it was copied"
+	case e.Original.ETag == miniovolume.UnknownETag:
+		text = "MinIO's metadata cannot be read"
+	default:
+		text = "it is not here, and nothing proves that a client deleted it"
+	}
+	if e.Reason != "" {
+		text += ": " + e.Reason
+	}
+	return text
+}
+
+// appendNamed appends as many texts as maxNamed allows.
+func appendNamed(list []string, texts ...string) []string {
+	return append(list, texts[:min(len(texts), max(0, maxNamed-len(list)))]...)
 }
 
 // lostFindings describes the migrations that are open although MinIO's files are deleted. They come from a backup

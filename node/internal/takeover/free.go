@@ -1,267 +1,264 @@
 package takeover
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"math"
+	"math/rand/v2"
 	"os"
-	"path"
-	"path/filepath"
-	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/partstore/partstore/internal/miniovolume"
-	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/datadir"
 )
 
-// free verifies the copy, and decides that MinIO's files are to be deleted. The next step deletes them.
-func (t *Takeover) free(ctx context.Context, discard bool) error {
-	began := time.Now()
-	if err := t.mayFree(discard); err != nil {
+// parallelReads limits the versions that are verified at the same time.
+const parallelReads = 4
+
+var errMinIORan = errors.New("MinIO ran on the volume during the verification; stop it, and repeat the command")
+
+// freeRun is one attempt to free the volume. It does not outlive the process, so a restart verifies again.
+type freeRun struct {
+	*Takeover
+	admin.FreeRequest
+	id      uint64 // never 0
+	reports int    // how many reports the operator had seen when the run began
+	reads   *semaphore.Weighted
+	deletes bool // delete each key as soon as that is allowed
+
+	// These count the keys of the last pass.
+	freed, kept int64
+}
+
+// mayDelete is the one rule of freeing. An original may go if this run has verified its copy, if this registry once had
+// it and a client has removed it, or if the operator was shown it and agreed.
+func (r *freeRun) mayDelete(e entry) bool {
+	agreed := r.DiscardUncopied && e.Report > 0 && e.Report <= r.reports
+	checked := e.Checked == r.id
+	if e.Conflict != noConflict && !agreed {
+		return false
+	}
+	switch e.Outcome {
+	case settled:
+		return true
+	case copied:
+		return checked
+	case dropped: // the operator gave it up by name
+		return r.DiscardUncopied && checked
+	case absent, unverified:
+		return agreed
+	}
+	return false // the bucket lists the version, and only the original has its data
+}
+
+// endBatch adds the findings of a batch to the next report, and deletes the keys whose originals may all go.
+func (r *freeRun) endBatch(bucket string, batch []*item) error {
+	var proven []*item
+	for _, it := range batch {
+		allowed := true
+		for i := range it.versions {
+			e := &it.after.Entries[i]
+			if e.isFinding() && (e.Report == 0 || e.Report > r.reports) {
+				e.Report = r.reports + 1
+			}
+			allowed = allowed && r.mayDelete(*e)
+		}
+		if !allowed {
+			r.kept++
+		} else if len(it.versions) > 0 {
+			proven = append(proven, it)
+		}
+	}
+	if !r.deletes || len(proven) == 0 {
+		return nil
+	}
+	if r.minioHasRun() {
+		return errMinIORan
+	}
+	if err := r.deleteKeys(bucket, proven); err != nil {
+		return fmt.Errorf("cannot delete MinIO's files: %w", err)
+	}
+	for _, it := range proven {
+		if !it.freed {
+			r.kept++
+		} else if !it.concealed {
+			r.freed++
+		}
+	}
+	return nil
+}
+
+// batchSpace returns the space that the copies of one batch may take. r may be nil.
+func (r *freeRun) batchSpace() int64 {
+	const most = 8 << 30
+	if r == nil || !r.AsCopied {
+		return math.MaxInt64
+	}
+	available, _ := r.space.available(minimumShare) // the copy reports the error
+	return min(max(available/3, 1<<20), most)
+}
+
+func (r *freeRun) pass(ctx context.Context) error {
+	r.freed, r.kept = 0, 0
+	return r.surveyAll(ctx, surveyOptions{run: r})
+}
+
+// free verifies the copy and deletes the objects in the volume. If none is left, the next step cleans up.
+func (t *Takeover) free(ctx context.Context, q admin.FreeRequest) error {
+	r := &freeRun{Takeover: t, FreeRequest: q, id: rand.Uint64() | 1, reports: t.snapshot().Reports, reads: semaphore.NewWeighted(parallelReads)}
+	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	t.log.Info("verifying the copy of the MinIO volume, which reads all data")
-	v, err := t.verify(ctx)
-	if err == nil {
-		err = t.update(func(s *state) { s.Uncopied = v.uncopied })
+	if err := t.beginDeleting(ctx); err != nil {
+		return err
 	}
-	switch {
-	case err != nil:
-	case v.count > 0 && !discard:
-		err = fmt.Errorf("nothing was deleted, because the verification has %d findings; to delete those objects too, add --discard-uncopied", v.count)
-	case t.minioHasRun():
-		err = errors.New("nothing was deleted, because MinIO ran on the volume during the verification; stop it, and repeat the command")
-	default:
-		err = t.mayFree(discard)
+	r.deletes = true
+	err := r.pass(ctx)
+	for err == nil && r.kept > 0 && r.freed > 0 { // the space that one pass has freed lets the next copy more
+		err = r.pass(ctx)
+	}
+	if err == nil && r.kept > 0 {
+		err = r.refuse("MinIO's files are only partly deleted")
 	}
 	if err == nil {
-		err = t.update(func(s *state) {
-			s.Phase, s.Verified, s.FS = phaseDeleting, began, t.volume.Format() == miniovolume.FormatFS
-			s.KeepConfig = s.KeepConfig && !discard
-		})
+		err = t.endMigrations(ctx)
 	}
 	if err != nil {
-		_ = os.Remove(filepath.Join(t.cfg.DataDir, datadir.TakeoverList)) // the next verification replaces it
+		return errors.Join(err, t.backUpAfterFreeing(ctx))
+	}
+	deleted := t.Status().DeletedByMinIO
+	return t.update(func(s *state) { s.Phase, s.DeletedByMinIO = phaseDeleting, deleted })
+}
+
+// prepare returns an error unless the run may begin to delete. Without AsCopied, that needs a proof for every key.
+func (r *freeRun) prepare(ctx context.Context) error {
+	r.cfg.RaiseVersion(ctx)
+	if err := r.registry.Require(metadata.Version10); err != nil {
 		return err
 	}
-	tick.Wake(t.wake)
+	if err := errors.Join(r.finishDeletion(), r.startNewBuckets(ctx), r.CopySettings(ctx)); err != nil {
+		return err
+	}
+	if err := r.mayFree(r.FreeRequest); err != nil {
+		return err
+	}
+	if r.AsCopied {
+		if err := r.surveyAll(ctx, surveyOptions{}); err != nil {
+			return err
+		}
+		return errors.Join(r.refuseConflicts(), r.refuseSmallVolume())
+	}
+	r.log.Info("verifying the copy of the MinIO volume, which reads all data")
+	if err := r.pass(ctx); err != nil || r.kept == 0 {
+		return err
+	}
+	return r.refuse("nothing was deleted")
+}
+
+// refuse ends a run whose last pass has kept keys. Its findings are the next report.
+func (r *freeRun) refuse(what string) error {
+	if err := r.update(func(s *state) { s.ReportUnseen = true }); err != nil {
+		return err
+	}
+	s := r.Status()
+	err := fmt.Errorf("%s, because some keys have no verified copy (keys: %d, findings: %d, versions left to copy: %d)", what, r.kept, s.Findings, s.Left.Versions)
+	if r.DiscardUncopied && s.Findings > 0 {
+		return fmt.Errorf("%w. --discard-uncopied covers only what an earlier run has listed, and never an intact original whose copy is damaged", err)
+	}
+	return err
+}
+
+func (t *Takeover) refuseConflicts() error {
+	if len(t.Status().Conflicts) > 0 {
+		return errors.New(`nothing was deleted, because both sides have changed some keys; choose with "partctl migrate resolve"`)
+	}
+	return nil
+}
+
+// refuseSmallVolume returns an error if the copies would not fit even without MinIO's files, which can be compressed.
+func (t *Takeover) refuseSmallVolume() error {
+	space, err := measureDrives(t.cfg.Drives())
+	if err != nil || miniovolume.IsPartlyFreed(t.cfg.Dir) {
+		return err
+	}
+	need := int64(0)
+	for _, bucket := range t.bucketNames() {
+		if s := t.summaryOf(bucket); s != nil {
+			need += s.bytes
+		}
+	}
+	if usable := space.capacity - space.reserve - minimumShare(space.capacity); need > usable {
+		return fmt.Errorf("nothing was deleted, because the objects have %d MiB uncompressed, and the volume can hold %d MiB; enlarge it", need>>20, usable>>20)
+	}
 	return nil
 }
 
 // mayFree returns an error if a verification would be pointless.
-func (t *Takeover) mayFree(discard bool) error {
+func (t *Takeover) mayFree(q admin.FreeRequest) error {
 	rows, err := t.migrations()
 	if err = errors.Join(err, refuseRunningMinIO(t.cfg.Dir)); err != nil {
 		return err
 	}
-	if changes := t.snapshot().Changes; len(changes) > 0 && !discard {
+	if changes := t.snapshot().Changes; len(changes) > 0 {
 		return fmt.Errorf("MinIO has changed the volume (%s); take the changes over with \"partctl migrate resync\"", changes[0])
 	}
 	for _, name := range sortedKeys(rows) {
-		if rows[name].State != metadata.MigrationFinished {
+		switch row := rows[name]; {
+		case isIndexing(row):
+			return fmt.Errorf("bucket %q is still being indexed; see \"partctl migrate volume\"", name)
+		case q.AsCopied, row.Left.Versions == 0:
+		case waitsForSpace(row):
+			return errors.New(admin.DescribeTakeover(admin.TakeoverPaused))
+		default:
 			return fmt.Errorf("the migration of bucket %q has not ended; see \"partctl migrate status --bucket %[1]s\"", name)
 		}
 	}
 	return nil
 }
 
-// retiredFormat replaces MinIO's format.json. MinIO does not know the format, and refuses to start with its name.
-const retiredFormat = `{"version":"1","format":"moved-to-partstore","note":"The objects are now in ../` + datadir.VolumeDataDir + `, which only Partstore can read."}` + "\n"
-
-// retire replaces MinIO's format.json. It writes the new file outside MinIO's system folder, because after a crash
-// a temporary file in that folder would look like a run of MinIO.
-func retire(dir string) error {
-	const staged = ".partstore-format.json"
-	if err := datadir.SaveNote(dir, staged, retiredFormat); err != nil {
-		return err
+// beginDeleting backs up the registry, and ends the way back to MinIO.
+func (t *Takeover) beginDeleting(ctx context.Context) error {
+	if err := t.backUp(ctx); err != nil {
+		return fmt.Errorf("nothing was deleted, because the registry cannot be backed up: %w", err)
 	}
-	if err := os.Rename(filepath.Join(dir, staged), systemPath(dir, "format.json")); err != nil {
-		return err
+	if t.minioHasRun() {
+		return errMinIORan
 	}
-	return vfs.OS{}.SyncDir(systemPath(dir))
-}
-
-func isRetired(dir string) bool {
-	text, _ := os.ReadFile(systemPath(dir, "format.json")) // opening the volume reports the error
-	return string(text) == retiredFormat
-}
-
-// deleteFiles deletes the objects in datadir.TakeoverList, and then MinIO's own files.
-func (t *Takeover) deleteFiles(ctx context.Context) error {
-	s := t.snapshot()
-	listPath := filepath.Join(t.cfg.DataDir, datadir.TakeoverList)
-	_, errList := os.Stat(listPath) // a backup does not have the list
-	if !isRetired(t.cfg.Dir) {
-		if activity(t.cfg.Dir) != s.Activity || errList != nil {
-			return t.restartFree()
-		}
-		if err := retire(t.cfg.Dir); err != nil {
-			return fmt.Errorf("cannot change MinIO's files; check their owner: %w", err)
-		}
-	}
-	t.closeVolume()
-	root, err := os.OpenRoot(t.cfg.Dir)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }() // a directory has nothing to flush
-	if errList == nil {
-		err = deleteListed(ctx, root, listPath, s)
-	}
-	if err == nil {
-		err = deleteSystemFiles(root, s.KeepConfig)
-	}
-	if err != nil {
-		return fmt.Errorf("cannot delete MinIO's files: %w", err)
-	}
-	return t.endFree(ctx, root)
-}
-
-// restartFree takes back the decision to delete, because the volume may have changed before the first deletion.
-func (t *Takeover) restartFree() error {
-	err := t.update(func(s *state) {
-		s.Phase, s.Refusal = "", "nothing was deleted, because the volume may have changed after the verification; repeat the command"
-	})
-	tick.Wake(t.wake)
-	return err
-}
-
-func deleteListed(ctx context.Context, root *os.Root, listPath string, s state) error {
-	f, err := os.Open(listPath)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		name, err := strconv.Unquote(lines.Text())
-		switch {
-		case err != nil:
-		case strings.Index(name, "/") == len(name)-1: // the end of a bucket
-			removeEmptyFolders(root, path.Clean(name))
-		case s.FS:
-			err = deleteFSObject(root, name, s.Verified)
-		default:
-			err = deleteXLObject(root, name)
-		}
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return err
-		}
-	}
-	return lines.Err()
-}
-
-// deleteFSObject deletes the plain file of an object, unless it has changed since the verification.
-func deleteFSObject(root *os.Root, name string, verified time.Time) error {
-	info, err := root.Lstat(name)
-	if err == nil && info.Mode().IsRegular() && info.ModTime().Before(verified) {
-		err = root.Remove(name)
-	}
-	return ignoreMissing(err)
-}
-
-var (
-	dataFolder = regexp.MustCompile(`^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|legacy)$`)
-	partFile   = regexp.MustCompile(`^part\.[0-9]+$`)
-)
-
-// deleteXLObject deletes the part files and the metadata of an object. Its folder can also hold other objects.
-func deleteXLObject(root *os.Root, name string) error {
-	if prefix, ok := strings.CutSuffix(name, "/"); ok {
-		name = prefix + "__XLDIR__"
-	}
-	entries, err := fs.ReadDir(root.FS(), name)
-	if err != nil {
-		return nil //nolint:nilerr // it is already deleted, or it stays and is reported as kept
-	}
-	for _, e := range entries {
-		entry := path.Join(name, e.Name())
-		switch {
-		case e.Type().IsRegular() && e.Name() == "xl.meta":
-			err = errors.Join(err, root.Remove(entry))
-		case e.IsDir() && dataFolder.MatchString(e.Name()):
-			files, errDir := fs.ReadDir(root.FS(), entry)
-			err = errors.Join(err, errDir)
-			for _, f := range files {
-				if f.Type().IsRegular() && partFile.MatchString(f.Name()) {
-					err = errors.Join(err, root.Remove(path.Join(entry, f.Name())))
-				}
-			}
-		}
-	}
-	return err
-}
-
-// removeEmptyFolders removes dir and the folders below it, as far as they contain no files.
-func removeEmptyFolders(root *os.Root, dir string) {
-	if info, err := root.Lstat(dir); err != nil || !info.IsDir() {
-		return
-	}
-	entries, _ := fs.ReadDir(root.FS(), dir) // what stays is reported as kept
-	for _, e := range entries {
-		if e.IsDir() {
-			removeEmptyFolders(root, path.Join(dir, e.Name()))
-		}
-	}
-	_ = root.Remove(dir) // fails unless it is empty
-}
-
-// deleteSystemFiles deletes MinIO's bucket settings, unfinished uploads, temporary files and configuration.
-func deleteSystemFiles(root *os.Root, keepConfig bool) (err error) {
-	names := []string{"buckets", "multipart", "tmp", "tmp-old", "pool.bin", "rebalance.bin"}
-	if !keepConfig {
-		names = append(names, "config", "backend-encrypted")
-	}
-	for _, name := range names {
-		err = errors.Join(err, root.RemoveAll(path.Join(miniovolume.SystemBucket, name)))
-	}
-	return err
-}
-
-// endFree records what is left in the volume, and removes what only the takeover needed.
-func (t *Takeover) endFree(ctx context.Context, root *os.Root) error {
-	var kept []string
-	err := fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
-		switch {
-		case len(kept) == maxNamed:
-			return fs.SkipAll
-		case name == datadir.VolumeDataDir:
-			return fs.SkipDir
-		case name == miniovolume.SystemBucket+"/config":
-			kept = append(kept, name+" (it has the identities that were not imported)")
-			return fs.SkipDir
-		case name == miniovolume.SystemBucket+"/format.json", vfs.IsSystemEntry(name), datadir.IsTracePath(filepath.Join(t.cfg.Dir, name), filepath.Join(t.cfg.Dir, datadir.VolumeDataDir)):
-		case err != nil || !e.IsDir():
-			kept = append(kept, name)
-		}
-		return nil
-	})
-	if err == nil {
-		err = t.registry.DeleteTarget(ctx, admin.TakeoverTarget)
-	}
-	if err != nil && !errors.Is(err, metadata.ErrTargetNotFound) {
-		return err
-	}
-	if err := datadir.MarkVolumeFreed(t.cfg.DataDir); err != nil {
-		return err
-	}
-	if err := ignoreMissing(os.Remove(filepath.Join(t.cfg.DataDir, datadir.TakeoverList))); err != nil {
-		return err
-	}
-	return t.update(func(s *state) { s.Phase, s.Kept, s.Buckets, s.Imported, s.Changes = phaseFreed, kept, nil, nil, nil })
-}
-
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
+	if miniovolume.IsPartlyFreed(t.cfg.Dir) {
 		return nil
 	}
-	return err
+	format, err := os.ReadFile(systemPath(t.cfg.Dir, "format.json"))
+	if err == nil {
+		err = markPartlyFreed(t.cfg.Dir, format)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot change MinIO's files; check their owner: %w", err)
+	}
+	t.log.Warn("deleting MinIO's files; MinIO no longer starts on the volume")
+	return t.update(func(s *state) { s.Activity = activity(t.cfg.Dir) })
+}
+
+func (t *Takeover) backUp(ctx context.Context) error {
+	if t.cfg.BackUp == nil {
+		return t.warn(`the registry is not backed up, because backup_dir is off; run "partctl registry backup" after freeing`)
+	}
+	file, err := t.cfg.BackUp(ctx)
+	if err != nil {
+		return err
+	}
+	return t.update(func(s *state) { s.Backup = file })
+}
+
+// backUpAfterFreeing only warns of a failure, because the deletion cannot be undone.
+func (t *Takeover) backUpAfterFreeing(ctx context.Context) error {
+	err := t.backUp(ctx)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(t.update(func(s *state) { s.Backup = "" }),
+		t.warn(`the registry backup after freeing failed at %s; run "partctl registry backup" now: %v`, time.Now().Format(time.RFC3339), err))
 }

@@ -48,9 +48,6 @@ func (files identities) digest() string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// importFirstIdentities must precede the first migration, because a migration is the sign of an earlier import.
-func (t *Takeover) importFirstIdentities(ctx context.Context) error { return t.catchUpIdentities(ctx) }
-
 // catchUpIdentities merges MinIO's users, groups, policies and keys with those here.
 func (t *Takeover) catchUpIdentities(ctx context.Context) error {
 	topology, err := t.registry.Topology(ctx)
@@ -148,7 +145,6 @@ func (t *Takeover) recordImport(files identities, plan minioiam.Plan) error {
 	return t.update(func(s *state) {
 		s.Identities, s.Imported = files.digest(), imported
 		s.IdentityRecord, s.MergeBegun = &plan.Done, false
-		s.KeepConfig = len(skipped) > 0
 		warnings := append(slices.DeleteFunc(slices.Clone(s.Warnings), minioiam.IsNotImported), skipped...)
 		s.Warnings = warnings[:min(len(warnings), maxNamed)]
 	})

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"time"
 
 	"github.com/partstore/partstore/internal/miniovolume"
@@ -14,36 +16,55 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-const startRetry = 50 * time.Millisecond
+// The pauses between two tries to start.
+const (
+	startRetry   = 50 * time.Millisecond // while the registry is unavailable
+	blockedRetry = 2 * time.Second       // while it is full, or an operator holds the upgrade
+)
 
-// Start imports the identities and starts the migrations, as far as earlier starts have not. The node must not serve
-// clients unless it succeeds. It waits while the registry is unavailable.
+// Start imports the identities, starts the migrations, and takes over what MinIO has changed since the last start. The
+// node must not serve clients unless it succeeds. It waits while the registry does not accept the changes.
 func (t *Takeover) Start(ctx context.Context) error {
 	s, err := loadState(t.cfg.DataDir)
 	if err != nil {
 		return err
 	}
-	if s.Phase == "" && isRetired(t.cfg.Dir) { // the state is from a backup that was made before the volume was freed
-		s.Phase = phaseFreed
-	}
 	t.mu.Lock()
 	t.state = s
 	t.mu.Unlock()
-	if s.Phase != phaseFreed && !isRetired(t.cfg.Dir) {
-		if t.volume, err = miniovolume.Open(t.cfg.Dir, t.cfg.Keys); err != nil {
-			return err
+	if err := t.resumePhase(); err != nil {
+		return err
+	}
+	if t.snapshot().Phase == "" {
+		err = t.startOnVolume(ctx)
+	} else {
+		err = t.noteRestore(ctx)
+	}
+	t.started.Store(err == nil)
+	return err
+}
+
+func (t *Takeover) startOnVolume(ctx context.Context) (err error) {
+	if t.volume, err = miniovolume.Open(t.cfg.Dir, t.cfg.Keys); err != nil {
+		return err
+	}
+	for err = t.start(ctx); isTemporary(err) && ctx.Err() == nil; err = t.start(ctx) {
+		pause := startRetry
+		if errors.Is(err, metadata.ErrNotYet) || errors.Is(err, metadata.ErrFull) {
+			t.setProblem(fmt.Errorf("clients are not served until MinIO's changes are taken over: %w", err))
+			t.logProgress(ctx)
+			pause = blockedRetry
 		}
-		for err = t.start(ctx); errors.Is(err, metadata.ErrUnavailable) && tick.Sleep(ctx, startRetry) == nil; {
-			err = t.start(ctx)
-		}
-		if err != nil {
-			t.closeVolume()
-			return err
-		}
+		_ = tick.Sleep(ctx, pause) // the loop checks ctx
+	}
+	if t.setProblem(err); err != nil {
+		t.closeVolume()
+		return err
+	}
+	if !miniovolume.IsPartlyFreed(t.cfg.Dir) {
 		t.log.Info("running on a MinIO volume. MinIO's files are not changed, so you can go back to the old image until you run "+
 			"\"partctl migrate free\". MinIO will not see what clients have written or deleted here", "volume", t.cfg.Dir)
 	}
-	t.started.Store(true)
 	return nil
 }
 
@@ -52,20 +73,32 @@ func (t *Takeover) start(ctx context.Context) error {
 	if topology, err := t.registry.Topology(ctx); err != nil || len(topology.Groups) == 0 {
 		return cmp.Or(err, metadata.ErrUnavailable)
 	}
+	if err := t.noteRestore(ctx); err != nil {
+		return err
+	}
 	if t.snapshot().Started.IsZero() {
-		if err := t.update(func(s *state) { s.Started, s.Activity = time.Now(), activity(t.cfg.Dir) }); err != nil {
+		if err := t.update(func(s *state) { s.Started = time.Now() }); err != nil {
 			return err
 		}
 	}
 	if err := t.ensureTarget(ctx); err != nil {
 		return fmt.Errorf("add the target %s: %w", admin.TakeoverTarget, err)
 	}
-	if t.snapshot().Identities == "" {
-		if err := t.importFirstIdentities(ctx); err != nil {
+	if t.snapshot().Identities == "" { // this precedes the first migration, because a migration is the sign of an earlier import
+		if err := t.catchUpIdentities(ctx); err != nil {
 			return fmt.Errorf("import MinIO's users: %w", err)
 		}
 	}
-	return t.startNewBuckets(ctx)
+	if s := t.snapshot(); t.minioHasRun() || len(s.Changes) > 0 {
+		if len(s.Buckets) > 0 && t.Status().Problem == "" {
+			t.log.Warn("MinIO has run on the volume, or the registry was restored; comparing the two before clients are served")
+		}
+		return t.catchUp(ctx, surveyOptions{})
+	}
+	if err := t.startNewBuckets(ctx); err != nil {
+		return err
+	}
+	return t.catchUpAccess(ctx)
 }
 
 // ensureTarget also follows a volume that is mounted at another path than before.
@@ -87,6 +120,12 @@ func (t *Takeover) startNewBuckets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	t.mu.Lock()
+	t.inVolume = nil
+	for _, b := range buckets {
+		t.inVolume = append(t.inVolume, b.Name)
+	}
+	t.mu.Unlock()
 	known, started := t.snapshot().Buckets, map[string]bucketState{}
 	for _, b := range buckets {
 		if _, ok := known[b.Name]; ok {
@@ -94,10 +133,13 @@ func (t *Takeover) startNewBuckets(ctx context.Context) error {
 		}
 		err := t.startBucket(ctx, b)
 		switch {
+		case errors.Is(err, metadata.ErrBucketNotEmpty):
+			started[b.Name] = bucketState{Settings: digestSettings(b)}
+			err = t.startMerge(b.Name)
 		case err == nil:
 			started[b.Name] = bucketState{Settings: digestSettings(b), Pending: quotaOf(b) > 0 || len(notificationRules(b)) > 0}
 			continue
-		case len(known) > 0 && !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil:
+		case len(known) > 0 && !isTemporary(err) && ctx.Err() == nil:
 			// The bucket appeared after the first start. It must not take the node's other buckets out of service.
 			err = t.warn("bucket %q is new in the MinIO volume, and cannot be copied: %v", b.Name, err)
 		}
@@ -106,6 +148,33 @@ func (t *Takeover) startNewBuckets(ctx context.Context) error {
 		}
 	}
 	return t.updateBuckets(started)
+}
+
+// startMerge prepares a bucket that both sides have created. Its empty inventory makes every original a new one.
+func (t *Takeover) startMerge(bucket string) error {
+	if _, err := os.Stat(t.inventoryPath(bucket)); errors.Is(err, fs.ErrNotExist) {
+		if err := t.writeInventory(bucket, func(func(record) error) error { return nil }); err != nil {
+			return err
+		}
+	}
+	return t.warn("bucket %q was created both here and in MinIO; compare its policy and other settings yourself", bucket)
+}
+
+// restartMissingBuckets makes the next catch-up copy the buckets that do not exist here and have findings.
+func (t *Takeover) restartMissingBuckets(ctx context.Context) error {
+	for _, name := range t.bucketNames() {
+		if s := t.summaryOf(name); s == nil || s.findings == 0 {
+			continue
+		}
+		_, gone, err := t.migrationOf(ctx, name)
+		if err == nil && gone {
+			err = t.update(func(s *state) { delete(s.Buckets, name) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *Takeover) startBucket(ctx context.Context, b miniovolume.Bucket) error {

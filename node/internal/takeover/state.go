@@ -16,15 +16,8 @@ import (
 
 // The values of state.Phase after the copy. They are stored.
 const (
-	phaseDeleting = "deleting" // the verification has passed, and datadir.TakeoverList names the objects to delete
+	phaseDeleting = "deleting" // no object is left, and MinIO's other files are being deleted
 	phaseFreed    = "freed"
-)
-
-// The values of state.Request. They are stored.
-const (
-	requestResync  = "resync"
-	requestFree    = "free"
-	requestDiscard = "free-and-discard"
 )
 
 // maxNamed limits each list of names in the state.
@@ -33,6 +26,7 @@ const maxNamed = 1000
 // state is the content of datadir.TakeoverNote.
 type state struct {
 	Started  time.Time              `json:"started"`
+	Cluster  string                 `json:"cluster,omitempty"` // the ID of the registry that the state describes; release 0.5 has none
 	Phase    string                 `json:"phase,omitempty"`
 	Activity string                 `json:"activity"` // the result of activity when MinIO's changes were last looked for
 	Buckets  map[string]bucketState `json:"buckets"`  // those that have or had a migration
@@ -42,27 +36,27 @@ type state struct {
 	Changes  []string `json:"changes,omitempty"` // what MinIO has changed, and a resync has not handled yet
 	Warnings []string `json:"warnings,omitempty"`
 
-	Request  string    `json:"request,omitempty"`
-	Refusal  string    `json:"refusal,omitempty"`  // why the last request failed
-	Uncopied []string  `json:"uncopied,omitempty"` // what the last verification found
-	Verified time.Time `json:"verified,omitzero"`  // when the last successful verification began
-	FS       bool      `json:"fs,omitempty"`       // the verified volume was in FS mode
-	Kept     []string  `json:"kept,omitempty"`     // what was left in the volume when it was freed
+	request
+	Refusal string `json:"refusal,omitempty"` // why the last request failed
+
+	// A report is the findings of a free run that refused. Reports counts those that an operator has seen, and
+	// ReportUnseen says that another is complete.
+	Reports      int  `json:"reports,omitempty"`
+	ReportUnseen bool `json:"report_unseen,omitempty"`
+
+	FS     bool   `json:"fs,omitempty"`     // release 0.5 has retired a volume in FS mode
+	Backup string `json:"backup,omitempty"` // the last registry backup that a free run made
+
+	// These are set when the volume is freed.
+	Kept           []string `json:"kept,omitempty"`
+	DeletedByMinIO []string `json:"deleted_by_minio,omitempty"`
 }
 
 // bucketState describes a bucket of the volume as its migration knows it.
 type bucketState struct {
-	Settings string `json:"settings"`           // a digest
-	Contents string `json:"contents,omitempty"` // a digest of all versions; "" until it is computed
-	Versions int64  `json:"versions"`           // the number of versions and delete markers in Contents
-	Pending  bool   `json:"pending,omitempty"`  // its quota and notification rules are still to be copied
-
-	// Complete says that a comparison has accounted for every version in Contents: it was copied, or a client has
-	// overwritten or deleted it here. The registry forgets those changes when a migration ends.
-	Complete bool `json:"complete,omitempty"`
-	// Accounted is a time before which every version of the volume has been accounted for. It is zero if there is
-	// no such time.
-	Accounted time.Time `json:"accounted,omitzero"`
+	Settings string `json:"settings"`          // a digest
+	Pending  bool   `json:"pending,omitempty"` // its quota and notification rules are still to be copied
+	Deleted  bool   `json:"deleted,omitempty"` // its migration is gone, as happens when a client deletes the bucket
 }
 
 // loadState returns the zero state before the first start.

@@ -3,14 +3,34 @@ package takeover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/calls"
 )
+
+// Show is Status for an operator, who has then seen the findings of the last free run.
+func (t *Takeover) Show() (admin.Takeover, error) {
+	status := t.Status()
+	if status.State == admin.TakeoverCopying || status.State == admin.TakeoverChecking {
+		tick.Wake(t.wake) // Run may not have noticed yet
+	}
+	listsAll := !slices.ContainsFunc(t.bucketNames(), func(name string) bool { return t.summaryOf(name) == nil })
+	if status.Refusal == "" || !listsAll || !t.snapshot().ReportUnseen {
+		return status, nil
+	}
+	err := t.update(func(s *state) {
+		if s.ReportUnseen && s.Request == "" {
+			s.Reports++
+			s.ReportUnseen = false
+		}
+	})
+	return t.Status(), err
+}
 
 // Status returns the state of the takeover, from the local copy of the registry.
 func (t *Takeover) Status() admin.Takeover {
@@ -20,26 +40,31 @@ func (t *Takeover) Status() admin.Takeover {
 	s, problem, verified := t.state, t.problem, t.verified
 	t.mu.Unlock()
 	status := admin.Takeover{
-		Dir: t.cfg.Dir, Problem: problem, Refusal: s.Refusal, Verified: verified,
-		Changes: s.Changes, Warnings: s.Warnings, Uncopied: s.Uncopied, Kept: s.Kept, LostAccess: s.LostAccess,
+		Dir: t.cfg.Dir, Problem: problem, Refusal: s.Refusal, Verified: verified, Backup: s.Backup,
+		Changes: s.Changes, Warnings: slices.Clip(s.Warnings), Kept: s.Kept, LostAccess: s.LostAccess,
+		PartlyFreed: miniovolume.IsPartlyFreed(t.cfg.Dir),
 	}
-	copyState := t.describeBuckets(&status, s)
-	switch {
-	case !started:
-		status.State = admin.TakeoverCopying
-	case s.Phase == phaseFreed:
-		status.State = admin.TakeoverFreed
-		if rows, err := t.migrations(); err != nil {
-			status.Problem = err.Error()
-		} else if lost := lostFindings(rows); len(lost) > 0 {
-			status.State, status.Uncopied, status.Incomplete = admin.TakeoverIncomplete, lost, nil
+	rows, err := t.migrations()
+	if err != nil {
+		status.Problem = err.Error()
+	}
+	if s.Phase == phaseFreed {
+		status.State, status.DeletedByMinIO = admin.TakeoverFreed, s.DeletedByMinIO
+		if status.Uncopied = lostFindings(rows); len(status.Uncopied) > 0 {
+			status.State = admin.TakeoverIncomplete
 		}
-	case s.Phase == phaseDeleting:
-		status.State = admin.TakeoverFreeing
-	case s.Request == requestResync:
+		return status
+	}
+	copyState := t.describeBuckets(&status, rows)
+	switch {
+	case !started && len(s.Buckets) > 0 && s.isOutdated(t.cfg.Dir), s.Request == requestResync:
 		status.State = admin.TakeoverResyncing
+	case s.Phase == phaseDeleting, s.Request != "" && status.PartlyFreed:
+		status.State, status.TooLarge = admin.TakeoverFreeing, nil
 	case s.Request != "":
 		status.State = admin.TakeoverVerifying
+	case !started, err != nil:
+		status.State = admin.TakeoverCopying
 	case s.isOutdated(t.cfg.Dir):
 		status.State = admin.TakeoverChecking
 	case len(s.Changes) > 0:
@@ -50,87 +75,72 @@ func (t *Takeover) Status() admin.Takeover {
 	return status
 }
 
-// describeBuckets adds up the migrations, and returns the state of the copy.
-func (t *Takeover) describeBuckets(status *admin.Takeover, s state) string {
-	rows, err := t.migrations()
-	copying := err != nil
-	var deleted []string
-	for _, name := range sortedKeys(s.Buckets) {
-		b := s.Buckets[name]
-		row, exists := rows[name]
+// describeBuckets adds up the migrations and the inventories, and returns the state of the copy.
+func (t *Takeover) describeBuckets(status *admin.Takeover, rows map[string]metadata.Migration) string {
+	states := map[string]int{}
+	for _, name := range t.bucketNames() {
+		row, s := rows[name], t.summaryOf(name)
 		status.Buckets++
 		status.Failed += row.Failed
 		status.Total = admin.Volume{Versions: status.Total.Versions + row.Total.Versions, Bytes: status.Total.Bytes + row.Total.Bytes}
 		status.Left = admin.Volume{Versions: status.Left.Versions + row.Left.Versions, Bytes: status.Left.Bytes + row.Left.Bytes}
-		stuck := row.State == metadata.MigrationCopying && row.Left.Versions == row.Failed && (row.Failed > 0 || row.Dropped.Versions > 0 || row.Differences > 0)
-		switch {
-		case b.Complete && (!exists || isClean(row)), !exists && b.Contents != "" && b.Versions == 0:
-			status.Finished++
-		case !exists:
-			status.Incomplete, deleted = append(status.Incomplete, name), append(deleted, deletedFinding(name))
-		case stuck, row.Paused && (row.State != metadata.MigrationCopying || row.Left.Versions > 0), row.State == metadata.MigrationFinished && !isClean(row):
-			status.Incomplete = append(status.Incomplete, name)
-		default:
-			copying = true
+		if isIndexing(row) && row.Error != "" && status.Problem == "" {
+			status.Problem = fmt.Sprintf("bucket %q cannot be indexed: %s", name, row.Error)
+		}
+		if s != nil {
+			s.describe(status, row)
+		}
+		state := stateOfBucket(row, s)
+		if states[state]++; state == admin.TakeoverIncomplete {
+			status.Incomplete = appendNamed(status.Incomplete, name)
 		}
 	}
-	if err == nil && s.Phase == "" {
-		status.Uncopied = withDeleted(s.Uncopied, deleted)
+	status.Finished = states[admin.TakeoverCopied]
+	if available, err := t.space.available(clientShare); err == nil && status.Left.Versions > status.Failed {
+		status.SpaceMissing = max(0, status.Left.Versions*spaceFor(status.Left.Bytes/status.Left.Versions)-available)
 	}
-	switch {
-	case copying:
+	if status.SpaceMissing == 0 {
+		status.TooLarge = nil
+	}
+	switch paused := states[admin.TakeoverPaused] > 0; {
+	case states[admin.TakeoverCopying] > 0, paused && status.SpaceMissing == 0:
 		return admin.TakeoverCopying
-	case len(status.Incomplete) > 0 || len(status.Uncopied) > 0:
+	case paused:
+		return admin.TakeoverPaused
+	case len(status.Incomplete) > 0:
 		return admin.TakeoverIncomplete
 	}
 	return admin.TakeoverCopied
 }
 
-// Free starts to verify the copy and to delete MinIO's files.
-func (t *Takeover) Free(discard bool) error {
-	request := requestFree
-	if discard {
-		request = requestDiscard
+// stateOfBucket returns the state that the takeover would have with only this bucket. s may be nil.
+func stateOfBucket(row metadata.Migration, s *summary) string {
+	switch {
+	case row.Paused && (isIndexing(row) || isCopying(row)):
+		return admin.TakeoverIncomplete
+	case waitsForSpace(row) && s != nil:
+		return admin.TakeoverPaused
+	case isIndexing(row), isCopying(row), !s.describes(row):
+		return admin.TakeoverCopying
+	case s.findings > 0, row.Failed > 0, isOpenMigration(row) && row.Dropped.Versions > 0:
+		return admin.TakeoverIncomplete
+	case isOpenMigration(row), s.pending > 0:
+		return admin.TakeoverCopying
 	}
-	if t.Started() && t.snapshot().Phase == "" {
-		if err := t.mayFree(discard); err != nil {
-			return fmt.Errorf("%w: %w", admin.ErrRefused, err)
-		}
-	}
-	return t.request(request)
+	return admin.TakeoverCopied
 }
 
-// Resync starts to take over what MinIO has changed.
-func (t *Takeover) Resync() error {
-	if t.snapshot().Phase != "" {
-		return fmt.Errorf("%w: MinIO's files have been deleted", admin.ErrRefused)
+func (s *summary) describe(status *admin.Takeover, row metadata.Migration) {
+	status.Findings += s.findings
+	status.Uncopied = appendNamed(status.Uncopied, s.uncopied...)
+	status.Conflicts = appendNamed(status.Conflicts, s.conflicts...)
+	status.DeletedByMinIO = appendNamed(status.DeletedByMinIO, s.deleted...)
+	status.Warnings = appendNamed(status.Warnings, s.leftovers...)
+	if isCopying(row) {
+		status.TooLarge = appendNamed(status.TooLarge, s.tooLarge...)
 	}
-	return t.request(requestResync)
 }
 
-func (t *Takeover) request(request string) (refused error) {
-	if !t.Started() {
-		return calls.ErrStarting
-	}
-	err := t.update(func(s *state) {
-		switch {
-		case s.Phase != "", s.Request == request:
-		case s.Request != "":
-			refused = fmt.Errorf("%w: the request %q is still running; see \"partctl migrate volume\"", admin.ErrRefused, s.Request)
-		default:
-			s.Request, s.Refusal, s.Uncopied = request, "", nil
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			t.verified, t.problem = admin.Volume{}, ""
-		}
-	})
-	if tick.Wake(t.wake); err != nil {
-		return err
-	}
-	return refused
-}
-
-// signal makes Run take its next step at once.
 const (
 	progressInterval = 30 * time.Second
 	maxLogged        = 20 // failures or differences of one bucket
@@ -151,7 +161,7 @@ func (t *Takeover) logProgress(ctx context.Context) admin.Takeover {
 	}
 	t.reported = report{s.State, s.Problem, time.Now(), s.Failed}
 	attrs := []any{"buckets", s.Buckets, "finished_buckets", s.Finished, "versions", s.Total.Versions, "versions_left", s.Left.Versions, "bytes_left", s.Left.Bytes}
-	for name, list := range map[string][]string{"changes": s.Changes, "incomplete_buckets": s.Incomplete, "kept": s.Kept} {
+	for name, list := range map[string][]string{"changes": s.Changes, "incomplete_buckets": s.Incomplete, "conflicts": s.Conflicts, "kept": s.Kept} {
 		if len(list) > 0 {
 			attrs = append(attrs, name, strings.Join(list[:min(len(list), maxLogged)], "; "))
 		}
@@ -167,8 +177,8 @@ func (t *Takeover) logProgress(ctx context.Context) admin.Takeover {
 	if s.Failed != last.failed {
 		t.logFailures(ctx)
 	}
-	if free, err := freeSpace([]string{t.cfg.DataDir}); err == nil && s.Left.Bytes > free {
-		t.log.Warn("the rest of the copy is larger than the free space of the volume; enlarge it, or add a drive", "bytes_left", s.Left.Bytes, "bytes_free", free)
+	if s.SpaceMissing > 0 && s.State == admin.TakeoverCopying {
+		t.log.Warn(`the rest of the copy does not fit, so it will pause; see "partctl migrate volume"`, "bytes_missing", s.SpaceMissing)
 	}
 	return s
 }

@@ -3,10 +3,12 @@
 //
 // Invariants:
 //
-//   - No client is served before the identities are imported and every bucket of the volume has a migration.
+//   - No client is served before the identities are imported, every bucket of the volume has a migration, and what
+//     MinIO has changed since the last start is taken over.
 //   - An identity or bucket is created from the volume at most once, so one that was deleted here stays deleted.
-//   - MinIO's files do not change until an operator asks to free them and the verification has passed.
-//   - Only the files of verified objects are deleted, unless the operator chooses to discard the others.
+//   - MinIO's files do not change until an operator asks to free them.
+//   - An original is deleted only if this run has verified its copy, or this registry once had it, or the operator was
+//     shown it and agreed. See DESIGN.md.
 //   - Before the first file is deleted, the volume is changed so that MinIO refuses to start on it.
 //   - Every step can be repeated after a crash.
 package takeover
@@ -16,6 +18,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,9 +37,16 @@ type Config struct {
 	Keys    miniovolume.Keys
 	Logger  *slog.Logger
 
-	// Manager gives access to the node's registry and services. Check needs neither field.
+	// Drives returns the directories in which the node stores chunks.
+	Drives func() []string
+
+	// Check needs none of the following fields. Manager gives access to the node's registry and services.
 	Manager       *manage.Operator
 	Notifications *notify.Service
+	// RaiseVersion raises the cluster version now, unless an operator holds the upgrade.
+	RaiseVersion func(context.Context)
+	// BackUp backs up the registry. It is nil if backups are turned off.
+	BackUp func(context.Context) (file string, err error)
 }
 
 // Takeover carries out the takeover of one volume.
@@ -44,27 +54,27 @@ type Takeover struct {
 	cfg      Config
 	log      *slog.Logger
 	registry *metadata.Raft
-	volume   *miniovolume.Volume // nil once the deletion of its files has begun
+	volume   *miniovolume.Volume // nil once its objects are deleted
 	started  atomic.Bool         // Start has succeeded
 	indexed  atomic.Bool         // Ready has succeeded
 	wake     chan struct{}
+	space    spaceGuard
+	reported report // only Run uses it
 
-	// Only Run uses these.
-	compared map[string]time.Time // by bucket: the time of the last comparison that found differences
-	reported report
-
-	saving   sync.Mutex // orders the writes of the state file
-	mu       sync.Mutex
-	state    state
-	problem  string       // why the last step of Run failed
-	verified admin.Volume // progress of the verification
+	saving    sync.Mutex // orders the writes of the state file
+	mu        sync.Mutex
+	state     state
+	problem   string              // why the last step of Run failed
+	verified  admin.Volume        // progress of the verification
+	inVolume  []string            // the buckets of the volume
+	summaries map[string]*summary // by bucket
 }
 
 // New returns a Takeover. Call Start, CopySettings and Run, in that order.
 func New(cfg Config) *Takeover {
 	return &Takeover{
 		cfg: cfg, log: cfg.Logger.With("component", "takeover"), registry: cfg.Manager.Registry,
-		wake: make(chan struct{}, 1), compared: map[string]time.Time{},
+		wake: make(chan struct{}, 1), space: spaceGuard{drives: cfg.Drives}, summaries: map[string]*summary{},
 	}
 }
 
@@ -97,6 +107,7 @@ const (
 // the volume is freed or ctx ends.
 func (t *Takeover) Run(ctx context.Context) error {
 	defer t.closeVolume()
+	defer func() { _ = t.noteDeletedBuckets() }() // the next start repeats it
 	for t.snapshot().Phase != phaseFreed {
 		err := t.step(ctx)
 		if ctx.Err() != nil {
@@ -120,40 +131,21 @@ func (t *Takeover) Run(ctx context.Context) error {
 func (t *Takeover) step(ctx context.Context) error {
 	s := t.snapshot()
 	if s.Phase == phaseDeleting {
-		return t.deleteFiles(ctx)
+		return t.cleanUp(ctx)
 	}
 	if t.minioHasRun() {
 		if err := t.findChanges(ctx); err != nil {
 			return err
 		}
 	}
-	switch s.Request {
-	case requestResync:
-		return t.endRequest(ctx, t.resync(ctx))
-	case requestFree, requestDiscard:
-		return t.endRequest(ctx, t.free(ctx, s.Request == requestDiscard))
+	if s.Request != "" {
+		return t.carryOut(ctx, s.request)
 	}
-	err := t.CopySettings(ctx)
-	if len(t.snapshot().Changes) > 0 {
+	err := errors.Join(t.noteDeletedBuckets(), t.CopySettings(ctx))
+	if len(t.snapshot().Changes) > 0 || t.Ready() != nil { // clients are waiting for the index
 		return err
 	}
-	return errors.Join(err, t.recordContents(ctx), t.finishMigrations(ctx)) // one bucket's error must not hold up the others
-}
-
-// endRequest records the result of an operator's request. A request that a shutdown interrupts stays, and the next
-// start repeats it.
-func (t *Takeover) endRequest(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		t.log.Error("the request for the MinIO volume failed", "request", t.snapshot().Request, "err", err)
-	}
-	return t.update(func(s *state) {
-		if s.Request = ""; err != nil {
-			s.Refusal = err.Error()
-		}
-	})
+	return errors.Join(err, t.followMigrations(ctx))
 }
 
 func (t *Takeover) setProblem(err error) {
@@ -171,14 +163,11 @@ func (t *Takeover) closeVolume() {
 	}
 }
 
-// migrations returns the migrations from the volume, by bucket.
-func (t *Takeover) migrations() (map[string]metadata.Migration, error) {
-	all, err := t.registry.Migrations()
-	rows := map[string]metadata.Migration{}
-	for _, row := range all {
-		if row.Target == admin.TakeoverTarget {
-			rows[row.Bucket] = row
-		}
-	}
-	return rows, err
+// bucketNames returns the buckets that the volume has or had.
+func (t *Takeover) bucketNames() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	names := append(sortedKeys(t.state.Buckets), t.inVolume...)
+	slices.Sort(names)
+	return slices.Compact(names)
 }

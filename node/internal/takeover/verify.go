@@ -1,197 +1,192 @@
 package takeover
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/kms"
-	"github.com/partstore/partstore/node/object"
 )
 
-// parallelReads limits the versions that are verified at the same time.
-const parallelReads = 4
-
-// verification is one comparison of the whole volume with its copy.
-type verification struct {
-	*Takeover
-	list *bufio.Writer // receives a line for each object: BUCKET/KEY, quoted
-
-	findingsMu sync.Mutex
-	uncopied   []string // the first maxNamed findings
-	count      int
-}
-
-func (v *verification) found(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	v.findingsMu.Lock()
-	defer v.findingsMu.Unlock()
-	if v.count++; v.count <= maxNamed {
-		v.uncopied = append(v.uncopied, text)
-		v.log.Warn("the MinIO volume has something that is not copied", "what", text)
-	}
-}
-
-// verify reads every version of the volume and its copy, and writes the names of all objects to datadir.TakeoverList.
-func (t *Takeover) verify(ctx context.Context) (*verification, error) {
-	buckets, err := t.volume.Buckets()
-	if err != nil {
-		return nil, err
-	}
-	rows, err := t.migrations()
-	if err != nil {
-		return nil, err
-	}
-	f, err := os.OpenFile(filepath.Join(t.cfg.DataDir, datadir.TakeoverList), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	v := &verification{Takeover: t, list: bufio.NewWriter(f)}
-	for _, b := range buckets {
-		if err = v.bucket(ctx, b.Name, rows); err != nil {
-			break
-		}
-	}
-	return v, errors.Join(err, v.list.Flush(), f.Sync(), f.Close())
-}
-
-// bucket verifies one bucket. If its migration was complete and the volume has not changed since, a version that
-// is no longer here was deleted or overwritten by a client or a lifecycle rule.
-func (v *verification) bucket(ctx context.Context, name string, rows map[string]metadata.Migration) error {
-	known, started := v.snapshot().Buckets[name]
-	complete := known.Complete
-	row, exists := rows[name]
-	if exists {
-		complete = isClean(row)
-	}
-	deleted := started && !exists && !complete // one finding then stands for all its objects
-	group, reading := errgroup.WithContext(ctx)
-	group.SetLimit(parallelReads)
-	c, err := v.scan(reading, name, func(o miniovolume.Object) error {
-		if _, err := fmt.Fprintf(v.list, "%q\n", name+"/"+o.Key); err != nil || deleted {
+// verifyKey compares the data of each original of a key with its copy, once in a free run.
+func (s *survey) verifyKey(ctx context.Context, it *item) error {
+	if s.run.AsCopied {
+		if err := s.copyPending(ctx, it); err != nil {
 			return err
 		}
-		if o.Unreadable != nil {
-			group.Go(func() error { return v.unreadableKey(reading, o, name) })
+	}
+	for i, there := range it.versions {
+		e := &it.after.Entries[i]
+		if e.Checked == s.run.id && e.Outcome != damaged { // there may now be space to copy it again
+			continue
 		}
-		for _, version := range o.Versions {
-			group.Go(func() error { return v.version(reading, version, complete) })
-		}
-		return nil
-	})
-	if failed := group.Wait(); failed != nil || err != nil {
-		return errors.Join(failed, err)
-	}
-	if _, err := fmt.Fprintf(v.list, "%q\n", name+"/"); err != nil { // the folder of an empty bucket must go too
-		return err
-	}
-	switch {
-	case c.versions == 0:
-	case deleted:
-		v.found("%s", deletedFinding(name))
-	case c.digest != known.Contents:
-		v.found("bucket %q has changed in the volume since it was copied; run: partctl migrate resync", name)
-	}
-	return nil
-}
-
-// unreadableKey reports a key whose versions are unknown, unless a client has replaced the object here.
-func (v *verification) unreadableKey(ctx context.Context, o miniovolume.Object, bucket string) error {
-	here, err := v.registry.ObjectVersion(ctx, bucket, o.Key, metadata.NullVersion)
-	if err != nil && !isAbsent(err) {
-		return err
-	}
-	if err != nil || here.Seq != 0 || here.Modified.Before(v.snapshot().Started) {
-		v.found("%q cannot be read: %v", bucket+"/"+o.Key, o.Unreadable.Err)
-	}
-	return nil
-}
-
-func isAbsent(err error) bool {
-	return object.IsAbsent(err) || errors.Is(err, metadata.ErrBucketNotFound) || errors.Is(err, metadata.ErrInvalidVersionID)
-}
-
-func (v *verification) version(ctx context.Context, there miniovolume.Version, complete bool) error {
-	name := fmt.Sprintf("%q (version %s)", there.Bucket+"/"+there.Key, there.ID)
-	var problem string
-	for range 2 { // a client may delete the version, or the node move its data, during the first read
-		here, parts, err := v.registry.VersionParts(ctx, there.Bucket, there.Key, metadata.VersionID(there.ID))
-		if err != nil && !isAbsent(err) {
-			return err
-		}
-		// S3 listings have times in milliseconds. An equal ETag is enough too, so that a wrong time skips no comparison.
-		isCopy := err == nil && here.DeleteMarker == there.DeleteMarker && (here.Modified.UnixMilli() == there.ModTime.UnixMilli() || here.ETag == there.ETag)
-		switch {
-		case there.DeleteMarker && (isCopy || complete || isAbsent(err)), !isCopy && complete:
-			return nil
-		case !isCopy && err == nil && there.ID == miniovolume.NullVersion && here.Modified.After(there.ModTime): // a client's overwrite
-			return nil
-		case !isCopy, here.Stub != metadata.NoStub:
-			problem = "it is not here, and its migration has not ended as finished"
+		switch e.Outcome {
+		case copied, unverified, damaged:
+			if err := s.verifyCopy(ctx, e, there); err != nil {
+				return err
+			}
+		case dropped:
+			s.verifyDropped(ctx, e, there)
 		default:
-			problem = v.compareData(ctx, there, here, parts)
+			continue
 		}
-		if problem == "" || ctx.Err() != nil {
-			v.countVerified(there.Size)
-			return ctx.Err()
-		}
+		e.Checked = s.run.id
 	}
-	v.found("%s: %s", name, problem)
-	return nil
+	return ctx.Err()
 }
 
-// compareData returns why the data of a version and of its copy are not known to be equal, or "".
-func (t *Takeover) compareData(ctx context.Context, there miniovolume.Version, here metadata.Object, parts []metadata.Part) string {
-	if here.Size != there.Size {
-		return fmt.Sprintf("it has %d bytes, but its copy has %d", there.Size, here.Size)
+// copyPending copies the stubs of a key if there is space for all of them, since only a whole key can be freed.
+func (s *survey) copyPending(ctx context.Context, it *item) error {
+	var due []*entry
+	need := int64(0)
+	for i := range it.versions {
+		if e := &it.after.Entries[i]; e.Outcome == pending && e.Checked != s.run.id {
+			due = append(due, e)
+			need += spaceFor(e.Original.Size)
+		}
 	}
-	if here.Size == 0 {
-		return ""
+	if len(due) == 0 {
+		return nil
 	}
-	reader, err := t.cfg.Manager.Objects.OpenParts(here, parts)
-	var ours []byte
-	if err == nil {
-		ours, err = digestOf(reader.Range(kms.WithUser(ctx, metadata.RootUser), 0, here.Size))
+	row, _, err := s.migrationOf(ctx, s.bucket)
+	if err != nil || row.Paused {
+		return err
 	}
+	release, err := s.space.reserve(need, minimumShare)
+	if errors.Is(err, errNoSpace) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer release()
+	for _, e := range due {
+		stub, err := s.lookUp(ctx, it.object.Key, e.Original.ID)
+		if err == nil && e.Original.isImportedAs(stub) && stub.Stub != metadata.NoStub {
+			err = s.cfg.Manager.Migrator.CopyStub(ctx, row.MigrationRequest, *stub)
+		}
+		if err != nil {
+			return fmt.Errorf("copy %q: %w", it.object.Key, err)
+		}
+		e.Checked = s.run.id // a copy that has failed is not tried again in this run
+	}
+	it.before = it.after
+	return s.merge(ctx, it)
+}
+
+// verifyDropped treats an original as given up only if it is unreadable. The operator was shown only those.
+func (s *survey) verifyDropped(ctx context.Context, e *entry, there miniovolume.Version) {
+	if _, err := s.digestOriginal(ctx, there); err == nil {
+		e.setOutcome(absent, "")
+	} else if s.first.Canceled {
+		e.setOutcome(absent, err.Error())
+	} else {
+		e.Reason = err.Error()
+	}
+}
+
+// verifyCopy sets the outcome of an entry from the data on both sides. It replaces a copy that cannot be read.
+func (s *survey) verifyCopy(ctx context.Context, e *entry, there miniovolume.Version) error {
+	if there.DeleteMarker {
+		return nil
+	}
+	if err := s.run.reads.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.run.reads.Release(1)
+	want, errOriginal := s.digestOriginal(ctx, there)
+	for try := 1; ; try++ {
+		here, parts, err := s.registry.VersionParts(ctx, s.bucket, there.Key, e.Original.ID)
+		if isAbsent(err) || err == nil && !e.Original.isImportedAs(&here) && !e.Original.hasContentOf(&here) {
+			e.setOutcome(settled, "")
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if here.Stub != metadata.NoStub {
+			e.setOutcome(pending, "")
+			return nil
+		}
+		got, errCopy := s.digestCopy(ctx, here, parts)
+		switch {
+		case errCopy != nil && try == 1: // a client may have deleted the version, or the node may have moved its data
+			continue
+		case errCopy != nil && errOriginal != nil:
+			e.setOutcome(unverified, fmt.Sprintf("neither its copy nor MinIO's file can be read: %v", errOriginal))
+		case errOriginal != nil:
+			e.setOutcome(unverified, fmt.Sprintf("its copy is readable, but MinIO's file is not: %v", errOriginal))
+		case errCopy != nil && try == 2:
+			if err = s.copyAgain(ctx, here, errCopy); err == nil || errors.Is(err, metadata.ErrObjectChanged) {
+				continue
+			}
+			e.setOutcome(damaged, fmt.Sprintf("%v; copying it again failed: %v", errCopy, err))
+		case errCopy != nil:
+			e.setOutcome(damaged, errCopy.Error())
+		case !bytes.Equal(got, want):
+			e.setOutcome(unverified, "its copy has different data")
+		default:
+			e.setOutcome(copied, "")
+			s.countVerified(there.Size)
+		}
+		return ctx.Err()
+	}
+}
+
+func (s *survey) copyAgain(ctx context.Context, here metadata.Object, cause error) error {
+	q, err := s.sourceRequest(ctx)
 	if err != nil {
-		return fmt.Sprintf("its copy cannot be read: %v", err)
+		return err
 	}
-	theirs, err := digestOf(t.volume.Read(there, 0, there.Size))
-	switch {
-	case err != nil:
-		return fmt.Sprintf("its copy is readable, but MinIO's file is not: %v", err)
-	case !bytes.Equal(ours, theirs):
-		return "its copy has different data"
+	release, err := s.space.reserve(spaceFor(here.Size), minimumShare)
+	if err != nil {
+		return err
 	}
-	return ""
+	defer release()
+	s.log.Warn("copying an object of the MinIO volume again, because its copy cannot be read", "bucket", s.bucket, "key", here.Key, "version", here.Version(), "err", cause)
+	return s.cfg.Manager.Migrator.CopyAgain(ctx, q, here)
 }
 
-func digestOf(r io.ReadCloser, err error) ([]byte, error) {
+func (t *Takeover) digestOriginal(ctx context.Context, v miniovolume.Version) ([]byte, error) {
+	if v.Unreadable != nil {
+		return nil, v.Unreadable.Err
+	}
+	return digestOf(ctx, v.Size, func() (io.ReadCloser, error) { return t.volume.Read(v, 0, v.Size) })
+}
+
+func (t *Takeover) digestCopy(ctx context.Context, o metadata.Object, parts []metadata.Part) ([]byte, error) {
+	return digestOf(ctx, o.Size, func() (io.ReadCloser, error) {
+		reader, err := t.cfg.Manager.Objects.OpenParts(o, parts)
+		if err != nil {
+			return nil, err
+		}
+		return reader.Range(kms.WithUser(ctx, metadata.RootUser), 0, o.Size)
+	})
+}
+
+// digestOf reads in steps, so that a large object does not delay a shutdown.
+func digestOf(ctx context.Context, size int64, open func() (io.ReadCloser, error)) ([]byte, error) {
+	const step = 16 << 20
+	if size == 0 {
+		return nil, nil
+	}
+	r, err := open()
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
 	sum := sha256.New()
-	_, err = io.Copy(sum, r)
-	return sum.Sum(nil), err
-}
-
-// isReadable reads the whole data of a version.
-func (t *Takeover) isReadable(v miniovolume.Version) bool {
-	_, err := digestOf(t.volume.Read(v, 0, v.Size))
-	return err == nil
+	for ctx.Err() == nil {
+		if _, err := io.CopyN(sum, r, min(step, size+1)); err == io.EOF {
+			return sum.Sum(nil), nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return nil, ctx.Err()
 }
 
 func (t *Takeover) countVerified(size int64) {

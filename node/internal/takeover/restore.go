@@ -1,0 +1,80 @@
+package takeover
+
+import (
+	"context"
+	"os"
+
+	"github.com/partstore/partstore/internal/miniovolume"
+)
+
+// resumePhase brings the phase in the state in line with the volume, since either can come from a backup.
+func (t *Takeover) resumePhase() error {
+	s := t.snapshot()
+	_, errSettings := os.Stat(systemPath(t.cfg.Dir, "buckets"))
+	if s.Phase == phaseDeleting && s.Cluster == "" && isRetired(t.cfg.Dir) && errSettings == nil {
+		// Release 0.5 was interrupted while it deleted objects, and its list proves nothing.
+		if err := reopenRetired(t.cfg.Dir, s.FS); err != nil {
+			return err
+		}
+	}
+	switch retired := isRetired(t.cfg.Dir); {
+	case s.Phase == "" && retired:
+		return t.update(func(s *state) { s.Phase, s.request = phaseFreed, request{} })
+	case s.Phase == phaseDeleting && !retired:
+		return t.update(func(s *state) { s.Phase, s.request = "", request{Request: requestFree} })
+	}
+	return nil
+}
+
+// noteRestore forgets what the state says about the registry, if that has been restored from a backup. The inventories
+// name their registry themselves.
+func (t *Takeover) noteRestore(ctx context.Context) error {
+	s, cluster := t.snapshot(), t.cfg.Manager.Cluster.String()
+	switch s.Cluster {
+	case cluster:
+		return nil
+	case "":
+		return t.update(func(s *state) { s.Cluster = cluster })
+	}
+	var lost []string
+	for name, b := range s.Buckets {
+		if s.Phase != "" || b.Deleted {
+			continue
+		}
+		if row, _, err := t.migrationOf(ctx, name); err != nil {
+			return err
+		} else if !hasMigration(row) {
+			lost = append(lost, name)
+		}
+	}
+	if s.Phase != "" || miniovolume.IsPartlyFreed(t.cfg.Dir) {
+		err := t.warn("the registry was restored after MinIO's files were deleted. Objects that were copied after its backup, " +
+			"and then freed, are missing; restore a backup from after freeing to get them back")
+		if err != nil {
+			return err
+		}
+	}
+	return t.update(func(s *state) {
+		s.Cluster, s.Activity = cluster, "" // which makes the start catch up
+		s.request, s.Refusal, s.ReportUnseen = request{}, "", false
+		for _, name := range lost {
+			delete(s.Buckets, name)
+		}
+	})
+}
+
+// noteDeletedBuckets records which buckets were deleted here, so that a restore does not bring them back.
+func (t *Takeover) noteDeletedBuckets() error {
+	rows, err := t.migrations()
+	if err != nil {
+		return err
+	}
+	changed := map[string]bucketState{}
+	for name, b := range t.snapshot().Buckets {
+		if b.Deleted == hasMigration(rows[name]) {
+			b.Deleted = !b.Deleted
+			changed[name] = b
+		}
+	}
+	return t.updateBuckets(changed)
+}
