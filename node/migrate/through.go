@@ -62,6 +62,38 @@ func (m *Migrator) PreviewStub(ctx context.Context, stub metadata.Object) (objec
 	return p, err
 }
 
+// maxChecksumRead limits the data that StubChecksum reads while a client waits.
+const maxChecksumRead = 16 << 20
+
+// StubChecksum supplies the result of object.Service.StubChecksum.
+func (m *Migrator) StubChecksum(ctx context.Context, stub metadata.Object) (none metadata.Checksum, err error) {
+	if stub.Size > maxChecksumRead {
+		return none, nil
+	}
+	from, err := m.urgentSource(ctx, stub)
+	if err != nil {
+		return none, err
+	}
+	facts, err := from.Describe(ctx, stub)
+	if err != nil || facts.Checksum.Algorithm == 0 || facts.Checksum.Composite {
+		return none, err
+	}
+	body, err := from.Open(ctx, stub, object.Span{Length: stub.Size})
+	if err != nil {
+		return none, err
+	}
+	defer body.Close()
+	r, sum := newCheckedReader(body, stub.Size, nil), facts.Checksum.Algorithm.New()
+	if _, err := io.Copy(sum, r); err != nil {
+		return none, err
+	}
+	e := evidence{md5: r.sums.MD5[:], checksum: sum.Sum(nil)}
+	if _, err := e.verify(stub, facts); errors.Is(err, errCorrupt) {
+		return facts.Checksum, nil // so that the client notices too
+	}
+	return metadata.Checksum{Algorithm: facts.Checksum.Algorithm, Sum: e.checksum}, nil
+}
+
 // Open implements object.Source. The last bytes of a whole single-part object follow only when its
 // ETag or a second read has confirmed all.
 func (m *Migrator) Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error) {

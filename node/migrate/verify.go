@@ -51,7 +51,7 @@ func (e evidence) verify(stub metadata.Object, f source.Facts) (verified bool, e
 	switch want := etagMD5(stub); {
 	case stub.Size == 0, want != nil && bytes.Equal(e.md5, want), e.checksum != nil && bytes.Equal(e.checksum, f.Checksum.Sum):
 		return true, nil
-	case e.checksum != nil:
+	case e.checksum != nil && !f.UnreliableChecksum:
 		return false, &source.Error{Err: fmt.Errorf("%w: it does not match its %s checksum", errCorrupt, f.Checksum.Algorithm)}
 	}
 	return false, nil

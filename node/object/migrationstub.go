@@ -111,10 +111,10 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 
 // StubPreview holds properties that the registry stores only once a stub has been copied.
 type StubPreview struct {
-	Checksum  metadata.Checksum
-	Parts     int      // the number of parts that a composite checksum covers
-	Encrypted bool     // the copy will use SSE-S3, if SSE is not set
-	SSE       sse.Mode // the encryption of the copy
+	Checksum  metadata.Checksum // as the source stored it; see StubChecksum
+	Parts     int               // the number of parts that a composite checksum covers
+	Encrypted bool              // the copy will use SSE-S3, if SSE is not set
+	SSE       sse.Mode          // the encryption of the copy
 }
 
 // previewSource is a Source that supports PreviewStub.
@@ -135,6 +135,27 @@ func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPrevie
 		}
 	}
 	return StubPreview{}
+}
+
+// checksumSource is a Source that can compute the checksum of a stub that has one part and is not empty.
+type checksumSource interface {
+	StubChecksum(ctx context.Context, stub metadata.Object) (metadata.Checksum, error)
+}
+
+// StubChecksum returns the checksum to send with a stub whose preview has one. MinIO may have stored a wrong one for
+// an object that CopyObject made, so the data is read, unless it is from a multipart upload. The result is the zero
+// value if the stub is too large for that, or cannot be read.
+func (s *Service) StubChecksum(ctx context.Context, stub metadata.Object, preview StubPreview) (sum metadata.Checksum) {
+	if preview.Parts > 0 || stub.Size == 0 {
+		return preview.Checksum
+	}
+	_ = s.askSource(ctx, &stub, func(source Source) (err error) { // it logs the error
+		if summer, ok := source.(checksumSource); ok {
+			sum, err = summer.StubChecksum(ctx, stub)
+		}
+		return err
+	})
+	return sum
 }
 
 // MigratedSSE returns the encryption for the copy of an object that has the encryption source in another store. An

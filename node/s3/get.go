@@ -93,18 +93,20 @@ func (c *call) evaluate(ctx context.Context, info metadata.Object, o *object.Rea
 		return wanted, nil, c.empty(http.StatusNotModified)
 	}
 	preview := c.Objects.PreviewStub(ctx, info)
-	if len(preview.Checksum.Sum) > 0 {
-		info.Checksum, info.Parts = preview.Checksum, preview.Parts
-	}
 	if wanted, err = c.wantedPiece(info, o); err != nil {
 		return wanted, nil, err
+	}
+	wantsChecksum := strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED")
+	if wantsChecksum && len(preview.Checksum.Sum) > 0 && !wanted.partial && wanted.parts == 0 {
+		info.Checksum, info.Parts = c.Objects.StubChecksum(ctx, info, preview), preview.Parts
+		wanted.sum = sumOfObject(info)
 	}
 	return wanted, func() {
 		header := c.w.Header()
 		c.tellSSE(ctx, header, preview.SSE)
 		c.writeAttributes(ctx, info)
 		maps.Copy(header, overrides)
-		if strings.EqualFold(c.r.Header.Get(checksumPrefix+"Mode"), "ENABLED") {
+		if wantsChecksum {
 			tellChecksum(header, wanted.sum)
 		}
 		c.tellVersion(info)

@@ -31,6 +31,7 @@ type Object struct {
 	Metadata     map[string]string // headers, also those of Object Lock
 	Tags         string            // URL-encoded
 	CRC32        bool              // store an x-amz-checksum-crc32
+	WrongCRC32   bool              // store that of other bytes, as CopyObject does with compression
 
 	Inline   bool // store the data in xl.meta
 	Compress bool // S2, with an index
@@ -95,8 +96,11 @@ func (w *Writer) encode(bucket, key string, o Object) *version {
 		}
 		v.parts = append(v.parts, p)
 	}
-	if o.CRC32 {
+	if o.CRC32 || o.WrongCRC32 {
 		sum := o.storedCRC32()
+		if o.WrongCRC32 {
+			sum[len(sum)-1]++
+		}
 		if objectKey != nil {
 			sum = w.dare(mac(objectKey, "object-checksum"), sum)
 		}

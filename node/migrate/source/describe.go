@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,11 @@ type Facts struct {
 	metadata.Description
 	SSE       sse.Mode // at the source; it is not validated
 	Encrypted bool     // SSE.Encrypts(), so its ETag need not be an MD5
+
+	// UnreliableChecksum says that a mismatch of both the checksum and the ETag does not show damage. MinIO's
+	// CopyObject computes the checksum from the compressed data, and further copies inherit it. With SSE-KMS the
+	// ETag is no MD5, but MinIO authenticates the data as it decrypts it.
+	UnreliableChecksum bool
 }
 
 // Describe returns the facts of a stub. If the stub is described already, it does not ask for its tags and lock.
@@ -63,7 +69,17 @@ func (b Bucket) Encryption(ctx context.Context, stub metadata.Object) (sse.Mode,
 // factsOf returns the checksum and the encryption in a response.
 func factsOf(h http.Header, stub metadata.Object) Facts {
 	m := encryption(h)
-	return Facts{Description: metadata.Description{Checksum: checksumOf(h, stub)}, SSE: m, Encrypted: m.Encrypts()}
+	f := Facts{Description: metadata.Description{Checksum: checksumOf(h, stub)}, SSE: m, Encrypted: m.Encrypts()}
+	f.UnreliableChecksum = m.IsKMS() && PartCount(stub) == 0 && isMinIO(h)
+	return f
+}
+
+// minioHostID matches MinIO's X-Amz-Id-2, which identifies it behind a proxy that replaces the Server header.
+var minioHostID = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// isMinIO reports whether the response for an encrypted object is from MinIO or from its volume.
+func isMinIO(h http.Header) bool {
+	return strings.HasPrefix(h.Get("Server"), "MinIO") || minioHostID.MatchString(h.Get("X-Amz-Id-2")) || h.Get(miniovolume.HeaderDetectsDamage) == "true"
 }
 
 // headers falls back to GET, because the response to HEAD has no error message, and because some
