@@ -40,9 +40,13 @@ func (c *core) migrationSource(ctx context.Context, name, bucket string) (source
 
 // openMinIOVolume opens the data directory of a stopped MinIO server with the keys in the node's configuration.
 func (c *core) openMinIOVolume(dir string) (*miniovolume.Volume, error) {
-	return miniovolume.Open(dir, miniovolume.Keys{
+	volume, err := miniovolume.Open(dir, miniovolume.Keys{
 		KMSSecretKey: c.cfg.MinIOKMSSecretKey, RootUser: c.cfg.MinIORootUser, RootPassword: c.cfg.MinIORootPassword,
 	})
+	if err == nil {
+		volume.LogLeftovers(c.log.With("component", "migration"))
+	}
+	return volume, err
 }
 
 // sendMigrationHint asks the Raft leader to copy the object that h names ahead of the other objects. Only the

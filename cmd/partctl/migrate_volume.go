@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -78,11 +79,16 @@ func (s volumeServer) run(cmd *cobra.Command, e *env, dir string) error {
 	if err != nil {
 		return err
 	}
+	if miniovolume.IsPartlyFreed(dir) {
+		return fmt.Errorf("cannot serve %s: it is partly freed, so some of its objects are only in Partstore; "+
+			"start \"partd server\" on it, and migrate from that server", terminal.Word(dir))
+	}
 	volume, err := miniovolume.Open(dir, miniovolume.Keys{KMSSecretKey: key})
 	if err != nil {
 		return err
 	}
 	defer func() { _ = volume.Close() }() // it is only read
+	volume.LogLeftovers(slog.New(slog.NewTextHandler(terminal.NewWriter(e.err), nil)))
 	listener, address, err := s.openListener(cmd.Context())
 	if err != nil {
 		return err

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/node"
@@ -25,6 +27,7 @@ func minioVolume(t *testing.T) *volumetest.Writer {
 	w := volumetest.New(t, volumetest.Options{KMSKey: volumetest.KMSKey, BlockSize: 1024})
 	w.Bucket("docs", volumetest.Settings{Tagging: "<Tagging><TagSet><Tag><Key>team</Key><Value>blue</Value></Tag></TagSet></Tagging>"})
 	w.Put("docs", "a b+c/secret", volumetest.Object{Data: []byte("top secret"), Encrypt: true, CRC32: true, Tags: "k=v+w", Metadata: map[string]string{"X-Amz-Meta-Color": "red"}})
+	w.Put("docs", "copy", volumetest.Object{Data: []byte("copied by MinIO"), Compress: true, SSEKMS: true, WrongCRC32: true})
 	w.Put("docs", "parts", volumetest.Object{Parts: [][]byte{[]byte("first "), []byte("second")}, CRC32: true})
 	w.Bucket("locked", volumetest.Settings{
 		Versioning: "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
@@ -92,7 +95,7 @@ func TestMigrateFromAVolumeOnTheNode(t *testing.T) {
 	n.must("migrate start --from old --all --wait 1m --for indexed")
 
 	headers := func() (all []string) {
-		for _, path := range []string{"/docs/a%20b%2Bc/secret", "/docs/parts"} {
+		for _, path := range []string{"/docs/a%20b%2Bc/secret", "/docs/copy", "/docs/parts"} {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodHead, "http://"+n.cluster.Addrs(1).S3+path, nil)
 			n.cluster.Must(err)
 			r.Header.Set("X-Amz-Checksum-Mode", "ENABLED")
@@ -105,7 +108,7 @@ func TestMigrateFromAVolumeOnTheNode(t *testing.T) {
 		return all
 	}
 	before := strings.Join(headers(), ",")
-	n.want(3, "Left: 2 versions", "migrate status --bucket docs --wait 1ms")
+	n.want(3, "Left: 3 versions", "migrate status --bucket docs --wait 1ms")
 	n.must("target update old --bandwidth 0")
 	n.cluster.Must(n.cluster.Stop(1)) // ends the slow copies
 	n.cluster.Must(n.cluster.Start(1))
@@ -150,6 +153,25 @@ func TestMigrateFromAServedVolume(t *testing.T) {
 	n.must("target update old --secret-file", secret)
 	n.cluster.Eventually("the new secret", func() bool { status, _, _ := n.run("migrate start --from old --all"); return status == 0 })
 	checkVolumeMigration(n)
+}
+
+func TestPartlyFreedVolumeIsNotServed(t *testing.T) {
+	w := volumetest.New(t, volumetest.Options{})
+	format, err := os.ReadFile(filepath.Join(w.Dir, ".minio.sys/format.json"))
+	if err == nil {
+		format, err = miniovolume.PartlyFreedFormat(format)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.WriteFile(".minio.sys/format.json", format)
+	ctx, stop := context.WithTimeout(t.Context(), 10*time.Second)
+	defer stop()
+	var out strings.Builder
+	serve := []string{"migrate", "serve-volume", w.Dir, "--listen", "127.0.0.1:0", "--secret-file", filepath.Join(t.TempDir(), "secret")}
+	if status := run(ctx, serve, &out, &out, func(string) string { return "" }); status != 1 || !strings.Contains(out.String(), "partly freed") {
+		t.Errorf("status %d: %s", status, &out)
+	}
 }
 
 func TestVolumeWarnsOnlyOfDamageThatItCannotDetect(t *testing.T) {

@@ -31,6 +31,12 @@ func (v *Volume) stat(name string) (info fs.FileInfo, err error) {
 	if !isLocal(name) {
 		return nil, ErrNotFound
 	}
+	if f, err := openWithoutLinks(v.top, name, forStat); err == nil {
+		defer f.Close()
+		return f.Stat()
+	} else if isAbsent(err) {
+		return nil, ErrNotFound
+	}
 	full := v.dir
 	for element := range strings.SplitSeq(name, "/") {
 		full = filepath.Join(full, element)
@@ -56,34 +62,69 @@ func isLocal(name string) bool {
 	return true
 }
 
-// statFile is stat for a regular file. A folder counts as ErrNotFound.
+// checkRegular returns an error unless info is that of a regular file. A folder counts as ErrNotFound.
+func checkRegular(name string, info fs.FileInfo) error {
+	switch {
+	case info.IsDir():
+		return ErrNotFound
+	case !info.Mode().IsRegular():
+		return failure(ReasonUnsupported, "%q is not a regular file", name)
+	}
+	return nil
+}
+
+// statFile is stat for a regular file.
 func (v *Volume) statFile(name string) (fs.FileInfo, error) {
 	info, err := v.stat(name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case info.IsDir():
-		return nil, ErrNotFound
-	case !info.Mode().IsRegular():
-		return nil, failure(ReasonUnsupported, "%q is not a regular file", name)
 	}
-	return info, nil
+	return info, checkRegular(name, info)
 }
 
 // openFile opens a regular file for reading, and describes it.
 func (v *Volume) openFile(name string) (*os.File, fs.FileInfo, error) {
-	if _, err := v.statFile(name); err != nil {
-		return nil, nil, err
+	if !isLocal(name) {
+		return nil, nil, ErrNotFound
 	}
-	f, err := v.root.Open(name)
+	f, err := openWithoutLinks(v.top, name, asFile)
+	if err != nil && !isAbsent(err) { // the slower way works everywhere, and names a link
+		if _, err = v.statFile(name); err == nil {
+			f, err = v.root.Open(name)
+		}
+	}
 	if err != nil {
 		return nil, nil, notFoundIfAbsent(err)
 	}
 	info, err := f.Stat()
+	if err == nil {
+		err = checkRegular(name, info)
+	}
 	if err != nil {
-		return nil, nil, errors.Join(err, f.Close())
+		_ = f.Close()
+		return nil, nil, err
 	}
 	return f, info, nil
+}
+
+// openFolder opens a folder, or returns ErrNotFound.
+func (v *Volume) openFolder(folder string) (*os.File, error) {
+	if !isLocal(folder) {
+		return nil, ErrNotFound
+	}
+	if f, err := openWithoutLinks(v.top, folder, asFolder); err == nil || isAbsent(err) {
+		return f, notFoundIfAbsent(err)
+	}
+	info, err := v.stat(folder)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return nil, ErrNotFound
+	}
+	// A folder that is opened through os.Root costs a system call for each entry.
+	f, err := os.Open(v.dir + "/" + folder)
+	return f, notFoundIfAbsent(err)
 }
 
 // isUnchanged reports whether a file was neither replaced nor written between two descriptions.

@@ -3,12 +3,11 @@ package miniovolume
 import (
 	"encoding/json"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 )
 
-// partlyFreedName is a format that MinIO does not know. It refuses to start, and prints the name.
+// partlyFreedName is a format that MinIO does not know, so it refuses to start.
 const partlyFreedName = "partly-moved-to-partstore"
 
 // partlyFreedFile is the format.json of a volume from which copied objects may have been deleted.
@@ -45,13 +44,9 @@ func minioFormat(data []byte) (original []byte, partlyFreed bool) {
 
 // IsPartlyFreed reports whether the volume in dir has the format of PartlyFreedFormat.
 func IsPartlyFreed(dir string) bool {
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return false
-	}
-	v := &Volume{dir: dir, root: root}
+	v := &Volume{dir: dir}
 	defer func() { _ = v.Close() }()
-	return v.isPartlyFreed()
+	return v.openDir() == nil && v.isPartlyFreed()
 }
 
 // isPartlyFreed reads the file each time, because freeing begins while the volume is open.

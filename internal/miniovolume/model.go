@@ -37,7 +37,7 @@ type Bucket struct {
 	Unreadable *UnreadableError
 }
 
-// Object is a key and its versions.
+// Object is a key and its versions. They may be shared with other callers, and must not be changed.
 type Object struct {
 	Key      string
 	Versions []Version // newest first; empty only if Unreadable or Leftover is set
@@ -50,6 +50,7 @@ type Object struct {
 	Leftover string
 
 	hidden []*storedVersion // the versions that MinIO does not show
+	places map[string]int   // of the IDs in Versions; only a cached object has them
 }
 
 // Version is one version of an object, or a delete marker, as MinIO would show it to a client.

@@ -2,7 +2,9 @@ package miniovolume
 
 import (
 	"errors"
-	"regexp"
+	"io"
+	"io/fs"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -11,6 +13,11 @@ const (
 	xlMeta       = "xl.meta"
 	dirSuffix    = "__XLDIR__" // stands for the slash at the end of a key
 	maxKeyLength = 1024
+
+	// A key with this much metadata is cached, or a request for each of its versions or parts would parse them all.
+	minCachedMetadata = 4 << 10
+	// memoryPerMetadata is about how many bytes an Object takes for each byte of its metadata.
+	memoryPerMetadata = 6
 )
 
 // Object returns the versions of a key, or ErrNoBucket or ErrNotFound. Any other failure is in the
@@ -28,19 +35,7 @@ func (v *Volume) Object(bucket, key string) (Object, error) {
 
 // lookUp returns an object, and whether it exists.
 func (v *Volume) lookUp(bucket, key string) (Object, bool) {
-	load := v.loadXL
-	if v.format == FormatFS {
-		load = v.loadFS
-	}
-	stored, err := load(bucket, key)
-	object := Object{Key: key}
-	for _, s := range stored {
-		if s.isHidden() {
-			object.hidden = append(object.hidden, s)
-		} else {
-			object.Versions = append(object.Versions, v.describe(bucket, key, s))
-		}
-	}
+	object, err := v.load(bucket, key)
 	if errors.Is(err, ErrNotFound) || err == nil && len(object.Versions) == 0 {
 		return Object{}, false
 	}
@@ -53,6 +48,35 @@ func (v *Volume) lookUp(bucket, key string) (Object, bool) {
 	return object, true
 }
 
+func (v *Volume) load(bucket, key string) (Object, error) {
+	if v.format == FormatXL {
+		return v.loadXL(bucket, key)
+	}
+	stored, err := v.loadFS(bucket, key)
+	return v.newObject(bucket, key, stored), err
+}
+
+// newObject describes the versions of a key.
+func (v *Volume) newObject(bucket, key string, stored []*storedVersion) Object {
+	object := Object{Key: key, Versions: make([]Version, 0, len(stored))}
+	for _, s := range stored {
+		if s.isHidden() {
+			object.hidden = append(object.hidden, s)
+		} else {
+			object.Versions = append(object.Versions, v.describe(bucket, key, s))
+		}
+	}
+	return object
+}
+
+// indexOf returns the place of a version in o.Versions, or -1.
+func (o Object) indexOf(id string) int {
+	if i, ok := o.places[id]; ok {
+		return i
+	}
+	return slices.IndexFunc(o.Versions, func(v Version) bool { return v.ID == id })
+}
+
 // xlFolder returns the folder of a key, or false if MinIO cannot store the key.
 func xlFolder(bucket, key string) (string, bool) {
 	if stem, ok := strings.CutSuffix(key, "/"); ok {
@@ -62,50 +86,48 @@ func xlFolder(bucket, key string) (string, bool) {
 }
 
 // loadXL reads the xl.meta of a key.
-func (v *Volume) loadXL(bucket, key string) ([]*storedVersion, error) {
+func (v *Volume) loadXL(bucket, key string) (Object, error) {
 	folder, ok := xlFolder(bucket, key)
 	if !ok {
-		return nil, ErrNotFound
+		return Object{}, ErrNotFound
 	}
 	f, info, err := v.openFile(folder + "/" + xlMeta)
 	if errors.Is(err, ErrNotFound) {
 		if _, err := v.statFile(folder + "/xl.json"); err == nil {
-			return nil, errLegacy
+			return Object{}, errLegacy
 		}
 	}
 	if err != nil {
-		return nil, err
+		return Object{}, err
 	}
 	defer func() { _ = f.Close() }()
+	size := info.Size()
+	if size >= minCachedMetadata { // most of it may be inline data
+		if _, _, size, err = readHead(f, size); err != nil {
+			return Object{}, err
+		}
+	}
+	if size < minCachedMetadata {
+		stored, err := readVersions(f, info, folder)
+		return v.newObject(bucket, key, stored), err
+	}
+	return v.objects.get(folder, info, func() (Object, int, error) {
+		stored, err := readVersions(f, info, folder)
+		locateInline(f, stored)
+		object := v.newObject(bucket, key, stored)
+		object.places = make(map[string]int, len(object.Versions))
+		for i, version := range slices.Backward(object.Versions) {
+			object.places[version.ID] = i
+		}
+		return object, int(size) * memoryPerMetadata, err
+	})
+}
+
+// readVersions parses the xl.meta of a folder.
+func readVersions(f io.ReaderAt, info fs.FileInfo, folder string) ([]*storedVersion, error) {
 	versions, err := parseXLMeta(f, info.Size())
 	for _, s := range versions {
 		s.path, s.file = folder, info
 	}
 	return versions, err
-}
-
-var uuidPattern = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-
-// findLeftover returns a folder with data of a key that has no xl.meta, or "".
-func (v *Volume) findLeftover(bucket, key string) string {
-	folder, ok := xlFolder(bucket, key)
-	if !ok || v.format != FormatXL {
-		return ""
-	}
-	if _, err := v.statFile(folder + "/" + xlMeta); err == nil { // all its versions are hidden
-		return ""
-	}
-	// Most such folders are prefixes, and may be huge, so only the first entries are examined.
-	const examined = 16
-	entries, _ := v.firstEntries(folder, examined) // the walk reports a folder that cannot be listed
-	for _, entry := range entries {
-		if !entry.IsDir() || !uuidPattern.MatchString(entry.Name()) {
-			continue
-		}
-		files, _ := v.firstEntries(folder+"/"+entry.Name(), 1)
-		if len(files) > 0 && files[0].Type().IsRegular() && strings.HasPrefix(files[0].Name(), "part.") {
-			return folder + "/" + entry.Name()
-		}
-	}
-	return ""
 }

@@ -104,7 +104,7 @@ func (r *versionReader) nextPart() (err error) {
 
 	var open func(offset int64) io.Reader
 	if r.volume.format == FormatFS {
-		if r.file, _, err = r.volume.openFile(s.path); err != nil {
+		if err := r.reopen(s.path); err != nil {
 			return err
 		}
 		open = func(offset int64) io.Reader {
@@ -140,11 +140,19 @@ func (r *versionReader) openXLPart(part storedPart) (_ io.ReaderAt, err error) {
 	if len(s.parts) > 1 {
 		return nil, ErrNotFound
 	}
-	var info os.FileInfo
-	if r.file, info, err = r.volume.openFile(s.path + "/" + xlMeta); err != nil {
+	if err := r.reopen(s.path + "/" + xlMeta); err != nil {
 		return nil, err
 	}
-	return findInline(io.NewSectionReader(r.file, s.inlineAt, max(info.Size()-s.inlineAt, 0)), s.id, s.dataDir)
+	return s.openInline(r.file)
+}
+
+// reopen opens the file from which the version was described. If that has changed, it may have another version's data.
+func (r *versionReader) reopen(name string) (err error) {
+	var now os.FileInfo
+	if r.file, now, err = r.volume.openFile(name); err == nil && !isUnchanged(r.version.stored.file, now) {
+		return failure(ReasonIO, "%q was changed while it was being read", name)
+	}
+	return err
 }
 
 // decompressPart returns the content of a compressed part of this size from offset on. Without an index,

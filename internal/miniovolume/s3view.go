@@ -29,6 +29,7 @@ type s3View struct {
 
 	mu      sync.Mutex
 	badSpot map[versionName]int64 // the offset at which the last read of a version failed
+	logged  map[string]bool       // leftovers
 }
 
 // Transport returns a read-only S3 API for the volume, with the bucket in the path. It runs in the

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,27 +24,33 @@ const (
 	maxListedSize = 10_000 * (5 << 30)
 )
 
-var listableETag = regexp.MustCompile(`^[!#-~]{1,255}$`)
+// maxETagLength is the longest ETag that a migration accepts.
+const maxETagLength = 255
 
-// visibleVersions returns the versions of o as the S3 view shows them. A key whose versions are unknown
-// gets one unreadable version, so that a migration indexes the key and reports it as failed.
-func visibleVersions(o Object) []Version {
+func isListableETag(etag string) bool {
+	return etag != "" && len(etag) <= maxETagLength && !strings.ContainsFunc(etag, func(r rune) bool { return r <= ' ' || r == '"' || r > '~' })
+}
+
+// visibleObject gives a key whose versions are unknown one unreadable version, so that a migration indexes
+// the key and reports it as failed.
+func visibleObject(o Object) Object {
 	if o.Unreadable != nil {
-		return []Version{{Key: o.Key, ID: NullVersion, ModTime: time.Unix(0, 0), ETag: unknownETag, Unreadable: o.Unreadable}}
+		o.Versions = []Version{{Key: o.Key, ID: NullVersion, ModTime: time.Unix(0, 0), ETag: unknownETag, Unreadable: o.Unreadable}}
 	}
-	versions := slices.Clone(o.Versions)
-	for i, v := range versions {
-		if v.DeleteMarker || listableETag.MatchString(v.ETag) && v.Size >= 0 && v.Size <= maxListedSize {
-			continue
-		}
-		// A migration would refuse the whole listing for such an entry.
-		versions[i].ETag, versions[i].Size = unknownETag, 0
-		if v.Unreadable == nil {
-			versions[i].Unreadable = &UnreadableError{Bucket: v.Bucket, Key: v.Key, VersionID: v.ID, Reason: ReasonDamaged,
-				Err: fmt.Errorf("the ETag %.50q or the size %d is invalid", v.ETag, v.Size)}
-		}
+	return o
+}
+
+// visibleVersion makes a version unreadable for which a migration would refuse the whole listing.
+func visibleVersion(v Version) Version {
+	if v.DeleteMarker || isListableETag(v.ETag) && v.Size >= 0 && v.Size <= maxListedSize {
+		return v
 	}
-	return versions
+	if v.Unreadable == nil {
+		v.Unreadable = &UnreadableError{Bucket: v.Bucket, Key: v.Key, VersionID: v.ID, Reason: ReasonDamaged,
+			Err: fmt.Errorf("the ETag %.50q or the size %d is invalid", v.ETag, v.Size)}
+	}
+	v.ETag, v.Size = unknownETag, 0
+	return v
 }
 
 // listRequest selects one page of either listing.
@@ -183,22 +187,28 @@ func (s *s3View) list(ctx context.Context, q listRequest) (*listPage, error) {
 	examined := 0
 	for from, again := q.from, true; again; {
 		again = false
-		for o, err := range s.volume.Walk(q.bucket, q.prefix, from) {
+		w := walker{volume: s.volume, bucket: q.bucket, prefix: q.prefix, from: from, leftovers: s.volume.leftoverLog != nil}
+		for o, err := range w.walkBucket {
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return nil, err
+			}
+			if o.Leftover != "" {
+				s.logLeftover(o.Leftover)
+				continue
 			}
 			if o.Key < from { // an unreadable folder that an earlier page has listed
 				continue
 			}
-			versions, folder := visibleVersions(o), q.folderOf(o.Key)
+			o = visibleObject(o)
+			folder := q.folderOf(o.Key)
 			switch examined++; {
-			case !q.allVersions && (len(versions) == 0 || versions[0].DeleteMarker):
+			case !q.allVersions && o.Versions[0].DeleteMarker:
 				// A page must not end at a key that reads as a common prefix, or the next would skip that folder.
 				if examined >= maxPageKeys && folder != o.Key {
 					p.IsTruncated, p.lastKey = true, o.Key
 				}
 			case folder == "":
-				p.addVersions(q, o.Key, versions)
+				p.addVersions(q, o)
 			case p.count() == q.limit:
 				p.IsTruncated = true
 			default:
@@ -215,18 +225,18 @@ func (s *s3View) list(ctx context.Context, q listRequest) (*listPage, error) {
 }
 
 // addVersions adds as many versions of a key as fit into the page.
-func (p *listPage) addVersions(q listRequest, key string, versions []Version) {
-	first := 0
+func (p *listPage) addVersions(q listRequest, o Object) {
+	key, versions, first := o.Key, o.Versions, 0
 	if !q.allVersions {
 		versions = versions[:1]
 	} else if key == q.from && q.afterVersion != "" {
-		first = 1 + slices.IndexFunc(versions, func(v Version) bool { return v.ID == q.afterVersion })
+		first = 1 + o.indexOf(q.afterVersion)
 	}
 	for i := first; i < len(versions); i++ {
 		if p.IsTruncated = p.count() == q.limit; p.IsTruncated {
 			return
 		}
-		v := versions[i]
+		v := visibleVersion(versions[i])
 		e := listEntry{XMLName: xml.Name{Local: "Contents"}, Key: q.encode(key), LastModified: v.ModTime.UTC().Format(s3Time)}
 		if q.allVersions {
 			e.XMLName.Local, e.IsLatest, e.VersionID = "Version", new(i == 0), v.ID

@@ -81,12 +81,14 @@ func (s *s3View) find(bucket, key, id string) (Version, error) {
 	case o.Unreadable != nil:
 		return Version{}, o.Unreadable
 	}
-	versions := visibleVersions(o)
-	i := slices.IndexFunc(versions, func(v Version) bool { return id == "" || v.ID == id })
+	i := 0
+	if id != "" {
+		i = o.indexOf(id)
+	}
 	if i < 0 {
 		return Version{}, notFound("NoSuchVersion", "The specified version does not exist.")
 	}
-	switch v := versions[i]; {
+	switch v := visibleVersion(o.Versions[i]); {
 	case v.DeleteMarker:
 		e := toS3Error(ErrNotFound)
 		if id != "" {

@@ -4,12 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sync/singleflight"
-
-	"github.com/partstore/partstore/internal/cache"
 )
 
 const (
@@ -21,13 +18,16 @@ const (
 type Volume struct {
 	dir    string
 	root   *os.Root
+	top    *os.File // the same folder, for openWithoutLinks
 	keys   Keys
 	kms    *staticKey // nil without a key
 	format Format
 	id     string
 
-	listings cache.Map[string, listing]
-	listing  singleflight.Group
+	leftoverLog *slog.Logger // optional
+
+	listings fileCache[[]string]
+	objects  fileCache[Object]
 }
 
 // IsVolume reports whether MinIO has formatted dir.
@@ -42,9 +42,7 @@ func IsVolume(dir string) bool {
 func Open(dir string, keys Keys) (*Volume, error) {
 	v := &Volume{dir: dir, keys: keys}
 	if err := v.open(); err != nil {
-		if v.root != nil {
-			_ = v.root.Close()
-		}
+		_ = v.Close()
 		return nil, fmt.Errorf("open %q: %w", dir, err)
 	}
 	return v, nil
@@ -52,7 +50,7 @@ func Open(dir string, keys Keys) (*Volume, error) {
 
 func (v *Volume) open() (err error) {
 	var data []byte
-	if v.root, err = os.OpenRoot(v.dir); err == nil {
+	if err = v.openDir(); err == nil {
 		data, err = v.readFile(formatFile, maxFormatSize)
 	}
 	if isAbsent(err) {
@@ -67,6 +65,13 @@ func (v *Volume) open() (err error) {
 		return err
 	}
 	return v.checkKey()
+}
+
+func (v *Volume) openDir() (err error) {
+	if v.root, err = os.OpenRoot(v.dir); err == nil {
+		v.top, err = v.root.Open(".")
+	}
+	return err
 }
 
 // parseFormat returns the layout and the deployment ID in format.json.
@@ -99,7 +104,13 @@ func parseFormat(data []byte) (Format, string, error) {
 }
 
 // Close releases the volume's directory.
-func (v *Volume) Close() error { return v.root.Close() }
+func (v *Volume) Close() error {
+	if v.root == nil {
+		return nil
+	}
+	_ = v.top.Close() // it fails only if it is not open
+	return v.root.Close()
+}
 
 // Dir returns the directory of the volume.
 func (v *Volume) Dir() string { return v.dir }

@@ -3,6 +3,7 @@ package miniovolume
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -142,6 +143,15 @@ func TestDataWithoutMetadataIsNamedButIsNoObject(t *testing.T) {
 	if o, err := v.Object("bkt", "half"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("%+v, %v", o, err)
 	}
+	var log strings.Builder
+	v.LogLeftovers(slog.New(slog.NewTextHandler(&log, nil)))
+	view := &s3View{volume: v}
+	for range 2 {
+		page, err := view.list(t.Context(), listRequest{bucket: "bkt", limit: maxPageEntries})
+		if noError(t, err); page.count() != 2 || strings.Count(log.String(), "bkt/half/") != 1 {
+			t.Errorf("listed %+v, and logged %q", page.Entries, &log)
+		}
+	}
 	var all []string
 	for o, err := range v.WalkAll("bkt", "") {
 		noError(t, err)
@@ -149,5 +159,31 @@ func TestDataWithoutMetadataIsNamedButIsNoObject(t *testing.T) {
 	}
 	if want := []string{"a:", "half:" + filepath.Dir(w.DataFile("bkt", "half")), "half/below:"}; !slices.Equal(all, want) {
 		t.Errorf("got %q, want %q", all, want)
+	}
+}
+
+func TestVolumeIsReadableWithoutTheFastWayToOpenFiles(t *testing.T) {
+	w := bucketWriter(t, volumetest.Options{})
+	w.Put("bkt", "a/b", volumetest.Object{Data: []byte("data")})
+	v := openWritten(t, w, "")
+	noError(t, v.top.Close())
+	keys := walkedKeys(t, v, "", "")
+	if got, err := readRange(v, newestOf(t, v, "a/b"), 0, 4); string(got) != "data" || !slices.Equal(keys, []string{"a/b"}) {
+		t.Errorf("keys %q, data %q, %v", keys, got, err)
+	}
+}
+
+func TestEstimateOfEvenFoldersIsExact(t *testing.T) {
+	for _, fs := range []bool{false, true} {
+		w := bucketWriter(t, volumetest.Options{FS: fs})
+		for i := range 50 {
+			w.Put("bkt", fmt.Sprintf("top/%d/%d", i/10, i%10), volumetest.Object{Inline: true})
+		}
+		v := openWritten(t, w, "")
+		for after, want := range map[string]int64{"": 50, "top/1/2": 37, "top/4/9": 0} {
+			if got := v.EstimateVersions(t.Context(), "bkt", after, 3); got != want {
+				t.Errorf("FS %t, after %q: %d, want %d", fs, after, got, want)
+			}
+		}
 	}
 }

@@ -47,7 +47,8 @@ type storedVersion struct {
 	file      fs.FileInfo // of xl.meta, or of the file in FS mode, when the version was read
 	dataDir   string
 	blockSize int64
-	inlineAt  int64 // where the inline data of xl.meta starts; 0 if there is none
+	inlineAt  int64   // where the inline data of xl.meta starts; 0 if there is none
+	inline    *extent // the version's data in that section, if it has been located
 
 	objectKey []byte // nil unless the data is encrypted
 	partKeys  bool   // each part has a key of its own
@@ -107,36 +108,47 @@ func parseXLMeta(r io.ReaderAt, size int64) ([]*storedVersion, error) {
 	return versions, nil
 }
 
-// readContainer returns the container's minor version, its verified metadata, and the offset of its inline data.
-func readContainer(r io.ReaderAt, size int64) (minor int, metadata []byte, inlineAt int64, err error) {
-	const magicSize, numberSize = 8, 5
+// The sizes of the start of xl.meta, and of a length or checksum in it.
+const magicSize, numberSize = 8, 5
+
+// readHead returns the container's minor version, and the offset and length of its metadata.
+func readHead(r io.ReaderAt, size int64) (minor int, start, length int64, err error) {
 	head, err := readAt(r, 0, magicSize+numberSize)
 	if err != nil {
-		return 0, nil, 0, err
+		return 0, 0, 0, err
 	}
 	if string(head[:4]) != "XL2 " {
-		return 0, nil, 0, errors.New("xl.meta does not start with XL2")
+		return 0, 0, 0, errors.New("xl.meta does not start with XL2")
 	}
 	major, minor := binary.LittleEndian.Uint16(head[4:]), int(binary.LittleEndian.Uint16(head[6:]))
 	if string(head[4:magicSize]) == "1   " {
 		major, minor = 1, 0
 	}
 	if major != 1 || minor > 3 {
-		return 0, nil, 0, failure(ReasonUnsupported, "xl.meta has the unknown format %d.%d", major, minor)
+		return 0, 0, 0, failure(ReasonUnsupported, "xl.meta has the unknown format %d.%d", major, minor)
 	}
-	start, length := int64(magicSize), size-magicSize
+	start, length = magicSize, size-magicSize
 	if minor > 0 {
 		u := unpacker{rest: head[magicSize:]}
 		length = u.expect(kindBytes)
 		if start = int64(len(head) - len(u.rest)); u.err != nil {
-			return 0, nil, 0, u.err
+			return 0, 0, 0, u.err
 		}
 	}
 	if length < 0 || start+length > size {
-		return 0, nil, 0, errTruncated
+		return 0, 0, 0, errTruncated
 	}
 	if length > maxMetadataSize {
-		return 0, nil, 0, failure(ReasonUnsupported, "xl.meta has %d bytes of metadata, and the limit is %d", length, maxMetadataSize)
+		return 0, 0, 0, failure(ReasonUnsupported, "xl.meta has %d bytes of metadata, and the limit is %d", length, maxMetadataSize)
+	}
+	return minor, start, length, nil
+}
+
+// readContainer returns the container's minor version, its verified metadata, and the offset of its inline data.
+func readContainer(r io.ReaderAt, size int64) (minor int, metadata []byte, inlineAt int64, err error) {
+	minor, start, length, err := readHead(r, size)
+	if err != nil {
+		return 0, nil, 0, err
 	}
 	data, err := readAt(r, start, min(length+numberSize, size-start))
 	if err != nil {
@@ -324,43 +336,4 @@ func readUUID(u *unpacker) string {
 		return NullVersion
 	}
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
-// findInline returns the data that has one of two names in the inline section of xl.meta, or ErrNotFound.
-// It reads only the names of other data.
-func findInline(r *io.SectionReader, id, dataDir string) (*io.SectionReader, error) {
-	const longestHead = 5 + 36 + 5 // a UUID as text, and the lengths of it and its data
-	var offset int64
-	next := func(read func(*unpacker)) error {
-		window, err := readAt(r, offset, min(longestHead, r.Size()-offset))
-		if err != nil {
-			return err
-		}
-		u := unpacker{rest: window}
-		read(&u)
-		offset += int64(len(window) - len(u.rest))
-		return u.err
-	}
-	var format, n int64
-	if err := next(func(u *unpacker) { format, n = u.integer(), u.expect(kindMap) }); err != nil {
-		return nil, err
-	}
-	if format != 1 || n > maxVersions {
-		return nil, fmt.Errorf("the inline data has format %d and %d entries", format, n)
-	}
-	for range n {
-		var name string
-		var length int64
-		if err := next(func(u *unpacker) { name, length = string(u.bytes()), u.expect(kindBytes) }); err != nil {
-			return nil, err
-		}
-		if length > r.Size()-offset {
-			return nil, errTruncated
-		}
-		if name == id || name == dataDir && dataDir != NullVersion {
-			return io.NewSectionReader(r, offset, length), nil
-		}
-		offset += length
-	}
-	return nil, ErrNotFound
 }

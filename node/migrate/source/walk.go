@@ -32,6 +32,10 @@ type retryingStore struct {
 // Browse asks twice for the last of several pages, because a store that is restarting may report
 // the end too early.
 func (s retryingStore) Browse(ctx context.Context, q remote.Query) (remote.Listing, error) {
+	if s.client.Local() { // a volume never ends a listing early, and a request for each folder would be slow
+		q.Delimiter = ""
+		return s.try(ctx, q)
+	}
 	page, err := s.try(ctx, q)
 	if err != nil || page.Truncated || q.Position == (remote.Position{}) {
 		return page, err
@@ -57,7 +61,7 @@ func (s retryingStore) try(ctx context.Context, q remote.Query) (remote.Listing,
 }
 
 // Walk lists the bucket folder by folder, which List does not, and passes each page to visit. Pages
-// come in any order. delay is the unit of the time between tries of a request.
+// come in any order. A volume in this process is listed flat. delay is the unit of the time between tries of a request.
 func (b Bucket) Walk(ctx context.Context, delay time.Duration, visit func([]KeyVersions) error) error {
 	var visitErr error
 	err := walk.Bucket(ctx, retryingStore{b.client, delay}, walk.Options{Versions: b.Versioned}, func(entries []remote.Entry) error {
