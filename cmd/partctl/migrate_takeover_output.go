@@ -91,6 +91,9 @@ func printTakeoverProgress(w io.Writer, t admin.Takeover) {
 		fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
 			t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
 	}
+	if t.Indexing > 0 {
+		fmt.Fprintf(w, "Indexing %s, whose clients get 503 until then; %s.\n", countOf(t.Indexing, "bucket"), admin.DescribeIndexTime(t.IndexSecondsLeft))
+	}
 	if t.Verified.Versions > 0 {
 		fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
 	}

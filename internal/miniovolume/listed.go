@@ -5,4 +5,9 @@ const UnknownETag = unknownETag
 
 // Listed returns the versions of o as a migration indexes them. A key whose versions are unknown has one, which is
 // unreadable.
-func (o Object) Listed() []Version { return visibleVersions(o) }
+func (o Object) Listed() (listed []Version) {
+	for _, v := range visibleObject(o).Versions {
+		listed = append(listed, visibleVersion(v))
+	}
+	return listed
+}

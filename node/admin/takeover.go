@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -37,6 +38,9 @@ type Takeover struct {
 	Left       Volume   `json:"left"`
 	Failed     int64    `json:"failed"`   // versions of Left
 	Verified   Volume   `json:"verified"` // by the running or last free
+
+	Indexing         int   `json:"indexing_buckets,omitempty"`   // their clients get 503
+	IndexSecondsLeft int64 `json:"index_seconds_left,omitempty"` // an estimate; 0 if it is unknown
 
 	Changes  []string `json:"changes,omitempty"`  // by MinIO, since the node first started
 	Warnings []string `json:"warnings,omitempty"` // settings, identities and changes that were not taken over
@@ -80,6 +84,14 @@ func DescribeTakeover(state string) string {
 		TakeoverFreeing:    "MinIO's files are being deleted as their copies are verified",
 		TakeoverFreed:      "MinIO's files are deleted, and MinIO no longer starts on the volume",
 	}[state]
+}
+
+// DescribeIndexTime explains a value of Takeover.IndexSecondsLeft.
+func DescribeIndexTime(seconds int64) string {
+	if seconds == 0 {
+		return "the time left is not known yet"
+	}
+	return fmt.Sprintf("about %s left", time.Duration(seconds)*time.Second)
 }
 
 // OpenTakeover is a Takeover in a Status, until MinIO's files are freed. It has no names of objects or users.

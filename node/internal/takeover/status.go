@@ -84,6 +84,10 @@ func (t *Takeover) describeBuckets(status *admin.Takeover, rows map[string]metad
 		status.Failed += row.Failed
 		status.Total = admin.Volume{Versions: status.Total.Versions + row.Total.Versions, Bytes: status.Total.Bytes + row.Total.Bytes}
 		status.Left = admin.Volume{Versions: status.Left.Versions + row.Left.Versions, Bytes: status.Left.Bytes + row.Left.Bytes}
+		if isIndexing(row) {
+			status.Indexing++
+			status.IndexSecondsLeft = t.indexTime.secondsLeft()
+		}
 		if isIndexing(row) && row.Error != "" && status.Problem == "" {
 			status.Problem = fmt.Sprintf("bucket %q cannot be indexed: %s", name, row.Error)
 		}
@@ -165,6 +169,9 @@ func (t *Takeover) logProgress(ctx context.Context) admin.Takeover {
 		if len(list) > 0 {
 			attrs = append(attrs, name, strings.Join(list[:min(len(list), maxLogged)], "; "))
 		}
+	}
+	if s.IndexSecondsLeft > 0 {
+		attrs = append(attrs, "index_seconds_left", s.IndexSecondsLeft)
 	}
 	log := t.log.Info
 	if s.NeedsAttention() {

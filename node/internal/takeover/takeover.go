@@ -51,15 +51,16 @@ type Config struct {
 
 // Takeover carries out the takeover of one volume.
 type Takeover struct {
-	cfg      Config
-	log      *slog.Logger
-	registry *metadata.Raft
-	volume   *miniovolume.Volume // nil once its objects are deleted
-	started  atomic.Bool         // Start has succeeded
-	indexed  atomic.Bool         // Ready has succeeded
-	wake     chan struct{}
-	space    spaceGuard
-	reported report // only Run uses it
+	cfg       Config
+	log       *slog.Logger
+	registry  *metadata.Raft
+	volume    *miniovolume.Volume // nil once its objects are deleted
+	started   atomic.Bool         // Start has succeeded
+	indexed   atomic.Bool         // Ready has succeeded
+	wake      chan struct{}
+	space     spaceGuard
+	indexTime indexTime
+	reported  report // only Run uses it
 
 	saving    sync.Mutex // orders the writes of the state file
 	mu        sync.Mutex
@@ -90,7 +91,7 @@ func (t *Takeover) Ready() error {
 	rows, err := t.migrations()
 	for _, row := range rows {
 		if row.State == metadata.MigrationIndexing && !row.Paused && row.Error == "" {
-			return fmt.Errorf("bucket %q of the MinIO volume is being indexed", row.Bucket)
+			return fmt.Errorf("bucket %q of the MinIO volume is being indexed; %s", row.Bucket, admin.DescribeIndexTime(t.indexTime.secondsLeft()))
 		}
 	}
 	t.indexed.Store(err == nil && t.Started())
@@ -141,7 +142,9 @@ func (t *Takeover) step(ctx context.Context) error {
 	if s.Request != "" {
 		return t.carryOut(ctx, s.request)
 	}
-	err := errors.Join(t.noteDeletedBuckets(), t.CopySettings(ctx))
+	rows, err := t.migrations()
+	t.indexTime.observe(ctx, t.volume, rows, time.Now())
+	err = errors.Join(err, t.noteDeletedBuckets(), t.CopySettings(ctx))
 	if len(t.snapshot().Changes) > 0 || t.Ready() != nil { // clients are waiting for the index
 		return err
 	}
