@@ -14,14 +14,25 @@ const (
 
 	// deniedLoginInterval limits the logins that follow a 403, as long as they do not help.
 	deniedLoginInterval = time.Minute
+
+	// maxRetryInterval limits the time between refused logins that cannot lock a role.
+	maxRetryInterval = time.Minute
+	// lockoutReset is how long no login of a role must fail before the service, by default, forgets the failures.
+	lockoutReset = 15 * time.Minute
+	// lockoutRound is the time between logins with a refused secret ID. It is longer than lockoutReset.
+	lockoutRound = 20 * time.Minute
 )
 
 // session is the state of AppRole or Kubernetes authentication.
 type session struct {
-	token            string
-	refresh, expires time.Time // zero if the token does not expire
-	nextDeniedLogin  time.Time
-	last             *login // the running or latest login
+	minTimeLeft     time.Duration // a token with less time left is replaced
+	nextDeniedLogin time.Time
+	last            *login // the running or latest login
+	failure         error  // why logins fail; nil after one that succeeded
+
+	// These describe the secret of the last login.
+	worked   bool
+	refusals int // in a row
 }
 
 // login is one attempt, shared by all callers that need a token. The fields below done are set, under
@@ -37,16 +48,26 @@ type login struct {
 }
 
 func (c *Client) sendWithLogin(ctx context.Context, path string, body fields) (*response, error) {
-	token, err := c.loginToken(ctx)
+	token, l, err := c.tokenOrLogin()
+	if l != nil {
+		token, err = l.wait(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.post(ctx, path, token, body)
-	if !errors.Is(err, errDenied) || !c.discard(token) {
-		return r, err
+	r, denial := c.post(ctx, path, token, body)
+	if !errors.Is(denial, errDenied) {
+		return r, denial
 	}
-	if token, err = c.loginToken(ctx); err != nil {
-		return nil, err
+	token, l, err = c.replacement(token)
+	if l != nil {
+		token, err = l.wait(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; with the previous token, %w", err, denial)
+	}
+	if token == "" {
+		return nil, denial
 	}
 	r, err = c.post(ctx, path, token, body)
 	if err == nil {
@@ -57,28 +78,7 @@ func (c *Client) sendWithLogin(ctx context.Context, path string, body fields) (*
 	return r, err
 }
 
-// discard drops a token that got a 403, and reports whether to try again with another. A 403 does not
-// say whether the token was revoked or the policy denies the request.
-func (c *Client) discard(token string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s := &c.session
-	if s.token != token {
-		return true // another caller has discarded or replaced it
-	}
-	if c.now().Before(s.nextDeniedLogin) {
-		return false
-	}
-	s.token, s.nextDeniedLogin = "", c.now().Add(deniedLoginInterval)
-	return true
-}
-
-// loginToken returns a token. It waits for a login only if it has no valid one.
-func (c *Client) loginToken(ctx context.Context) (string, error) {
-	token, l, err := c.tokenOrLogin()
-	if l == nil {
-		return token, err
-	}
+func (l *login) wait(ctx context.Context) (token string, err error) {
 	select {
 	case <-l.done:
 		return l.token, l.err
@@ -87,69 +87,111 @@ func (c *Client) loginToken(ctx context.Context) (string, error) {
 	}
 }
 
+// replacement returns another token for one that got a 403, or a login to wait for, or neither. A 403 does not say
+// whether the token was revoked or the policy denies the request, so the token is kept until a login succeeds.
+func (c *Client) replacement(denied string) (string, *login, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := &c.session
+	if c.lease.token != denied {
+		return c.lease.token, nil, nil
+	}
+	if s.last.finished && s.failure == nil && c.now().Before(s.nextDeniedLogin) {
+		return "", nil, nil
+	}
+	s.nextDeniedLogin = c.now().Add(deniedLoginInterval)
+	l, err := c.startLogin()
+	return "", l, err
+}
+
+// tokenOrLogin returns a valid token, or else a login to wait for. It prefers a renewal to a login, because the
+// secret may have expired.
 func (c *Client) tokenOrLogin() (string, *login, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, now := &c.session, c.now()
-	if s.token != "" && (s.expires.IsZero() || now.Before(s.refresh)) {
-		return s.token, nil, nil
+	now := c.now()
+	if !c.lease.lasts(now) {
+		l, err := c.startLogin()
+		return "", l, err
 	}
-	l, err := c.startLogin()
-	if s.token != "" && now.Before(s.expires) {
-		s.refresh = now.Add(min(retryInterval, s.expires.Sub(now))) // in case this login fails
-		return s.token, nil, nil
+	c.renewIfDue(c.lease)
+	mayGrow := c.lease.renewing && !c.lease.final
+	endsSoon := !mayGrow && !c.lease.lasts(now.Add(c.session.minTimeLeft))
+	if endsSoon || c.session.failure != nil {
+		_, _ = c.startLogin() // TokenWarning reports a failure
 	}
-	return "", l, err
+	return c.lease.token, nil, nil
 }
 
 // startLogin returns the running login, a recently refused one, or a new one. The caller holds c.mu.
 func (c *Client) startLogin() (*login, error) {
-	last := c.session.last
-	if last != nil && !last.finished {
-		return last, nil
+	s := &c.session
+	if s.last != nil && !s.last.finished {
+		return s.last, nil
 	}
 	m := c.config.method()
 	secret, err := readFile(m.fileSetting, m.file)
 	if err != nil {
+		s.failure = err
 		return nil, err
 	}
-	start := c.now()
-	if last != nil && last.secret == secret && start.Before(last.retry) {
-		return last, nil
+	if s.last == nil || s.last.secret != secret {
+		s.worked, s.refusals = false, 0
+	} else if c.now().Before(s.last.retry) {
+		s.failure = s.last.err
+		return s.last, nil
 	}
 	l := &login{secret: secret, done: make(chan struct{})}
-	started := c.spawn(func(ctx context.Context) {
-		r, err := c.post(ctx, "auth/"+m.mount+"/login", "", fields{m.roleField: m.role, m.secretField: secret})
-		if err == nil && !isToken(r.Auth.Token) {
-			err = errBadResponse
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		defer close(l.done)
-		l.finished = true
-		switch status := statusOf(err); {
-		case err == nil:
-			l.token = r.Auth.Token
-			c.session.accept(l.token, start, time.Duration(r.Auth.Seconds)*time.Second)
-		case status == http.StatusBadRequest || status == http.StatusForbidden || status == http.StatusInternalServerError:
-			l.err = m.refusal(status)
-			l.retry = c.now().Add(retryInterval)
-		default:
-			l.err = err
-		}
-	})
-	if !started {
+	if !c.spawn(func(ctx context.Context) { c.logIn(ctx, m, l) }) {
 		return nil, errClosed
 	}
-	c.session.last = l
+	s.last = l
 	return l, nil
 }
 
-func (s *session) accept(token string, issued time.Time, ttl time.Duration) {
-	s.token, s.refresh, s.expires = token, time.Time{}, time.Time{}
-	if ttl > 0 {
-		s.refresh, s.expires = issued.Add(ttl/3*2), issued.Add(ttl/10*9)
+func (c *Client) logIn(ctx context.Context, m method, l *login) {
+	start := c.now()
+	r, err := c.post(ctx, "auth/"+m.mount+"/login", "", fields{m.roleField: m.role, m.secretField: l.secret})
+	if err == nil && !isToken(r.Auth.Token) {
+		err = errBadResponse
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer close(l.done)
+	s := &c.session
+	switch status := statusOf(err); {
+	case err == nil:
+		l.token = r.Auth.Token
+		c.accept(r, start)
+	case status == http.StatusBadRequest || status == http.StatusForbidden || status == http.StatusInternalServerError:
+		err = m.refusal(status)
+		s.refusals++
+		l.retry = s.nextAttempt(c.now(), m.countsForLockout(status))
+	}
+	l.finished, l.err = true, err
+	s.failure = err
+}
+
+// accept starts to use the token of a login. The caller holds c.mu.
+func (c *Client) accept(r *response, issued time.Time) {
+	ttl := r.Auth.TTL.duration()
+	c.lease = &lease{token: r.Auth.Token}
+	c.lease.grant(issued, ttl)
+	if ttl > 0 && !r.Auth.Renewable {
+		c.lease.final, c.lease.renewAt = true, c.lease.expires
+	}
+	c.session.minTimeLeft = ttl / 3
+	c.session.worked, c.session.refusals = true, 0
+}
+
+// nextAttempt returns when a secret that was just refused may be sent again.
+func (s *session) nextAttempt(now time.Time, countsForLockout bool) time.Time {
+	// A secret ID that has worked has now expired. A new one may just not have reached every server yet.
+	if countsForLockout && (s.worked || s.refusals > 1) {
+		// All nodes choose the same instants. If they took turns, the role's counter would never be reset.
+		return now.Add(lockoutReset + lockoutRound).Truncate(lockoutRound)
+	}
+	return now.Add(min(time.Duration(s.refusals)*retryInterval, maxRetryInterval))
 }
 
 // method describes a way to log in.
@@ -157,6 +199,12 @@ type method struct {
 	name, mount                    string
 	role, roleField, roleSetting   string
 	file, secretField, fileSetting string
+}
+
+// countsForLockout reports whether a refusal brings the role closer to being locked. A role that is already locked
+// gets 403, and Kubernetes roles are never locked.
+func (m method) countsForLockout(status int) bool {
+	return m.name == "AppRole" && status == http.StatusBadRequest
 }
 
 func (m method) refusal(status int) error {

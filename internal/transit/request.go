@@ -11,11 +11,19 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
 )
 
 const (
 	maxResponseSize = 256 << 10
 	maxRedirects    = 2 // a standby, and one more if the leader has just changed
+
+	// Vault's own client also retries twice. It waits longer, but here a download waits for the result.
+	maxRetries       = 2
+	firstRetryDelay  = 100 * time.Millisecond
+	retryDelayFactor = 5
 )
 
 var (
@@ -27,16 +35,25 @@ var (
 // fields is the body of a request.
 type fields map[string]string
 
+// seconds is a duration in a response.
+type seconds uint32
+
+func (s seconds) duration() time.Duration { return time.Duration(s) * time.Second }
+
 // response has the fields that the client uses from all endpoints.
 type response struct {
 	Errors []string `json:"errors"`
 	Data   struct {
 		Ciphertext string `json:"ciphertext"`
 		Plaintext  []byte `json:"plaintext"`
+
+		TTL         seconds `json:"ttl"` // that a token has left; 0 if it does not expire
+		CreationTTL seconds `json:"creation_ttl"`
 	} `json:"data"`
 	Auth struct {
-		Token   string `json:"client_token"`
-		Seconds uint32 `json:"lease_duration"` // 0 if the token does not expire
+		Token     string  `json:"client_token"`
+		Renewable bool    `json:"renewable"`
+		TTL       seconds `json:"lease_duration"` // 0 if the token does not expire
 	} `json:"auth"`
 }
 
@@ -57,16 +74,33 @@ func statusOf(err error) int {
 	return 0
 }
 
-// post sends one request. A login has no token.
+// post sends a request, and repeats it after a transient error. A login has no token.
 func (c *Client) post(ctx context.Context, path, token string, body fields) (*response, error) {
+	delay := c.retryDelay
+	for retries := 0; ; retries++ {
+		r, err := c.request(ctx, http.MethodPost, path, token, body)
+		if !isTransient(statusOf(err)) || retries == maxRetries || tick.Sleep(ctx, delay) != nil {
+			return r, err
+		}
+		delay *= retryDelayFactor
+	}
+}
+
+// isTransient reports whether a status is worth a retry. 412 comes from a standby that lags behind.
+func isTransient(status int) bool {
+	return status == http.StatusPreconditionFailed || status/100 == 5 && status != http.StatusNotImplemented
+}
+
+// request makes one attempt. body may be nil.
+func (c *Client) request(ctx context.Context, method, path, token string, body fields) (*response, error) {
 	if c.open.Err() != nil {
 		return nil, errClosed
 	}
-	encoded, err := json.Marshal(body)
-	if err != nil {
-		return nil, err
+	var encoded []byte
+	if body != nil {
+		encoded, _ = json.Marshal(body) // never fails for strings
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.config.Address+"/v1/"+path, bytes.NewReader(encoded))
+	req, err := http.NewRequestWithContext(ctx, method, c.config.Address+"/v1/"+path, bytes.NewReader(encoded))
 	if err != nil {
 		return nil, err
 	}

@@ -3,58 +3,69 @@ package transit
 import (
 	"context"
 	"errors"
-	"net/http"
+	"fmt"
 	"strings"
 	"time"
 )
 
-const (
-	maxRenewalInterval = time.Hour
-	retryInterval      = 10 * time.Second // after a failed renewal or a refused login
-)
+// warningPeriod is how long before the end of a token from the token file TokenWarning reports it.
+const warningPeriod = 7 * 24 * time.Hour
 
-// renewal says when the token from the token file is renewed next.
-type renewal struct {
-	token string
-	due   time.Time
+// KeepAlive starts a renewal or a login if one is due, and does not wait for it.
+func (c *Client) KeepAlive() {
+	// The next call reports any error.
+	if c.config.TokenFile != "" {
+		_, _ = c.fileToken()
+	} else {
+		_, _, _ = c.tokenOrLogin()
+	}
+}
+
+// TokenWarning says why the client will be left without a token unless the operator acts, or returns "". It does
+// not call the service.
+func (c *Client) TokenWarning() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l, now := c.lease, c.now()
+	if !l.lasts(now) { // calls report this
+		return ""
+	}
+	end := l.expires.UTC().Format(time.RFC3339)
+	switch failure := c.session.failure; {
+	case failure != nil && l.final:
+		return fmt.Sprintf("the token expires at %s, and the node cannot get another: %v", end, failure)
+	case failure != nil:
+		return fmt.Sprintf("the node cannot get another token: %v", failure)
+	case c.config.TokenFile != "" && l.final && !l.lasts(now.Add(warningPeriod)):
+		return fmt.Sprintf("the token in vault_token_file expires at %s, because it reaches its maximum lifetime or cannot be renewed", end)
+	}
+	return ""
 }
 
 func (c *Client) sendWithTokenFile(ctx context.Context, path string, body fields) (*response, error) {
-	token, err := readFile("vault_token_file", c.config.TokenFile)
+	token, err := c.fileToken()
 	if err != nil {
 		return nil, err
 	}
-	if !isToken(token) {
-		return nil, errors.New("vault_token_file must contain one token and nothing else")
-	}
-	c.renewIfDue(token)
 	return c.post(ctx, path, token, body)
 }
 
-// renewIfDue does not wait for the renewal, because the token works until it expires.
-func (c *Client) renewIfDue(token string) {
+// fileToken reads the token file, and renews its token if that is due.
+func (c *Client) fileToken() (string, error) {
+	token, err := readFile("vault_token_file", c.config.TokenFile)
+	if err != nil {
+		return "", err
+	}
+	if !isToken(token) {
+		return "", errors.New("vault_token_file must contain one token and nothing else")
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	start := c.now()
-	if token == c.renewal.token && start.Before(c.renewal.due) {
-		return
+	if c.lease == nil || c.lease.token != token {
+		c.lease = &lease{token: token}
 	}
-	c.renewal = renewal{token, start.Add(retryInterval)}
-	c.spawn(func(ctx context.Context) {
-		interval := maxRenewalInterval
-		r, err := c.post(ctx, "auth/token/renew-self", token, fields{})
-		if err != nil && statusOf(err) != http.StatusBadRequest { // 400 means that the token is not renewable
-			return
-		}
-		if err == nil && r.Auth.Seconds > 0 {
-			interval = min(interval, time.Duration(r.Auth.Seconds)*time.Second/3)
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.renewal.token == token {
-			c.renewal.due = start.Add(interval)
-		}
-	})
+	c.renewIfDue(c.lease)
+	return token, nil
 }
 
 // spawn runs f with its own deadline, so that a caller who gives up does not cancel it for the others.

@@ -1,5 +1,5 @@
 // Package transit encrypts and decrypts small values with the transit engine of Vault or OpenBao.
-// A call takes at most 5 seconds, including any login. No error contains a token, a secret or a
+// A call takes at most 5 seconds, including any login and retry. No error contains a token, a secret or a
 // plaintext: the text of a response only selects one of this package's own messages.
 //
 // # Policy
@@ -9,7 +9,8 @@
 //	path "transit/encrypt/partstore" { capabilities = ["update"] }
 //	path "transit/decrypt/partstore" { capabilities = ["update"] }
 //
-// A token from a file also needs "update" on auth/token/renew-self, which the "default" policy grants.
+// It also needs "update" on auth/token/renew-self and "read" on auth/token/lookup-self, which the "default"
+// policy grants.
 //
 // Do not grant "create", and do not use a root token. With either, Encrypt creates a missing key, so a
 // mistyped name goes unnoticed, and a deleted key is replaced by one that cannot decrypt the old data.
@@ -26,13 +27,14 @@
 // # Tokens
 //
 // A token file is read for every call, and a secret file for every login. Logins and renewals are started
-// by calls, so call at least once a minute. A token from a file is renewed after a third of its lifetime,
+// by calls and by KeepAlive, so call that every few seconds. A token is renewed after a third of its lifetime,
 // and at least hourly. Only a periodic token can be renewed forever: any other expires at its maximum TTL.
-// Give it a period that is longer than any outage of the cluster or the service, such as 768h.
+// Give a token in a file a period that is longer than any outage of the cluster or the service, such as 768h.
 //
-// With AppRole or Kubernetes, the client logs in again after two thirds of the token's lifetime, so the
-// secret ID must allow any number of uses. By default, five failed AppRole logins lock the role for 15
-// minutes. One node with a wrong secret ID can therefore keep all nodes that share the role from logging in.
+// With AppRole or Kubernetes, the client logs in again only after a 403, or when renewals leave the token less
+// than a third of its first lifetime. It keeps the old token until a login succeeds. By default, five failed
+// AppRole logins lock the role for all nodes, so a refused secret ID is sent again only after the service has
+// reset that count. A new secret is tried at once.
 package transit
 
 import (
@@ -64,8 +66,9 @@ type Client struct {
 	http   *http.Client
 
 	// Tests replace these.
-	timeout time.Duration
-	now     func() time.Time
+	timeout    time.Duration
+	retryDelay time.Duration
+	now        func() time.Time
 
 	open       context.Context // ends at Close
 	cancel     context.CancelFunc
@@ -73,7 +76,7 @@ type Client struct {
 
 	mu      sync.Mutex
 	session session
-	renewal renewal
+	lease   *lease // nil before the first token
 }
 
 // New returns a client. It reads only the CA file and does not contact the service, so it succeeds while
@@ -91,7 +94,7 @@ func New(c Config) (*Client, error) {
 	}
 	c.Address = strings.TrimSuffix(c.Address, "/")
 	c.AuthMount = strings.Trim(c.AuthMount, "/")
-	client := &Client{config: c, timeout: callTimeout, now: time.Now}
+	client := &Client{config: c, timeout: callTimeout, retryDelay: firstRetryDelay, now: time.Now}
 	client.open, client.cancel = context.WithCancel(context.Background())
 	client.http = &http.Client{
 		CheckRedirect: client.checkRedirect,

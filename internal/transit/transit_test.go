@@ -43,11 +43,17 @@ func start(t *testing.T, config func(*mock) transit.Config) fixture {
 	t.Helper()
 	s := transittest.New(t)
 	s.CreateKey("k")
-	c, err := transit.New(config(s))
+	return connect(t, s, config(s))
+}
+
+func connect(t *testing.T, s *mock, config transit.Config) fixture {
+	t.Helper()
+	c, err := transit.New(config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.SetClock(s.Now)
+	c.SetRetryDelay(time.Millisecond)
 	t.Cleanup(c.Close)
 	return fixture{s, t, c}
 }
@@ -277,6 +283,7 @@ func TestRefusedLoginWaitsUnlessTheSecretChanges(t *testing.T) {
 func TestTokenIsUsedUntilItExpiresIfLoginsFail(t *testing.T) {
 	f := start(t, (*mock).AppRoleConfig)
 	f.SetTokenTTL(time.Hour)
+	f.UseBatchTokens()
 	f.encrypt("")
 	write(t, f.AppRoleConfig().AppRoleSecretFile, "wrong")
 	f.Advance(45 * time.Minute)

@@ -89,6 +89,7 @@ const (
 	ReasonGCPaused            = "gc_paused"
 	ReasonKeyMissing          = "encryption_key_missing"
 	ReasonKMSUnavailable      = "kms_unavailable"
+	ReasonVaultTokenExpires   = "vault_token_expires"
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
@@ -792,6 +793,14 @@ var findings = []finding{
 		do:    "create a new key with `partctl key create`, switch the clients to it, and delete the old key. If the access is meant to end, do nothing",
 		found: func(s *Status) string { return s.ExpiringKeys.message() },
 		cure:  func(*Status) [][]string { return commands("partctl", "key", "list") },
+	},
+	{
+		code: ReasonVaultTokenExpires, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "the named nodes have a token for Vault or OpenBao that they cannot replace. Either the token in `vault_token_file` reaches its maximum lifetime within 7 days, or a new login has failed",
+		risk:  "when the token expires, downloads and uploads with the KMS keys in that server get 503",
+		do:    "write a new periodic token to `vault_token_file`, or a new secret ID to `vault_approle_secret_file`, or correct the Kubernetes role. No restart is needed; see [Keep the token valid](../guides/kms.md#keep-the-token-valid)",
+		found: func(s *Status) string { return s.Upkeep.VaultExpiring.message("a Vault token will expire") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.VaultExpiring.nodes() },
 	},
 	{
 		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,

@@ -111,6 +111,8 @@ type Node struct {
 
 	// KMSProblems names the first KMS keys that Vault or OpenBao does not decrypt for the node, with the causes.
 	KMSProblems string `json:"kms_problems,omitempty"`
+	// VaultWarning says why the node will be left without a token for Vault or OpenBao.
+	VaultWarning string `json:"vault_warning,omitempty"`
 
 	// OverdueTasks names the background tasks that are far behind their schedule.
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`

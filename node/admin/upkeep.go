@@ -18,6 +18,7 @@ type Upkeep struct {
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
 	KMSUnavailable       Lapses `json:"kms_unavailable,omitempty"`
+	VaultExpiring        Lapses `json:"vault_expiring,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
 	PartsLost            Lapses `json:"parts_lost,omitempty"`
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
@@ -51,6 +52,7 @@ func (u *Upkeep) Add(n Node) {
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.KMSUnavailable.addIf(n.KMSProblems != "", n, n.KMSProblems)
+	u.VaultExpiring.addIf(n.VaultWarning != "", n, n.VaultWarning)
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
 	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))

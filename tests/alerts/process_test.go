@@ -78,6 +78,7 @@ var inProcess = []scenario{
 	{"a recovered registry is not released", "RestoreHold", recoveredRegistry},
 	{"a node starts with another key-encryption key", "EncryptionKeyMissing!", otherSealingKey},
 	{"the key service is sealed", "KmsUnavailable!", sealedKeyService},
+	{"a Vault token reaches its maximum lifetime tomorrow", "VaultTokenExpires", expiringVaultToken},
 	{"a node starts from yesterday's disk", "RegistrySplit!", yesterdaysDisk},
 	{"a certificate ends in ten days", "CertificateExpires", func(x *trial) func() {
 		return otherCertificate(x, testcert.New(x, 10*24*time.Hour))
@@ -395,6 +396,17 @@ func otherSealingKey(x *trial) func() {
 	}
 	restart(true)
 	return func() { restart(false) }
+}
+
+func expiringVaultToken(x *trial) func() {
+	vault := transittest.New(x)
+	vault.SetMaxTTL(24 * time.Hour)
+	x.nodes(1, func(cfg *node.Config) { cfg.Vault = vault.Config() })
+	x.partctl("kms", "create", "invoices", "--transit", vault.CreateKey("partstore").String())
+	return func() {
+		vault.SetMaxTTL(0)
+		vault.RotateCredentials()
+	}
 }
 
 func sealedKeyService(x *trial) func() {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/partstore/partstore/internal/transit"
 )
@@ -39,7 +40,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	dir := path.Dir(req.path)
 	req.operation, req.key = path.Base(dir), transit.Key{Mount: path.Dir(dir), Name: path.Base(req.path)}
 	body, err := io.ReadAll(r.Body)
-	if err != nil || json.Unmarshal(body, &req) != nil {
+	if err != nil || r.Method != http.MethodGet && json.Unmarshal(body, &req) != nil {
 		http.Error(w, `{"errors":["failed to parse JSON input"]}`, http.StatusBadRequest)
 		return
 	}
@@ -81,20 +82,18 @@ func (s *Server) respond(r request) (int, object) {
 	case s.down:
 		return failure(http.StatusServiceUnavailable, "Vault is sealed")
 	case r.path == "auth/approle/login":
-		if r.RoleID != role || r.SecretID != s.secretID {
-			return failure(http.StatusBadRequest, "invalid role or secret ID")
-		}
-		return s.lease(s.newToken())
+		return s.appRoleLogin(r)
 	case r.path == "auth/kubernetes/login":
 		if r.Role != role || r.JWT != s.jwt {
 			return denied()
 		}
-		return s.lease(s.newToken())
-	case !s.now().Before(s.tokens[r.token]):
+		return s.lease(s.newToken(), s.ttl)
+	case s.timeLeft(r.token) <= 0:
 		return denied()
 	case r.path == "auth/token/renew-self":
-		s.tokens[r.token] = s.now().Add(s.ttl)
-		return s.lease(r.token)
+		return s.renew(r.token)
+	case r.path == "auth/token/lookup-self":
+		return http.StatusOK, object{"data": object{"ttl": int(s.timeLeft(r.token).Seconds()), "creation_ttl": int(s.ttl.Seconds())}}
 	case r.operation == "encrypt" && !s.denied && s.keys[r.key] != nil:
 		return s.keys[r.key].encrypt(r.Plaintext)
 	case r.operation == "decrypt" && !s.denied:
@@ -106,8 +105,43 @@ func (s *Server) respond(r request) (int, object) {
 	return denied()
 }
 
-func (s *Server) lease(token string) (int, object) {
-	return http.StatusOK, object{"auth": object{"client_token": token, "lease_duration": int(s.ttl.Seconds()), "renewable": true}}
+func (s *Server) appRoleLogin(r request) (int, object) {
+	if s.now().Sub(s.lastFailedLogin) > lockoutPeriod {
+		s.failedLogins = 0
+	}
+	if s.failedLogins >= lockoutThreshold {
+		return denied()
+	}
+	if r.RoleID != role || r.SecretID != s.secretID {
+		s.failedLogins++
+		s.lastFailedLogin = s.now()
+		return failure(http.StatusBadRequest, "invalid role or secret ID")
+	}
+	s.failedLogins = 0
+	return s.lease(s.newToken(), s.ttl)
+}
+
+func (s *Server) timeLeft(token string) time.Duration {
+	if l := s.tokens[token]; l != nil {
+		return l.expires.Sub(s.now())
+	}
+	return 0
+}
+
+func (s *Server) renew(token string) (int, object) {
+	if s.batch {
+		return failure(http.StatusBadRequest, "batch tokens cannot be renewed")
+	}
+	l, ttl := s.tokens[token], s.ttl
+	if s.maxTTL > 0 {
+		ttl = min(ttl, s.maxTTL-s.now().Sub(l.issued))
+	}
+	l.expires = s.now().Add(ttl)
+	return s.lease(token, ttl)
+}
+
+func (s *Server) lease(token string, ttl time.Duration) (int, object) {
+	return http.StatusOK, object{"auth": object{"client_token": token, "lease_duration": int(ttl.Seconds()), "renewable": !s.batch}}
 }
 
 func (k *key) encrypt(plaintext []byte) (int, object) {

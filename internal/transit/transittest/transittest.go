@@ -18,7 +18,13 @@ import (
 	"github.com/partstore/partstore/internal/transit"
 )
 
-const role = "partstore"
+const (
+	role = "partstore"
+
+	// The defaults of the user lockout. The period is both its duration and the time that resets its counter.
+	lockoutThreshold = 5
+	lockoutPeriod    = 15 * time.Minute
+)
 
 // Server is a mock service. Its methods are safe for concurrent use.
 type Server struct {
@@ -28,7 +34,11 @@ type Server struct {
 
 	mu                      sync.Mutex
 	keys                    map[transit.Key]*key
-	tokens                  map[string]time.Time // when each expires
+	tokens                  map[string]*lifetime
+	maxTTL                  time.Duration // 0 for periodic tokens
+	batch                   bool
+	failedLogins            int // of the AppRole
+	lastFailedLogin         time.Time
 	ttl                     time.Duration
 	skew                    time.Duration
 	secretID, jwt           string
@@ -38,6 +48,8 @@ type Server struct {
 	calls, logins, renewals int
 }
 
+type lifetime struct{ issued, expires time.Time }
+
 type key struct {
 	versions      [][]byte
 	minDecryption int
@@ -46,7 +58,7 @@ type key struct {
 // New starts a server without keys. It stops when the test ends.
 func New(t testing.TB) *Server {
 	t.Helper()
-	s := &Server{t: t, dir: t.TempDir(), keys: map[transit.Key]*key{}, tokens: map[string]time.Time{}, ttl: 768 * time.Hour}
+	s := &Server{t: t, dir: t.TempDir(), keys: map[transit.Key]*key{}, tokens: map[string]*lifetime{}, ttl: 768 * time.Hour}
 	s.RotateCredentials()
 	server := httptest.NewServer(s)
 	s.url = server.URL
@@ -126,6 +138,17 @@ func (s *Server) SetHang(hang bool) {
 
 // SetTokenTTL sets the lifetime that later logins and renewals give a token. The default is 768 hours.
 func (s *Server) SetTokenTTL(ttl time.Duration) { s.locked(func() { s.ttl = ttl }) }
+
+// SetMaxTTL sets the age beyond which no token is renewed. The default is 0, for no limit.
+func (s *Server) SetMaxTTL(ttl time.Duration) { s.locked(func() { s.maxTTL = ttl }) }
+
+// UseBatchTokens makes all tokens non-renewable.
+func (s *Server) UseBatchTokens() { s.locked(func() { s.batch = true }) }
+
+// ExpireSecrets invalidates the secret ID and the service account token in the files. Tokens stay valid.
+func (s *Server) ExpireSecrets() {
+	s.locked(func() { s.secretID, s.jwt = s.newSecret(), s.newSecret() })
+}
 
 // RevokeTokens revokes all tokens, including the one in the token file.
 func (s *Server) RevokeTokens() { s.locked(func() { clear(s.tokens) }) }
@@ -218,6 +241,6 @@ func (s *Server) newSecret() string {
 
 func (s *Server) newToken() string {
 	token := s.newSecret()
-	s.tokens[token] = s.now().Add(s.ttl)
+	s.tokens[token] = &lifetime{issued: s.now(), expires: s.now().Add(s.ttl)}
 	return token
 }

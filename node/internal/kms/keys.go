@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/sse"
@@ -54,6 +55,8 @@ type Config struct {
 type Keys struct {
 	cfg      Config
 	external externalSecrets
+
+	tokenWarning atomic.Pointer[string]
 }
 
 // New returns the Keys of a node. Call Run to monitor the key service.

@@ -2,6 +2,7 @@ package kms
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,18 +18,40 @@ const (
 )
 
 // Run tries the keys in the key service until ctx ends, so that Problems reports an outage before a client meets
-// it. The calls also keep the node's token alive.
+// it. It also keeps the node's token alive.
 func (k *Keys) Run(ctx context.Context) error {
 	probed := map[string]time.Time{}
 	for {
 		k.external.dropExpired()
 		if keys, err := k.cfg.Registry.LocalKMSKeys(); err == nil {
+			k.keepToken(keys)
 			probed = k.probe(ctx, keys, probed)
 		}
 		if tick.Sleep(ctx, monitorInterval) != nil {
 			return nil
 		}
 	}
+}
+
+// keepToken keeps the node's token alive while a key needs it, and logs when it is first in danger.
+func (k *Keys) keepToken(keys []metadata.KMSKey) {
+	var warning string
+	if k.HasService() && slices.ContainsFunc(keys, func(key metadata.KMSKey) bool { return key.Transit != "" }) {
+		k.cfg.Transit.KeepAlive()
+		warning = k.cfg.Transit.TokenWarning()
+	}
+	if warning != "" && k.TokenWarning() == "" {
+		k.cfg.Logger.Warn("the node will lose access to Vault when its token expires; replace its credentials", "cause", warning)
+	}
+	k.tokenWarning.Store(&warning)
+}
+
+// TokenWarning says why the node will lose access to the key service unless the operator acts, or returns "".
+func (k *Keys) TokenWarning() string {
+	if warning := k.tokenWarning.Load(); warning != nil {
+		return *warning
+	}
+	return ""
 }
 
 // probe tries the versions that are due. It takes and returns the time at which each key was last tried.

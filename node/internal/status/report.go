@@ -65,6 +65,7 @@ type Report struct {
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	MissingKeys   []string  `json:"missing_keys,omitempty"`
 	KMSProblems   string    `json:"kms_problems,omitempty"`
+	VaultWarning  string    `json:"vault_warning,omitempty"`
 
 	Provisioning string `json:"provisioning,omitempty"`
 
@@ -118,6 +119,7 @@ func (cl *Cluster) Own() Report {
 	s.RestoreHold = s.RestoreHold || holds.VersionsHeld(cl.open.Registry)
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
+	s.VaultWarning = cl.open.KMS.TokenWarning()
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
 	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubStatus(), admin.Lifecycle(cl.open.Lifecycle.Status())
