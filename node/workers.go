@@ -46,6 +46,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("clock", func(ctx context.Context) error { return c.clock.Watch(ctx, c.clocks()) })
 	w.spawn("keys", c.keys.Run)
 	w.spawn("KMS keys", c.kms.Run)
+	w.spawn("KMS keys of replicas", func(ctx context.Context) error { return c.kms.WatchReplicas(ctx, c.registry) })
 	w.spawn("count parts", c.census.Run)
 	w.spawn("growth", c.status.WatchGrowth)
 	c.startLeaderWork(w)

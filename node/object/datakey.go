@@ -82,6 +82,18 @@ func (s *Service) CheckKMSKey(ctx context.Context, o *metadata.Object) error {
 	return err
 }
 
+// KMSKeyLost reports whether o uses SSE-KMS with a key that was deleted.
+func (s *Service) KMSKeyLost(ctx context.Context, o *metadata.Object) (bool, error) {
+	h, _, isKMS := sse.SplitDataKey(o.DataKey)
+	if !isKMS {
+		return false, nil
+	}
+	if s.cfg.KMS == nil {
+		return false, ErrNoSealingKey
+	}
+	return s.cfg.KMS.Lost(ctx, h)
+}
+
 // checkRevoked is a cheaper CheckKMSKey for data that has the encryption m. It does not call the key service.
 func (s *Service) checkRevoked(ctx context.Context, m sse.Mode) error {
 	if !m.IsKMS() || s.cfg.KMS == nil {

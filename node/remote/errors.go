@@ -75,6 +75,12 @@ func AboutKMSKey(err error) bool {
 	return ok && (strings.HasPrefix(strings.ToLower(e.Code), "kms") || strings.Contains(e.Message, "KMS key"))
 }
 
+// KMSKeyLost reports whether a download has failed because the object's KMS key no longer exists.
+func KMSKeyLost(err error) bool {
+	code := Code(err)
+	return code == "KMS.NotFoundException" || code == "kms:KeyNotFound"
+}
+
 func (c *Client) newError(resp *http.Response, document []byte) *Error {
 	var body struct{ Code, Message string }
 	_ = xml.Unmarshal(document, &body) // a proxy may respond with anything

@@ -29,7 +29,15 @@ type Listed struct {
 	content   string
 	state     string
 	kms       string
+
+	keyUnusable bool
 }
+
+// Damaged reports whether the replica has lost the version's data or its KMS key.
+func (l Listed) Damaged() bool { return l.content == damagedContent }
+
+// KeyUnusable reports whether the version's KMS key is disabled or unavailable in the replica's cluster.
+func (l Listed) KeyUnusable() bool { return l.keyUnusable }
 
 // Matches reports whether the version has the size, ETag, time, checksum and metadata of o.
 func (l Listed) Matches(o *metadata.Object) bool { return l.content == entryOf(o).Content }
@@ -103,7 +111,7 @@ func (v Inventory) page(ctx context.Context, after string) (page []Listed, last 
 func (v Inventory) read(ctx context.Context, op string, query url.Values, visit func(Listed) bool) (more bool, err error) {
 	query.Set(Parameter, op)
 	query.Set("source", fmt.Sprintf("%016x", uint64(v.Source)))
-	resp, err := v.Replica.Do(ctx, remote.Request{Method: http.MethodGet, Query: query, Unpaced: true})
+	resp, err := v.Replica.Do(ctx, remote.Request{Method: http.MethodGet, Query: query, Header: http.Header{tryKeysHeader: {"1"}}, Unpaced: true})
 	if err != nil {
 		return false, err
 	}
@@ -115,6 +123,6 @@ func (v Inventory) read(ctx context.Context, op string, query url.Values, visit 
 	return readListing(resp.Body, func(e entry) bool {
 		latest := e.Key != previous
 		previous = e.Key
-		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content, state: e.State, kms: e.KMS})
+		return visit(Listed{Key: e.Key, VersionID: e.ID, Latest: latest, content: e.Content, state: e.State, kms: e.KMS, keyUnusable: e.KeyUnusable})
 	})
 }

@@ -41,7 +41,8 @@ const (
 	versionHeader = "X-Partstore-Replica-Version"
 	uploadHeader  = "X-Partstore-Replica-Upload"
 	partsHeader   = "X-Partstore-Replica-Parts"
-	statusHeader  = "X-Partstore-Replica-Status" // from a replica at cluster version 8
+	tryKeysHeader = "X-Partstore-Replica-Try-Keys" // asks a listing to set entry.KeyUnusable
+	statusHeader  = "X-Partstore-Replica-Status"   // from a replica at cluster version 8
 )
 
 // The operations. The first four are GET requests, and the others are POST requests.
@@ -273,6 +274,8 @@ type entry struct {
 	// KMS is the kmsDigest of the replica's version. It is not part of Content, because a replica may have other
 	// keys than its source, and may encrypt what the source does not.
 	KMS string
+	// KeyUnusable says that the version's KMS key exists, but does not decrypt it at present.
+	KeyUnusable bool
 
 	settled bool // only in a comparison: it needs no Sync just to set Retained
 }
@@ -305,6 +308,7 @@ func (e entry) encode() string {
 	f.number("size", uint64(e.Size))
 	f.text("etag", e.ETag)
 	f.text("kms", e.KMS)
+	f.flag("key-unusable", e.KeyUnusable)
 	return f.encode()
 }
 
@@ -312,6 +316,7 @@ func parseEntry(line string) (entry, error) {
 	f := parseForm(line)
 	e := entry{Key: f.Get("key"), ID: metadata.VersionID(f.Get("id")), Seq: f.number("seq", maxSeq), Content: f.Get("content"), State: f.Get("state")}
 	e.Marker, e.Retained = f.Has("marker"), f.Has("retained")
+	e.KeyUnusable = f.Has("key-unusable")
 	e.Size, e.ETag, e.KMS = int64(f.number("size", metadata.MaxObjectSize)), f.Get("etag"), f.Get("kms")
 	if f.err == nil && (e.Key == "" || e.ID == "" || e.Content == "") {
 		f.err = fmt.Errorf("the line %.80q is not a version", line)

@@ -30,6 +30,7 @@ type guardRegistry interface {
 	Knows(metadata.Version) bool
 	ReplicaState(ctx context.Context, bucket string) (metadata.Bucket, metadata.ReplicaState, error)
 	ReportToReplica(ctx context.Context, r metadata.ReplicaReport) error
+	MarkVersionDamaged(ctx context.Context, o *metadata.Object) error
 }
 
 var _ guardRegistry = (*metadata.Raft)(nil)
@@ -69,6 +70,7 @@ type exchange struct {
 	source metadata.FeedID
 	bucket metadata.Bucket
 	guard  guardRegistry // nil below cluster version 8
+	keys   map[sse.VersionID]keyState
 }
 
 var operations = map[[2]string]func(*exchange, context.Context) error{
@@ -81,7 +83,7 @@ var operations = map[[2]string]func(*exchange, context.Context) error{
 
 // Serve answers a request. Its errors are those of the object service, for the caller to report.
 func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request) error {
-	x := &exchange{Receiver: r, Request: req, w: w, key: req.Query[KeyParameter]}
+	x := &exchange{Receiver: r, Request: req, w: w, key: req.Query[KeyParameter], keys: map[sse.VersionID]keyState{}}
 	if guard, ok := r.Registry.(guardRegistry); ok && guard.Knows(metadata.Version8) {
 		x.guard = guard
 	}
@@ -214,7 +216,11 @@ func (x *exchange) list(ctx context.Context) error {
 	}
 	lines := bufio.NewWriter(x.w)
 	for i := range page.Versions {
-		fmt.Fprintln(lines, listedEntry(&page.Versions[i].Object).encode())
+		e, err := x.listed(ctx, &page.Versions[i].Object)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(lines, e.encode())
 	}
 	if page.NextKey != "" {
 		return endList(lines, endOfPage)
@@ -230,11 +236,14 @@ func (x *exchange) versions(ctx context.Context) error {
 	}
 	lines := bufio.NewWriter(x.w)
 	err := eachVersion(ctx, x.Objects, x.Bucket, x.key, oldest, func(v *metadata.ListedVersion) error {
-		e := listedEntry(&v.Object)
-		if x.reuses() && !v.Damaged {
+		e, err := x.listed(ctx, &v.Object)
+		if err != nil {
+			return err
+		}
+		if x.reuses() && e.Content != damagedContent {
 			e.Size, e.ETag = v.Size, v.ETag
 		}
-		_, err := fmt.Fprintln(lines, e.encode())
+		_, err = fmt.Fprintln(lines, e.encode())
 		return err
 	})
 	if err != nil {
@@ -274,12 +283,18 @@ func (x *exchange) prepare(ctx context.Context, op metadata.ReplicaOp, v *versio
 	var has entry
 	switch o, err := x.Registry.ObjectVersion(ctx, x.Bucket, x.key, v.Version()); {
 	case err == nil:
-		has, w.Seen = listedEntry(&o), &o
+		w.Seen = &o
+		if has, err = x.listed(ctx, &o); err != nil {
+			return w, err
+		}
 	case !isAbsent(err):
 		return w, err
 	}
 	if has.digest() != x.Query["was"] {
 		return w, metadata.ErrObjectChanged
+	}
+	if op == metadata.ReplicaPut && has.Content == damagedContent && !w.Seen.Damaged {
+		return w, x.markDamaged(ctx, w.Seen)
 	}
 	return w, nil
 }

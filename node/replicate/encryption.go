@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/replica"
 )
 
 var errNotKMS = reject("the destination has stored the copy without SSE-KMS; enable SSE-KMS there, and delete that copy to have it sent again")
@@ -63,6 +66,26 @@ func (l link) mayRead(ctx context.Context, o *metadata.Object) error {
 		}
 	}
 	return nil
+}
+
+// actionForCopy decides about a copy that has the bytes and metadata of o. It is sent again if the destination has
+// lost its KMS key, which only a download shows.
+func (l link) actionForCopy(ctx context.Context, have *remoteObject, o *metadata.Object) (replica.Action, error) {
+	if !sse.ReportsKMS(have.header) {
+		return replica.ActionUpdate, checkEncrypted(have, o)
+	}
+	read := remote.Request{Method: http.MethodGet, Key: o.Key, Header: http.Header{}}
+	if o.Size > 0 {
+		read.Header.Set("Range", "bytes=0-0")
+	}
+	switch _, err := l.do(ctx, "read the copy", read); {
+	case remote.KMSKeyLost(err):
+		return replica.ActionOverwrite, nil
+	case remote.AboutKMSKey(err), remote.Status(err) == http.StatusForbidden: // the copy may be intact, and an update needs no key
+		return replica.ActionUpdate, nil
+	default:
+		return replica.ActionUpdate, err
+	}
 }
 
 // checkEncrypted returns errNotKMS if the destination has ignored a request for SSE-KMS. have may be nil.

@@ -66,7 +66,7 @@ func (l link) decide(ctx context.Context, key string, why feed.Changes) (s step,
 	case s.have == nil:
 		s.action = replica.ActionCopy
 	case l.isCopy(s.have, s.want):
-		s.action, err = replica.ActionUpdate, checkEncrypted(s.have, s.want.object)
+		s.action, err = l.actionForCopy(ctx, s.have, s.want.object)
 	default:
 		s.action, err = replica.ActionOverwrite, l.checkOlder(ctx, s.have, s.want.object, why)
 	}

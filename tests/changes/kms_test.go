@@ -102,6 +102,8 @@ func TestSSEKMS(t *testing.T) {
 		"ordinary-failing": kmsFailuresAffectOnlyTheirObjects, "replica-failing": kmsFailuresAffectOnlyTheirObjects,
 		"ordinary-rules": kmsRulesApply, "replica-rules": kmsRulesApply,
 		"ordinary-tenant": kmsKeysNeedAGrant, "replica-tenant": kmsKeysNeedAGrant,
+		"ordinary-lost": kmsCopiesWithALostKeyAreSentAgain, "replica-lost": kmsCopiesWithALostKeyAreSentAgain,
+		"replica-lost-versioned": kmsCopiesWithALostKeyAreSentAgain, "replica-healing": kmsKeyLossReachesTheSource,
 		"delegate": kmsKeysNeedAGrantToTheAuthorOfTheRule,
 		"mirror":   func(s, _ site, name string) { mirrorsAndLogsUseTheOwnersKey(s, name, oldSite.URL) },
 		"ignoring": kmsIsNeverDroppedSilently, "replica-back": kmsVersionsAreCopiedBack,

@@ -6,6 +6,7 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -60,6 +61,20 @@ func (k *Keys) Open(ctx context.Context, of layout.UploadID, stored []byte) (dat
 		return dataKey, fmt.Errorf("data key of %s is malformed or was tampered with", of)
 	}
 	return sealing.DataKey(plain), nil
+}
+
+// Lost reports whether the key version in h was deleted, so that its data can never be decrypted again. A new key
+// of the same name does not change that. Lost does not call the key service.
+func (k *Keys) Lost(ctx context.Context, h sse.DataKeyHeader) (bool, error) {
+	ctx = WithUser(ctx, metadata.RootUser)
+	_, err := k.find(ctx, h, metadata.ReadCurrent)
+	switch {
+	case errors.Is(err, metadata.ErrKMSKeyNotFound):
+		return true, nil
+	case errors.Is(err, metadata.ErrKMSKeyDisabled):
+		return false, nil
+	}
+	return false, err
 }
 
 // find returns the key that has the version in h, if the user can use it.

@@ -57,6 +57,7 @@ type Keys struct {
 	external externalSecrets
 
 	tokenWarning atomic.Pointer[string]
+	dataLoss     chan struct{} // see NoteDataLoss
 }
 
 // New returns the Keys of a node. Call Run to monitor the key service.
@@ -64,7 +65,10 @@ func New(cfg Config) *Keys {
 	if sse.CheckKeyName(cfg.MinIOKey) != nil {
 		cfg.MinIOKey = ""
 	}
-	return &Keys{cfg: cfg, external: externalSecrets{client: cfg.Transit, log: cfg.Logger, entries: map[sse.VersionID]*externalSecret{}}}
+	return &Keys{
+		cfg: cfg, dataLoss: make(chan struct{}, 1),
+		external: externalSecrets{client: cfg.Transit, log: cfg.Logger, entries: map[sse.VersionID]*externalSecret{}},
+	}
 }
 
 type userKey struct{}

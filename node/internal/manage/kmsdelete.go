@@ -25,6 +25,9 @@ func (o *Operator) DeleteKMSKeyEndpoint() admin.Binding {
 		if err == nil && !progress.Deleted {
 			admin.AuditDryRun(ctx)
 		}
+		if progress.Deleted && q.AllowDataLoss {
+			o.KMS.NoteDataLoss()
+		}
 		return progress, err
 	})
 }

@@ -69,6 +69,9 @@ func (c *comparison) readAttributes(ctx context.Context, p *pair) (verdict, erro
 		if wanted.IsKMS() && !listed.HasKMS(wanted) {
 			return verdict{admin.FoundAttributesDiffer, fmt.Sprintf("the target does not encrypt it with the KMS key %q and the same context", wanted.KeyName())}, nil
 		}
+		if listed.KeyUnusable() {
+			return notCompared("its KMS key is disabled or unavailable at the target"), nil
+		}
 		return equal, nil
 	}
 	h, err := c.headers(ctx, p)
@@ -114,8 +117,26 @@ func (c *comparison) readAttributes(ctx context.Context, p *pair) (verdict, erro
 		return verdict{admin.FoundAttributesDiffer, strings.Join(found, "; ")}, nil
 	case len(needed) > 0:
 		return notCompared("to compare its tags and lock, the target's key needs " + strings.Join(needed, ", ")), nil
+	case sse.ReportsKMS(h) && !p.read:
+		return c.tryKey(ctx, p)
 	}
 	return equal, nil
+}
+
+// tryKey downloads one byte of an SSE-KMS object, because HEAD succeeds without its key.
+func (c *comparison) tryKey(ctx context.Context, p *pair) (verdict, error) {
+	r := request(p)
+	if p.ours.Size > 0 {
+		r.Header.Set("Range", "bytes=0-0")
+	}
+	resp, err := c.Target.Do(ctx, r)
+	switch {
+	case remote.AboutKMSKey(err), denied(err):
+		return keyUnusable(false, err), nil
+	case err != nil:
+		return equal, err
+	}
+	return equal, resp.Body.Close()
 }
 
 // action returns the permission that a request about an entry needs.

@@ -24,7 +24,11 @@ const (
 	readTries = 3
 )
 
+// unreadable reports whether a read has failed in a way that an outage could explain.
 func (v verdict) unreadable() bool {
+	if v == lostAtTarget {
+		return false
+	}
 	return v.kind == admin.FoundUnreadableHere || v.kind == admin.FoundUnreadableAtTarget
 }
 

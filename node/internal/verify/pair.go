@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/remote"
 )
 
 // verdict is the kind and the detail of a finding.
@@ -18,6 +19,9 @@ type verdict struct{ kind, detail string }
 
 // equal is no finding.
 var equal verdict
+
+// lostAtTarget is for a copy that the target itself reports as permanently unreadable.
+var lostAtTarget = verdict{admin.FoundUnreadableAtTarget, "the target has lost its data or its KMS key; replicate it again"}
 
 func differs(format string, args ...any) verdict {
 	return verdict{admin.FoundContentDiffers, fmt.Sprintf(format, args...)}
@@ -75,6 +79,9 @@ func (c *comparison) copyEncryption(p *pair) (m sse.Mode, skipped bool) {
 }
 
 func keyUnusable(here bool, err error) verdict {
+	if remote.KMSKeyLost(err) {
+		return lostAtTarget
+	}
 	return notCompared(fmt.Sprintf("its KMS key cannot be used %s: %.300s", side(here), err))
 }
 
@@ -87,6 +94,9 @@ func compareListed(p *pair) verdict {
 	case theirs == nil:
 		return missing(admin.FoundMissingAtTarget, ours.DeleteMarker)
 	case theirs.digest != nil:
+		if theirs.digest.Damaged() {
+			return lostAtTarget
+		}
 		if !theirs.digest.Matches(&ours.Object) {
 			return differs("the size, ETag, time or metadata is different")
 		}

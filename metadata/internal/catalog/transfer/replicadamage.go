@@ -87,3 +87,9 @@ func (r *Catalog) MarkDamaged(ctx context.Context, id layout.UploadID) error {
 	}
 	return err
 }
+
+// MarkVersionDamaged marks one version of a replica, unless its data was replaced since o was read. Other versions
+// with the same data stay as they are.
+func (r *Catalog) MarkVersionDamaged(ctx context.Context, o *objects.Object) error {
+	return r.db.Do(ctx, &MarkDamaged{o.Bucket, o.Key, o.Version(), o.ID})
+}
