@@ -200,6 +200,7 @@ func (c *core) createManagement() {
 		Now: cfg.Now, ClusterTime: c.clock.Now, CheckClock: c.clock.Trusted, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
 		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients,
 		OtherKeyUsers: func(ctx context.Context) []admin.NodeRef { return c.status.OtherKeyUsers(ctx) },
+		BackupsSince:  func(ctx context.Context, t time.Time) []admin.BackupFiles { return c.status.BackupsSince(ctx, t) },
 	}
 	c.createTakeover()
 	c.configured = configured.NewApplier(configured.Config{

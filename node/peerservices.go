@@ -42,7 +42,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 
 		peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
-		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting,
+		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 	}
 }
@@ -63,6 +63,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		peer.ServiceMembers:   calls.Handler(c.member.HandleMembers),
 		calls.Status:          respond(c.status.Own),
 		calls.Figures:         calls.Handler(c.status.HandleFigures),
+		calls.Backups:         calls.Handler(c.status.HandleBackups),
 		calls.Clients:         calls.Handler(c.loadMonitor.HandleClients),
 		calls.Hold:            calls.Handler(c.background.HandleHold),
 		calls.Drop:            calls.Handler(c.background.HandleDrop),

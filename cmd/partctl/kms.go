@@ -171,7 +171,25 @@ func (e *env) printKMSKey(k admin.KMSKey, err error) error {
 		t.AppendRow(row("rotated", optionalTime(k.Rotated)))
 		t.AppendRow(row("default of buckets", or(terminal.Line(strings.Join(k.UsedBy, ", ")))))
 		t.Render()
+		printOldBackups(w, k.OldBackups)
 	})
+}
+
+func printOldBackups(w io.Writer, nodes []admin.BackupFiles) {
+	if len(nodes) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nWarning: these registry backups may still hold the key in a form that needs no Vault or OpenBao:")
+	for _, b := range nodes {
+		name := terminal.Word(b.Node.Name)
+		for _, file := range b.Files {
+			fmt.Fprintf(w, "  %s: %s\n", name, terminal.Word(file))
+		}
+		if b.Fault != "" {
+			fmt.Fprintf(w, "  %s: cannot list its backups, so check them yourself: %s\n", name, terminal.Line(b.Fault))
+		}
+	}
+	fmt.Fprintln(w, `Nothing was deleted. Make a new backup with "partctl registry backup", then delete these files and your own older backups.`)
 }
 
 func newKMSShow(e *env) *cobra.Command {
@@ -271,7 +289,8 @@ The command also re-encrypts the older versions. Run it after you rotate the
 transit key in Vault or OpenBao, before you raise min_decryption_version there.
 
 The key stays where it is, unless you add --transit or --local. Older registry
-backups still hold the key as it was encrypted before.`,
+backups still hold the key as it was encrypted before. When a key moves into Vault
+or OpenBao, the command lists the automatic ones. It deletes none.`,
 		Example: `  partctl kms rotate invoices
   partctl kms rotate invoices --transit partstore`,
 		Args: exactly("NAME"),

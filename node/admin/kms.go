@@ -50,6 +50,16 @@ type KMSKey struct {
 	Stale bool `json:"stale"`
 	// Problem is why the responding node could not decrypt the key when it last tried.
 	Problem string `json:"problem,omitempty"`
+	// OldBackups may still hold the key, encrypted only with the key-encryption key. It is set only in the response
+	// to the rotation that moves a key into the key service.
+	OldBackups []BackupFiles `json:"old_backups,omitempty"`
+}
+
+// BackupFiles are registry backups on one node.
+type BackupFiles struct {
+	Node  NodeRef  `json:"node"`
+	Files []string `json:"files,omitempty"`
+	Fault string   `json:"fault,omitempty"` // why the node may have more
 }
 
 // KMSKeyList is the response to "kms list". It is sorted by name.

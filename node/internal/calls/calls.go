@@ -40,6 +40,7 @@ const (
 	Watch         = "watch"             // returns recent client requests, for "partctl trace" and "partctl top"
 	Doctor        = "doctor"            // runs the checks of "partctl doctor"
 	Support       = "support"           // returns diagnostics for a support bundle
+	Backups       = "registry/backups"  // lists the registry backups that the node has written since a time
 	Figures       = "figures"           // returns the node's statistics for the cluster overview
 	Offline       = "offline"           // lists the called node's known peers that gossip does not show as alive
 	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next

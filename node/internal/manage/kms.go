@@ -104,12 +104,17 @@ func (o *Operator) ChangeKMSKeyEndpoint() admin.Binding {
 // RotateKMSKeyEndpoint serves admin.RotateKMSKey.
 func (o *Operator) RotateKMSKeyEndpoint() admin.Binding {
 	return admin.RotateKMSKey.Handle(func(ctx context.Context, r admin.KMSKeyRotation) (admin.KMSKey, error) {
+		var wasLocal bool
 		rotated, err := o.changeKMSKey(ctx, r.Name, func(key metadata.KMSKey) (metadata.KMSKey, error) {
 			if len(key.Versions) >= metadata.MaxKMSKeyVersions {
 				return key, fmt.Errorf("%w: KMS key %q has %d versions, which is the limit; create another key", admin.ErrRefused, key.Name, len(key.Versions))
 			}
+			wasLocal = key.Transit == ""
 			return o.rotated(ctx, key, *cmp.Or(r.Transit, &key.Transit))
 		})
+		if wasLocal && rotated.Transit != "" {
+			rotated.OldBackups = o.BackupsSince(ctx, rotated.Created)
+		}
 		admin.AuditDetail(ctx, "name", r.Name)
 		admin.AuditDetail(ctx, "transit", cmp.Or(rotated.Transit, "none"))
 		admin.AuditDetail(ctx, "versions", strconv.Itoa(rotated.Versions))

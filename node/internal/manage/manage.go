@@ -54,6 +54,8 @@ type Operator struct {
 	Hold          func() bool                           // keeps the node open until Release; false if it is closing
 	Release       func()
 
+	BackupsSince func(context.Context, time.Time) []admin.BackupFiles // of all members
+
 	WebsiteURL func(bucket string) string // "" if the listener is off
 
 	Objects   *object.Service
