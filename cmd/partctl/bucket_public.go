@@ -48,6 +48,7 @@ This adds one statement to the bucket policy, and keeps the others.`,
 		if err != nil {
 			return err
 		}
+		e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{Bucket: args[0]})
 		return e.printPublic(p)
 	})
 	return cmd
@@ -64,6 +65,7 @@ func newPublicShow(e *env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{Bucket: args[0]})
 			return e.printPublic(p)
 		}),
 	}

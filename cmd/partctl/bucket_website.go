@@ -56,6 +56,9 @@ Nodes serve websites only if website_listen is set.`,
 		if err != nil {
 			return err
 		}
+		if site.Public {
+			e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{Bucket: args[0]})
+		}
 		return e.print(site, func(w io.Writer) {
 			if !*show && !*off {
 				fmt.Fprintln(w, "Published. Anyone can download all objects in this bucket, unless its policy restricts that.")

@@ -86,7 +86,11 @@ Create that key first, and set vault_address on every node.`,
 		if err = cmp.Or(checkTransit(cmd, transit), err); err != nil {
 			return err
 		}
-		return e.printKMSKey(admin.CreateKMSKey.Call(ctx, c, admin.KMSKeyRequest{Name: args[0], Transit: transit, Access: access, Users: users}))
+		if err := e.printKMSKey(admin.CreateKMSKey.Call(ctx, c, admin.KMSKeyRequest{Name: args[0], Transit: transit, Access: access, Users: users})); err != nil {
+			return err
+		}
+		e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{KMSKey: args[0]})
+		return nil
 	})
 	cmd.Flags().StringVar(&transit, "transit", "", "encrypt the key with this `[MOUNT/]KEY` in Vault or OpenBao; the default mount is transit")
 	who.addFlags(cmd)
@@ -200,7 +204,11 @@ func newKMSShow(e *env) *cobra.Command {
 		Example: "  partctl kms show invoices",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			return e.printKMSKey(admin.ShowKMSKey.Call(ctx, c, args[0]))
+			if err := e.printKMSKey(admin.ShowKMSKey.Call(ctx, c, args[0])); err != nil {
+				return err
+			}
+			e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{KMSKey: args[0]})
+			return nil
 		}),
 	}
 }
@@ -258,7 +266,11 @@ func (e *env) changesKMSUsers(cmd *cobra.Command, change func(k admin.KMSKey, us
 		if err != nil {
 			return err
 		}
-		return e.printKMSKey(admin.ChangeKMSKey.Call(ctx, c, change(k, users, access)))
+		if err := e.printKMSKey(admin.ChangeKMSKey.Call(ctx, c, change(k, users, access))); err != nil {
+			return err
+		}
+		e.warnOfMissingGrants(ctx, c, admin.MissingGrantQuery{KMSKey: args[0]})
+		return nil
 	})
 	return cmd
 }

@@ -17,7 +17,7 @@ var layers = []struct{ name, prefixes string }{
 	{"state machine", "metadata/internal/catalog metadata/internal/codec metadata/internal/disk"},
 	{"storage", "metadata chunkstore node/erasure node/holders node/peer node/cluster node/internal/links"},
 	{"objects", "node/object node/policy node/repair node/control node/datadir node/internal/schedule node/internal/kms"},
-	{"services", "node/ internal/nodebackup"},
+	{"services", "node/ node/internal/kmsgrants internal/nodebackup"},
 	{"client APIs", "node/s3 node/qingstor"},
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},
 	{"node components", "node/internal/servers node/internal/configured node/internal/takeover node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},

@@ -90,6 +90,7 @@ const (
 	ReasonKeyMissing          = "encryption_key_missing"
 	ReasonKMSUnavailable      = "kms_unavailable"
 	ReasonVaultTokenExpires   = "vault_token_expires"
+	ReasonKMSGrantMissing     = "kms_grant_missing"
 	ReasonProvisioning        = "provisioning_differs"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
@@ -801,6 +802,14 @@ var findings = []finding{
 		do:    "write a new periodic token to `vault_token_file`, or a new secret ID to `vault_approle_secret_file`, or correct the Kubernetes role. No restart is needed; see [Keep the token valid](../guides/kms.md#keep-the-token-valid)",
 		found: func(s *Status) string { return s.Upkeep.VaultExpiring.message("a Vault token will expire") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.VaultExpiring.nodes() },
+	},
+	{
+		code: ReasonKMSGrantMissing, health: HealthOK, severity: SeverityWarning,
+		means: "a bucket's default KMS key is not granted to its owner or to an access key for the bucket, or the bucket is public and the key is not",
+		risk:  "their uploads get 400 and their downloads get 403, for objects with that key",
+		do:    "[grant the key](../guides/kms.md#find-missing-grants), also in the provisioning document if that lists it. If they are not meant to use those objects, do nothing",
+		found: func(s *Status) string { return s.MissingGrants.message() },
+		cure:  func(s *Status) [][]string { return s.MissingGrants.commands() },
 	},
 	{
 		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,

@@ -94,6 +94,8 @@ type Status struct {
 
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
+	MissingGrants MissingGrants `json:"missing_kms_grants,omitzero"`
+
 	Feeds FeedHealth `json:"change_feeds,omitzero"`
 
 	// Restores are the bucket restores that have not ended.

@@ -149,13 +149,11 @@ func kmsEncryption(m sse.Mode) setting {
 	return s
 }
 
-// reviewKMSKey reports a key with which the bucket's owner cannot upload.
+// reviewKMSKey reports a key that does not exist.
 func reviewKMSKey(e *edit, name string, row *metadata.BucketDocument) {
-	key, exists := current(e, kmsKeyID(name), metadata.KMSKey{})
+	_, exists := current(e, kmsKeyID(name), metadata.KMSKey{})
 	bucket := manifest.Item{Name: row.Bucket, Line: e.line}
 	switch {
-	case exists && !key.Grants(row.Owner):
-		e.review.warn("bucket", bucket, fmt.Sprintf("its owner %q may not use KMS key %q; add the owner to the users of the key", row.Owner, name))
 	case exists, name == "", name == sse.DefaultKey, e.kms != nil && name == e.kms.DefaultKey(): // created when first used
 	case e.review.registry == nil:
 		e.review.warn("bucket", bucket, fmt.Sprintf("the KMS key %q is not listed under kms_keys; check its name", name))

@@ -147,6 +147,9 @@ func (c *compiler) contradictions() (errs []error) {
 		}
 		state[it.id] = metadata.Provisioned{Item: row}
 	}
+	if err := (review{warnings: &c.Warnings}).missingGrants(c.items, state, nil, time.Now()); err != nil {
+		errs = append(errs, err)
+	}
 	return errs
 }
 

@@ -108,7 +108,10 @@ func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 		r.conflicts[it.id] = outcome.Result == admin.ProvisionConflict
 		r.result.Items = append(r.result.Items, outcome)
 	}
-	return r, nil
+	if m == byRevision { // Converge returns no warnings
+		return r, nil
+	}
+	return r, review{r.Registry, &r.result.Warnings}.missingGrants(p.items, r.state, r.KMS, r.Now())
 }
 
 // load reads the items of the plan, those they refer to, and the providers whose issuers are taken.

@@ -76,7 +76,10 @@ func TestMountsHaveNoPassword(t *testing.T) {
 }
 
 func TestArgumentsOfCommandsAreDisguised(t *testing.T) {
-	document, _ := json.MarshalIndent([]any{"partctl migrate status --bucket PRIVATE.b", []string{"partctl", "--bucket", "PRIVATE.b"}}, "", "  ")
+	document, _ := json.MarshalIndent([]any{
+		"run: partctl kms grant a/PRIVATE --public", []string{"partctl", "kms", "grant", "a/PRIVATE"},
+		"partctl migrate status --bucket PRIVATE.b", []string{"partctl", "--bucket", "PRIVATE.b"},
+	}, "", "  ")
 	if hidden := newDisguise().JSON(document); strings.Contains(string(hidden), "PRIVATE") || !json.Valid(hidden) {
 		t.Errorf("a name is left in %s", hidden)
 	}

@@ -182,8 +182,10 @@ func kmsBucketDefault(b *browser, s *site) {
 	s.bucketWith("defaults")
 	p := settingsPage{b, s, "defaults"}
 	p.store("encryption", kmsDefault("alias/first", options))
+	_, err := admin.GrantPublic.Call(b.t.Context(), s.admin, admin.PublicGrant{Bucket: "defaults"})
+	s.Must(err)
 	p.show("")
-	p.awaitText("Enabled SSE-KMS with the key alias/first")
+	p.awaitText("Enabled SSE-KMS with the key alias/first", "partctl kms grant first --public")
 	p.click("Change encryption")
 	p.checkView("kms-bucket-default")
 	p.submit("Save encryption")
@@ -197,6 +199,7 @@ func kmsBucketDefault(b *browser, s *site) {
 	p.submit("Save encryption")
 	p.expect("encryption", "AES256</SSEAlgorithm></Apply", options)
 	p.awaitText("Enabled SSE-S3")
+	p.awaitNoText("A grant is missing")
 
 	p.click("Disable encryption")
 	p.submit("Disable encryption")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -133,11 +134,12 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 		secret = ""
 	}
 	made := o.describeNewKey(ctx, k, secret)
-	warnings := spec.Warnings()
+	missing := o.missingGrantsOf(ctx, k)
+	warnings := append(spec.Warnings(), describeAll(missing, admin.MissingGrant.Warning)...)
 	for _, scope := range *cmp.Or(made.BucketScopes, &[]admin.BucketScope{made.BucketScope}) {
 		in := made.Key
 		in.BucketScope = scope
-		warnings = append(warnings, o.tryKey(ctx, in)...)
+		warnings = append(warnings, o.tryKey(ctx, in, missing)...)
 	}
 	if len(warnings) > 0 {
 		made.Warnings = &warnings
@@ -147,7 +149,7 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 
 // tryKey warns if a new key cannot use its bucket. That is no error, because the bucket or the
 // user's permissions can be created later.
-func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) {
+func (o *Operator) tryKey(ctx context.Context, k admin.Key, reported []admin.MissingGrant) (warnings []string) {
 	if k.Bucket == "" {
 		return nil
 	}
@@ -159,6 +161,9 @@ func (o *Operator) tryKey(ctx context.Context, k admin.Key) (warnings []string) 
 	case errors.Is(err, metadata.ErrBucketNotFound):
 		return []string{fmt.Sprintf("the bucket %s does not exist yet; to create it, run: partctl bucket create %[1]s", k.Bucket)}
 	case err == nil && x.Decided.Layer == string(object.LayerKMSKey):
+		if slices.ContainsFunc(reported, func(g admin.MissingGrant) bool { return g.Bucket == k.Bucket }) {
+			return nil
+		}
 		return []string{x.Reason + `; see "partctl kms list"`}
 	case err == nil && !x.Allowed && x.Decided.Layer == string(object.LayerDefault):
 		return []string{fmt.Sprintf("a scope only limits a key, and user %s may lack permissions in the bucket %s; check with: partctl policy explain --key %s %s %[2]s/OBJECT",

@@ -10,6 +10,7 @@ import (
 func (o *Operator) AddToStatus(s *admin.Status) {
 	s.IndexBuild = o.indexBuild()
 	s.ExpiringKeys = o.expiringKeys()
+	s.MissingGrants = o.missingGrants()
 	s.Restores = o.runningRestores()
 	feeds, _ := o.FeedStatus(context.Background()) // other findings report an unusable registry
 	s.Feeds = feeds.Health()

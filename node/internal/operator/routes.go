@@ -64,5 +64,6 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.CopyMissingEndpoint(), o.ResolveVolumeEndpoint(),
 		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
 		o.ListKMSKeysEndpoint(), o.ShowKMSKeyEndpoint(), o.CreateKMSKeyEndpoint(), o.ChangeKMSKeyEndpoint(), o.RotateKMSKeyEndpoint(), o.DeleteKMSKeyEndpoint(),
+		o.ListMissingGrantsEndpoint(),
 	}
 }

@@ -267,6 +267,14 @@ func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
 	return keys, err
 }
 
+// LocalKeys is like Keys, but reads this node's rows, which may lag. It never waits.
+func (r *Catalog) LocalKeys() (keys []AccessKey, err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
+		return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) { keys = append(keys, k) })
+	})
+	return keys, err
+}
+
 // Key returns an access key. The key may be stale by up to txn.RightsAge, but ErrKeyNotFound is always confirmed
 // by a linearizable read.
 func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {

@@ -126,19 +126,28 @@ func NeedsForSetting(c *codec.Coder, s Setting, document []byte) {
 // BucketsWith returns the document of the setting s for every bucket that has it, by bucket name.
 func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[string][]byte, err error) {
 	documents = map[string][]byte{}
-	err = r.db.Read(ctx, func(rows pebble.Reader) error {
-		return txn.Scan(rows, []byte{txn.RowSetting}, func(k, v []byte) error {
-			bucket, name, _ := strings.Cut(string(k[1:]), "\x00")
-			if Setting(name) != s {
-				return nil
-			}
-			var document []byte
-			err := codec.Decode(v, CodeSetting(&document))
-			documents[bucket] = document
-			return err
-		})
-	})
+	err = r.db.Read(ctx, func(rows pebble.Reader) error { return collectSetting(rows, s, documents) })
 	return documents, err
+}
+
+// LocalBucketsWith is like BucketsWith, but reads this node's rows, which may lag. It never waits.
+func (r *Catalog) LocalBucketsWith(s Setting) (documents map[string][]byte, err error) {
+	documents = map[string][]byte{}
+	err = r.db.ReadLocal(func(rows pebble.Reader) error { return collectSetting(rows, s, documents) })
+	return documents, err
+}
+
+func collectSetting(rows pebble.Reader, s Setting, documents map[string][]byte) error {
+	return txn.Scan(rows, []byte{txn.RowSetting}, func(k, v []byte) error {
+		bucket, name, _ := strings.Cut(string(k[1:]), "\x00")
+		if Setting(name) != s {
+			return nil
+		}
+		var document []byte
+		err := codec.Decode(v, CodeSetting(&document))
+		documents[bucket] = document
+		return err
+	})
 }
 
 // BucketRights is a bucket with the settings that are needed to authorize and serve a request. A setting that is

@@ -8,6 +8,7 @@ import {number} from '../../lib/format.js';
 import {icon} from '../../lib/icons.js';
 import {href, navigate} from '../../lib/router.js';
 import {badge, button, card, facts, loading, notice, region, time, toast} from '../../lib/ui.js';
+import {missingGrants} from './grants.js';
 import {badges, confirmChange, detailHeader, filteredList, loadUsers, nameOf, rootID, userLink, userOptions} from './shared.js';
 
 // The label and the hint for each value of a key's access.
@@ -130,7 +131,7 @@ async function deleteKey(key) {
   return result instanceof Error ? deleteInUse(key, result.message) : result;
 }
 
-function keyPage(key, {users, reload}) {
+function keyPage(key, {users, warnings, reload}) {
   const thenReload = action => async () => { if (await action(key, users)) await reload(); };
   async function remove() {
     if (!await deleteKey(key)) return reload(); // a request that was cancelled may still have deleted it
@@ -144,6 +145,7 @@ function keyPage(key, {users, reload}) {
       button('Delete', remove, {icon: 'trash'}),
     ]),
     key.problem && notice('bad', 'This node cannot decrypt the key: ', userText(key.problem)),
+    warnings,
     key.stale && notice('warn', 'This key is not encrypted with the first key-encryption key of this node. Run partctl key re-encrypt.'),
     card({}, facts([
       ['Status', status(key)],
@@ -181,10 +183,12 @@ function keyList(keys, context) {
 export default function kmsTab({params, signal}) {
   const name = params.get('name'), state = {};
   const page = region(async () => {
-    const [users, found] = await Promise.all([
+    const [users, found, warnings] = await Promise.all([
       loadUsers(signal), name ? admin('GET', 'v1/kms/key', {query: {name}, signal}) : admin('GET', 'v1/kms/keys', {signal}),
+      name && missingGrants({name}, signal),
     ]);
-    return name ? keyPage(found, {users, reload: page.reload}) : keyList(found.keys ?? [], {users, state, hasService: found.key_service});
+    if (name) return keyPage(found, {users, warnings, reload: page.reload});
+    return keyList(found.keys ?? [], {users, state, hasService: found.key_service});
   });
   return page;
 }

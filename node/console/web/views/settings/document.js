@@ -57,6 +57,7 @@ export async function loadDocument(view, name) {
     const current = await read(view, name), request = {bucket: view.bucket, query: {[name]: ''}};
     await confirmReplacing(loaded, current, text);
     await (text ? s3('PUT', {...request, body: String(text), headers: {[minimumSize]: current.minimumSize}}) : s3('DELETE', request));
+    await view.onSaved?.();
   }
   return {...loaded, save};
 }

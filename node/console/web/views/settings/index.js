@@ -4,6 +4,7 @@ import {s3} from '../../lib/api.js';
 import {el, fill} from '../../lib/dom.js';
 import {href} from '../../lib/router.js';
 import {bucketHeader, empty, linkButton, notice, tabs} from '../../lib/ui.js';
+import {missingGrants} from '../access/grants.js';
 import {corsSection} from './cors.js';
 import {deleteSection} from './delete.js';
 import {encryptionSection} from './encryption.js';
@@ -37,11 +38,20 @@ export default async function settings({root, params, session, signal, setTitle}
   if (!bucket) return fill(root, notFound());
   const [current, title, sections] = pages.find(([id]) => id === params.get('tab')) ?? pages[0];
   setTitle(`${title} · ${bucket}`);
+  let warnings = [];
+  async function checkGrants() {
+    if (!session.can.manage_access) return;
+    const found = await missingGrants({bucket}, signal);
+    warnings.forEach(warning => warning.remove());
+    warnings = found;
+    content.lastElementChild.prepend(...warnings);
+  }
   const content = el('div.settings',
     tabs('Settings', pages.map(([tab, label]) => [tab, label, href('settings', {bucket, tab})]), current),
     el('div.stack', session.scope?.bucket && notice('info', 'Your access key is limited to objects, and cannot change these settings.'),
-      sections.map(section => section({bucket, session, signal}))));
+      sections.map(section => section({bucket, session, signal, onSaved: checkGrants}))));
   fill(root, bucketHeader(bucket, 'settings'), content);
   // The sections report every other error.
   await s3('HEAD', {bucket, signal}).catch(error => error.status === 404 && content.replaceWith(notFound()));
+  await checkGrants();
 }

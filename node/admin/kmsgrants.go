@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/policy"
+)
+
+// MissingGrant says that someone with access to a bucket may not use the KMS key of its default encryption.
+type MissingGrant struct {
+	Bucket  string   `json:"bucket"`
+	KMSKey  string   `json:"key"`
+	User    string   `json:"user,omitempty"` // ID; absent for anonymous clients
+	Message string   `json:"message"`
+	Command []string `json:"command"` // that grants the key
+}
+
+// Warning returns the message with the command.
+func (g MissingGrant) Warning() string {
+	return g.Message + "; to allow it, run: " + terminal.Command(g.Command)
+}
+
+// MissingGrants has the first of the missing grants, sorted by bucket.
+type MissingGrants struct {
+	Count int            `json:"count"`
+	First []MissingGrant `json:"first,omitempty"`
+}
+
+// MissingGrantQuery selects missing grants. An empty field selects all.
+type MissingGrantQuery struct {
+	Bucket string `query:"bucket,omitzero"`
+	KMSKey string `query:"name,omitzero"`
+}
+
+// ListMissingGrants is the route that lists up to 1,000 missing grants.
+var ListMissingGrants = shows[MissingGrantQuery, MissingGrants]("GET /v1/kms/missing-grants").inConsole(policy.ManageAccess)
+
+func (m MissingGrants) message() string {
+	var named []string
+	for _, g := range m.First {
+		named = append(named, g.Message)
+	}
+	more := m.Count - len(named)
+	return strings.Join(named, "; ") + when(more > 0, "; and "+count(more, "other missing grant"))
+}
+
+func (m MissingGrants) commands() (all [][]string) {
+	for _, g := range m.First {
+		all = append(all, g.Command)
+	}
+	slices.SortFunc(all, slices.Compare)
+	return slices.CompactFunc(all, slices.Equal)
+}

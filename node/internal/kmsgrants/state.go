@@ -1,0 +1,115 @@
+// Package kmsgrants finds those who have access to a bucket, but may not use the KMS key of its default encryption.
+// Provisioning, the admin API and the health report all take their warnings from it. It never grants anything.
+package kmsgrants
+
+import (
+	"errors"
+
+	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Registry is the part of *metadata.Raft that this package reads. No method waits for a leader.
+type Registry interface {
+	LocalBucketsWith(metadata.Setting) (map[string][]byte, error)
+	LocalBucketRights(name string) (*metadata.BucketRights, error)
+	LocalKMSKeys() ([]metadata.KMSKey, error)
+	LocalKeys() ([]metadata.AccessKey, error)
+}
+
+var _ Registry = (*metadata.Raft)(nil)
+
+// State has the items that are checked, by name. They may be stored, or only planned.
+type State struct {
+	encryption map[string]sse.Mode // of the buckets with SSE-KMS
+	buckets    map[string]metadata.BucketRights
+	kmsKeys    map[string]metadata.KMSKey
+	accessKeys map[string]metadata.AccessKey
+}
+
+// Planned returns the State of an empty registry after some items were written.
+func Planned(items ...metadata.ProvisionItem) *State {
+	s := &State{map[string]sse.Mode{}, map[string]metadata.BucketRights{}, map[string]metadata.KMSKey{}, map[string]metadata.AccessKey{}}
+	s.put(items)
+	return s
+}
+
+// Load returns the State of a registry, as it will be after the planned items were written.
+func Load(r Registry, planned ...metadata.ProvisionItem) (*State, error) {
+	s := Planned()
+	if err := s.loadBuckets(r); err != nil {
+		return nil, err
+	}
+	if len(s.encryption) == 0 && len(planned) == 0 { // most clusters need no scan of their keys
+		return s, nil
+	}
+	if err := s.loadKeys(r); err != nil {
+		return nil, err
+	}
+	s.put(planned)
+	return s, nil
+}
+
+// OnlyAccessKey removes all other access keys.
+func (s *State) OnlyAccessKey(k metadata.AccessKey) {
+	s.accessKeys = map[string]metadata.AccessKey{k.ID: k}
+}
+
+func (s *State) loadBuckets(r Registry) error {
+	documents, err := r.LocalBucketsWith(metadata.SettingEncryption)
+	if err != nil {
+		return err
+	}
+	for name, document := range documents {
+		s.setEncryption(name, document)
+	}
+	for name := range s.encryption {
+		switch b, err := r.LocalBucketRights(name); {
+		case err == nil:
+			s.buckets[name] = *b
+		case !errors.Is(err, metadata.ErrBucketNotFound):
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *State) loadKeys(r Registry) error {
+	kmsKeys, err := r.LocalKMSKeys()
+	if err != nil {
+		return err
+	}
+	for _, k := range kmsKeys {
+		s.kmsKeys[k.Name] = k
+	}
+	accessKeys, err := r.LocalKeys()
+	for _, k := range accessKeys {
+		s.accessKeys[k.ID] = k
+	}
+	return err
+}
+
+func (s *State) put(items []metadata.ProvisionItem) {
+	for _, item := range items {
+		switch it := item.(type) {
+		case *metadata.KMSKey:
+			s.kmsKeys[it.Name] = *it
+		case *metadata.AccessKey:
+			s.accessKeys[it.ID] = *it
+		case *metadata.BucketSettings:
+			s.buckets[it.Name] = metadata.BucketRights{Bucket: it.Bucket, Policy: it.Policy, Public: it.PublicAccess, ACL: s.buckets[it.Name].ACL}
+		case *metadata.BucketDocument:
+			if it.Setting == metadata.SettingEncryption {
+				s.setEncryption(it.Bucket, it.Document)
+			}
+		}
+	}
+}
+
+func (s *State) setEncryption(bucket string, document []byte) {
+	if m := metadata.ReadEncryption(document); m.IsKMS() {
+		s.encryption[bucket] = m
+	} else {
+		delete(s.encryption, bucket)
+	}
+}
