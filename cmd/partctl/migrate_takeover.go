@@ -111,7 +111,7 @@ deleted are only listed. The exit status is 3 if the copy needs your attention.`
 		if _, err := endpoint.Call(ctx, c, admin.None{}); err != nil {
 			return err
 		}
-		return e.awaitResync(ctx, c)
+		return e.awaitResync(ctx, c, *copyMissing)
 	})
 	return cmd
 }
@@ -121,7 +121,7 @@ func newMigrateResolve(e *env) *cobra.Command {
 		Use:   "resolve --keep minio|partstore",
 		Short: "Choose a side for the keys that both MinIO and Partstore have changed",
 		Long: `Decide the conflicts that "partctl migrate volume" lists: all of them, those of a
-bucket, or that of one key. In a bucket with versioning, both versions are kept,
+bucket, or that of one key. With versioning enabled, both versions are kept,
 and you choose the current one. Otherwise the other side's data is lost.
 
 The exit status is 3 if no conflict matches, or the copy still needs attention.`,
@@ -141,9 +141,9 @@ The exit status is 3 if no conflict matches, or the copy still needs attention.`
 		if cmd.Flags().Changed("bucket") && q.Bucket == "" || cmd.Flags().Changed("key") && q.Key == "" {
 			return fmt.Errorf("%w: --bucket and --key must not be empty", errUsage)
 		}
-		will := "This keeps what clients wrote here. Without versioning, MinIO's data of these keys is lost when you free its files."
+		will := "This keeps what clients wrote here. Unless versioning is enabled, MinIO's data of these keys is lost when you free its files."
 		if q.Keep == admin.KeepMinIO {
-			will = "This takes MinIO's data. Without versioning, it permanently replaces what clients wrote here under these keys."
+			will = "This takes MinIO's data. Unless versioning is enabled, it permanently replaces what clients wrote here under these keys."
 		}
 		if err := e.askFirst(ctx, *yes, will); err != nil {
 			return err
@@ -151,13 +151,15 @@ The exit status is 3 if no conflict matches, or the copy still needs attention.`
 		if _, err := admin.ResolveVolume.Call(ctx, c, q); err != nil {
 			return err
 		}
-		return e.awaitResync(ctx, c)
+		return e.awaitResync(ctx, c, true)
 	})
 	return cmd
 }
 
-func (e *env) awaitResync(ctx context.Context, c *admin.Client) error {
-	t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool { return t.Problem != "" || t.State != admin.TakeoverResyncing })
+func (e *env) awaitResync(ctx context.Context, c *admin.Client, untilCopied bool) error {
+	t, err := awaitTakeover(ctx, c, func(t admin.Takeover) bool {
+		return t.Problem != "" || !takeoverIsBusy(t) || !untilCopied && t.State != admin.TakeoverResyncing
+	})
 	if err != nil {
 		return err
 	}

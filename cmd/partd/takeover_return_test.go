@@ -113,12 +113,14 @@ func TestAReturnFollowsVersioningLocksAndBucketsOfBothSides(t *testing.T) {
 	w.Put("vault", "contract", contract)
 	s := startOnVolume(t, w.Dir)
 	s.await(admin.TakeoverCopied)
+	s.do("PUT", "/data/both", "trial")
 	s.do("PUT", "/twice", "")
 	s.do("PUT", "/twice/here", "trial")
 
 	s = s.afterMinIO(w, func() {
 		w.Bucket("data", volumetest.Settings{Versioning: versioningEnabled})
 		w.Put("data", "a", volumetest.Object{Data: []byte("two"), VersionID: volumetest.ID(2)})
+		w.Put("data", "both", volumetest.Object{Data: []byte("two"), VersionID: volumetest.ID(3)})
 		contract.Tags, contract.Metadata = "case=17", map[string]string{"x-amz-object-lock-legal-hold": "ON"}
 		w.Put("vault", "contract", contract)
 		w.Bucket("twice", volumetest.Settings{})
@@ -130,5 +132,43 @@ func TestAReturnFollowsVersioningLocksAndBucketsOfBothSides(t *testing.T) {
 	if h := s.do("GET", "/vault/contract", "").Header; h.Get("X-Amz-Object-Lock-Legal-Hold") != "ON" || h.Get("X-Amz-Tagging-Count") != "1" {
 		t.Errorf("want MinIO's new hold and tag: %v", h)
 	}
+	s.wantNamed(s.await(admin.TakeoverIncomplete).Conflicts, "data/both")
+	s.resolve(admin.ResolveRequest{Keep: admin.KeepPartstore})
 	s.await(admin.TakeoverCopied)
+	s.want("/data/both", "trial")
+
+	s.do("DELETE", "/vault/contract?tagging", "")
+	s = s.afterMinIO(w, func() {
+		contract.Metadata = nil
+		w.Put("vault", "contract", contract)
+	})
+	s.wantNamed(s.await(admin.TakeoverIncomplete).Conflicts, "vault/contract")
+	s.resolve(admin.ResolveRequest{Keep: admin.KeepMinIO})
+	s.await(admin.TakeoverCopied)
+	if h := s.do("GET", "/vault/contract", "").Header; h.Get("X-Amz-Object-Lock-Legal-Hold") != "ON" || h.Get("X-Amz-Tagging-Count") != "1" {
+		t.Errorf("want MinIO's tag, and the hold from here: %v", h)
+	}
+}
+
+func TestAReturnNeitherPublishesDeletedDataNorTakesDamagedData(t *testing.T) {
+	t.Parallel()
+	const public = `{"Statement":[{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:GetObject"],"Resource":["arn:aws:s3:::site/*"]}]}`
+	w := volumetest.New(t, volumetest.Options{})
+	w.Bucket("site", volumetest.Settings{})
+	putAll(w, "site", "one", "secret")
+	s := startOnVolume(t, w.Dir)
+	s.await(admin.TakeoverCopied)
+	s.do("PUT", "/site/both", "trial")
+	s = s.afterMinIO(w, func() {
+		s.must(os.RemoveAll(filepath.Join(w.Dir, "site", "secret")))
+		w.Bucket("site", volumetest.Settings{Policy: public})
+		w.Put("site", "both", volumetest.Object{Data: []byte("two")})
+		w.DamageData("site", "both")
+	})
+	s.resolve(admin.ResolveRequest{Keep: admin.KeepMinIO})
+	got := s.await(admin.TakeoverIncomplete)
+	s.want("/site/both", "trial")
+	if r, err := (testnodes.S3{URL: s.url}).Do(t.Context(), "GET", "/site/secret", ""); r.Status != 403 || len(got.LostAccess) != 1 {
+		t.Errorf("want the bucket to stay private, and that to be listed: %d, %v, %q", r.Status, err, got.LostAccess)
+	}
 }

@@ -600,8 +600,8 @@ var findings = []finding{
 	{
 		code: ReasonMigrationFailing, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source",
-		risk:  "clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket",
-		do:    "run `partctl migrate status --bucket BUCKET`, and [fix the cause](migration.md#failures) that it names",
+		risk:  "if the source cannot be read, clients get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket",
+		do:    "run `partctl migrate status --bucket BUCKET`, or `partctl migrate volume` for a MinIO volume, and [fix the cause](migration.md#failures) that it names",
 		found: func(s *Status) string { return s.migrating(true) },
 		cure:  migrationStatusCommands,
 	},

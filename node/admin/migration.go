@@ -240,10 +240,17 @@ type OpenMigration struct {
 	Indexed bool   `json:"indexed"`
 	Left    int64  `json:"left"`
 	Failed  int64  `json:"failed"`
+
+	WaitsForSpace bool `json:"waits_for_space,omitempty"`
 }
 
 func (m OpenMigration) failing() bool {
 	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped || m.State == MigrationDiffers
+}
+
+// waitsForSpace reports whether the state of the takeover already explains a migration.
+func (s *Status) waitsForSpace(m OpenMigration) bool {
+	return s.Takeover.State == TakeoverPaused && m.WaitsForSpace && m.Failed == 0
 }
 
 // maxNamedMigrations keeps a finding readable while hundreds of buckets are migrated.
@@ -253,7 +260,7 @@ const maxNamedMigrations = 5
 func (s *Status) migrating(failing bool) string {
 	var all []string
 	for _, m := range s.Migrations {
-		if m.failing() != failing {
+		if m.failing() != failing || s.waitsForSpace(m) {
 			continue
 		}
 		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, count(int(m.Left), "version"))
@@ -269,7 +276,11 @@ func (s *Status) migrating(failing bool) string {
 		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
 	}
 	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing && !s.Takeover.awaitsFree() {
-		all = append(all, DescribeTakeover(s.Takeover.State))
+		text := DescribeTakeover(s.Takeover.State)
+		if s.Takeover.State == TakeoverCopied { // and yet it needs attention
+			text = "the MinIO volume is copied, but some access was lost or a step has failed"
+		}
+		all = append(all, text)
 	}
 	return strings.Join(all, "; ")
 }
@@ -280,7 +291,7 @@ func migrationStatusCommands(s *Status) (all [][]string) {
 		all = append(all, []string{"partctl", "migrate", "volume"})
 	}
 	for _, m := range s.Migrations {
-		if m.failing() && len(all) < maxNamedMigrations {
+		if m.failing() && !s.waitsForSpace(m) && len(all) < maxNamedMigrations {
 			all = append(all, []string{"partctl", "migrate", "status", "--bucket", m.Bucket})
 		}
 	}

@@ -11,6 +11,9 @@ import (
 // may exist only here.
 var ErrSourceFreed = errors.New("some of MinIO's files have been freed, so --delete would remove the only copies of their objects")
 
+// ErrNoSpace is the error of Local.Reserve for a copy that does not fit.
+var ErrNoSpace = errors.New(`the remaining free space is kept for clients; see "partctl migrate volume"`)
+
 // Local describes a source whose files are on the drive that receives the copies. All fields are required.
 type Local struct {
 	Target string

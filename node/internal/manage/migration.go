@@ -285,6 +285,7 @@ func (o *Operator) openMigrations() (all []admin.OpenMigration) {
 		if row.State != metadata.MigrationFinished {
 			all = append(all, admin.OpenMigration{
 				Bucket: row.Bucket, State: o.migrationState(row), Indexed: row.State == metadata.MigrationCopying, Left: row.Left.Versions, Failed: row.Failed,
+				WaitsForSpace: row.Error == migrate.ErrNoSpace.Error(),
 			})
 		}
 	}

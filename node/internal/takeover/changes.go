@@ -95,10 +95,13 @@ func (t *Takeover) catchUp(ctx context.Context, o surveyOptions) error {
 	if err := t.startNewBuckets(ctx); err != nil {
 		return err
 	}
-	if err := t.catchUpAccess(ctx); err != nil {
-		return err
+	if err := t.catchUpIdentities(ctx); err != nil {
+		return fmt.Errorf("take over MinIO's users: %w", err)
 	}
 	if err := t.surveyAll(ctx, o); err != nil {
+		return err
+	}
+	if err := t.catchUpSettings(ctx); err != nil { // it needs to know what MinIO has deleted
 		return err
 	}
 	for name, b := range t.snapshot().Buckets {

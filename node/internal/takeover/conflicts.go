@@ -3,8 +3,10 @@ package takeover
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
+	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/kms"
@@ -29,7 +31,7 @@ func (s *survey) chosenSide(c *comparison, kind conflict) admin.ConflictSide {
 }
 
 // mergeOrder finds out whether a version that a client wrote hides MinIO's newest one, which the client never saw.
-// Imported versions always rank below those of clients.
+// Imported versions rank below those of clients.
 func (s *survey) mergeOrder(ctx context.Context, it *item, c *comparison, importedNow bool) error {
 	if c.here.Seq == 0 || c.known && !importedNow && c.Conflict != orderConflict {
 		return nil
@@ -38,7 +40,10 @@ func (s *survey) mergeOrder(ctx context.Context, it *item, c *comparison, import
 	if err != nil {
 		return err
 	}
-	if current == nil || current.Seq == c.here.Seq || c.Original.hasContentOf(current) {
+	if current != nil && current.Seq == c.here.Seq {
+		return s.mergeHiddenWrite(ctx, it, c)
+	}
+	if current == nil || c.Original.hasContentOf(current) {
 		c.setConflict(noConflict)
 		return nil
 	}
@@ -58,6 +63,34 @@ func (s *survey) mergeOrder(ctx context.Context, it *item, c *comparison, import
 		c.setConflict(orderConflict)
 	}
 	return ctx.Err()
+}
+
+// mergeHiddenWrite handles the exception: what a client wrote before the bucket had versioning ranks below all imports.
+func (s *survey) mergeHiddenWrite(ctx context.Context, it *item, c *comparison) error {
+	hidden, err := s.lookUp(ctx, c.key, metadata.NullVersion)
+	if err != nil {
+		return err
+	}
+	isMinIOs := slices.ContainsFunc(it.versions, func(v miniovolume.Version) bool { return originalOf(v).isImportedAs(hidden) }) ||
+		slices.ContainsFunc(it.before.Entries, func(e entry) bool { return e.Original.isImportedAs(hidden) })
+	decided := slices.ContainsFunc(it.before.Entries, func(e entry) bool { return e.Original.ID != metadata.NullVersion }) &&
+		!slices.ContainsFunc(it.before.Entries, func(e entry) bool { return e.Conflict == orderConflict })
+	if hidden == nil || hidden.Seq != 0 || isMinIOs || decided {
+		c.setConflict(noConflict)
+		return nil
+	}
+	switch s.chosenSide(c, orderConflict) {
+	case admin.KeepPartstore:
+		if _, err := s.promote(ctx, *hidden); err != nil {
+			return c.noteRefusal(ctx, err)
+		}
+		c.setConflict(noConflict)
+	case admin.KeepMinIO:
+		c.setConflict(noConflict)
+	default:
+		c.setConflict(orderConflict)
+	}
+	return nil
 }
 
 // promote adds a version that makes the content of a noncurrent one current, and returns its ID.

@@ -69,7 +69,7 @@ type conflict uint8
 const (
 	noConflict      conflict = iota
 	contentConflict          // the version itself, so the original is not imported
-	orderConflict            // which version is current; the original is imported as a noncurrent one
+	orderConflict            // which version is current; the original is imported all the same
 	labelConflict            // the tags or the lock
 )
 

@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -38,10 +39,24 @@ func (t *Takeover) newSummary(bucket string, gone bool) *summary {
 	return &summary{bucket: bucket, gone: gone, maxSpace: available}
 }
 
-// loadSummary publishes the summary of the inventory from an earlier start, if there is one.
+// loadSummaries publishes the summaries of the inventories from an earlier start.
+func (t *Takeover) loadSummaries(ctx context.Context) error {
+	for _, bucket := range t.bucketNames() {
+		if t.summaryOf(bucket) != nil {
+			continue
+		}
+		if err := t.loadSummary(ctx, bucket); errors.Is(err, errInventoryDamaged) {
+			t.log.Warn("deleted the inventory of a bucket of the MinIO volume", "bucket", bucket, "err", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (t *Takeover) loadSummary(ctx context.Context, bucket string) error {
-	_, gone, err := t.migrationOf(ctx, bucket)
-	if err != nil {
+	row, gone, err := t.migrationOf(ctx, bucket)
+	if err != nil || isIndexing(row) {
 		return err
 	}
 	inventory, err := t.openInventory(bucket)
@@ -114,7 +129,7 @@ func (s *summary) addFinding(key string, e entry) {
 	s.findings++
 	switch {
 	case s.gone:
-		s.uncopied = []string{fmt.Sprintf("bucket %q was deleted here before its copy ended, or nothing proves that it was copied (versions: %d)", s.bucket, s.findings)}
+		s.uncopied = []string{fmt.Sprintf("bucket %q was deleted here before its copy ended or before MinIO changed it, or the restored registry lacks it (versions: %d)", s.bucket, s.findings)}
 	case e.Conflict != noConflict:
 		s.conflicts = appendNamed(s.conflicts, s.name(key, e)+": "+describeFinding(e))
 	default:
@@ -123,12 +138,16 @@ func (s *summary) addFinding(key string, e entry) {
 }
 
 func describeFinding(e entry) (text string) {
-	written := e.Original.time().Format(time.RFC3339)
+	change := "MinIO wrote it at "
+	if e.Original.Marker {
+		change = "MinIO deleted the key at "
+	}
+	change += e.Original.time().Format(time.RFC3339)
 	switch {
 	case e.Conflict == contentConflict:
-		text = "MinIO wrote it at " + written + ", but here the key is deleted or has other data"
+		text = change + ", but here the key is deleted or has other data"
 	case e.Conflict == orderConflict:
-		text = "MinIO wrote it at " + written + ", but here another version is current"
+		text = change + ", and a client has changed the key here; both versions are kept"
 	case e.Conflict == labelConflict:
 		text = "MinIO has changed its tags or its lock, and they differ here"
 	case e.Outcome == unverified:

@@ -25,11 +25,6 @@ func (t *Takeover) followMigration(ctx context.Context, bucket string) error {
 	if err != nil || isIndexing(row) {
 		return err
 	}
-	if t.summaryOf(bucket) == nil {
-		if err := t.loadSummary(ctx, bucket); err != nil && !errors.Is(err, errInventoryDamaged) {
-			return err
-		}
-	}
 	if s := t.summaryOf(bucket); s == nil || !isCopying(row) && !s.describes(row) {
 		if err := t.surveyBucket(ctx, bucket, surveyOptions{}); err != nil {
 			return err

@@ -44,6 +44,15 @@ func (l labels) digest() uint64 {
 	return sum.Sum64()
 }
 
+// withLockOf adds the hold of other, and its retention if that is longer, so that no choice unlocks a version.
+func (l labels) withLockOf(other labels) labels {
+	l.held = l.held || other.held
+	if other.retention.Until.After(l.retention.Until) {
+		l.retention = other.retention
+	}
+	return l
+}
+
 // mergeLabels takes over the tags and the lock of an original if only MinIO has changed them.
 func (s *survey) mergeLabels(ctx context.Context, c *comparison) error {
 	there := labelsOf(c.there)
@@ -55,7 +64,11 @@ func (s *survey) mergeLabels(ctx context.Context, c *comparison) error {
 	case c.here.Stub == metadata.StubListed: // it gets its labels with its data
 	case keep == admin.KeepPartstore, there.digest() == here.digest(), there.digest() == c.Labels:
 	case keep == admin.KeepMinIO, here.digest() == c.Labels:
-		if err := s.registry.ChangeVersion(ctx, labelChange(*c.here, here, there)); err != nil {
+		wanted := there
+		if here.digest() != c.Labels {
+			wanted = there.withLockOf(here)
+		}
+		if err := s.registry.ChangeVersion(ctx, labelChange(*c.here, here, wanted)); err != nil {
 			c.setConflict(labelConflict)
 			return c.noteRefusal(ctx, err)
 		}

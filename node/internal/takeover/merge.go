@@ -175,8 +175,8 @@ func (s *survey) isOutdatedImport(c *comparison) bool {
 		return true
 	case c.there.Unreadable != nil, c.Original.time().Before(c.here.Modified): // the copy may be the better one
 		return false
-	case s.inventoried:
-		return c.predecessor != nil && c.predecessor.Original.isImportedAs(c.here)
+	case c.predecessor != nil:
+		return c.predecessor.Original.isImportedAs(c.here)
 	}
 	return c.here.Imported() || c.here.Modified.Before(s.first.Started)
 }
@@ -196,9 +196,10 @@ func (s *survey) applyChoice(ctx context.Context, c *comparison) error {
 	switch keep := s.chosenSide(c, contentConflict); {
 	case keep == admin.KeepPartstore:
 		c.settle()
-	case keep == admin.KeepMinIO && c.there.Unreadable != nil:
-		c.Reason = c.there.Unreadable.Err.Error()
 	case keep == admin.KeepMinIO:
+		if _, err := s.digestOriginal(ctx, c.there); err != nil { // it must not replace readable data
+			return c.noteRefusal(ctx, err)
+		}
 		return s.importVersion(ctx, c)
 	case c.here != nil:
 		c.setConflict(contentConflict)

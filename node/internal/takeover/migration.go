@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/migrate"
 )
 
 // migrations returns the migrations from the volume, by bucket.
@@ -45,7 +46,7 @@ func isIndexing(row metadata.Migration) bool {
 func isCopying(row metadata.Migration) bool { return row.Left.Versions > row.Failed }
 
 func waitsForSpace(row metadata.Migration) bool {
-	return isCopying(row) && row.Error == errNoSpace.Error()
+	return isCopying(row) && row.Error == migrate.ErrNoSpace.Error()
 }
 
 // progress changes whenever a stub of a migration begins or ends.

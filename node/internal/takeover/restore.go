@@ -2,9 +2,12 @@ package takeover
 
 import (
 	"context"
+	"errors"
 	"os"
 
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // resumePhase brings the phase in the state in line with the volume, since either can come from a backup.
@@ -36,15 +39,13 @@ func (t *Takeover) noteRestore(ctx context.Context) error {
 	case "":
 		return t.update(func(s *state) { s.Cluster = cluster })
 	}
-	var lost []string
-	for name, b := range s.Buckets {
-		if s.Phase != "" || b.Deleted {
-			continue
-		}
-		if row, _, err := t.migrationOf(ctx, name); err != nil {
+	// A backup without the target is from before the first bucket. In any other, a client may have deleted the buckets
+	// that it lacks, so they become findings.
+	startOver := false
+	if s.Phase == "" {
+		_, err := t.registry.Target(ctx, admin.TakeoverTarget)
+		if startOver = errors.Is(err, metadata.ErrTargetNotFound); err != nil && !startOver {
 			return err
-		} else if !hasMigration(row) {
-			lost = append(lost, name)
 		}
 	}
 	if s.Phase != "" || miniovolume.IsPartlyFreed(t.cfg.Dir) {
@@ -57,24 +58,8 @@ func (t *Takeover) noteRestore(ctx context.Context) error {
 	return t.update(func(s *state) {
 		s.Cluster, s.Activity = cluster, "" // which makes the start catch up
 		s.request, s.Refusal, s.ReportUnseen = request{}, "", false
-		for _, name := range lost {
-			delete(s.Buckets, name)
+		if startOver {
+			clear(s.Buckets)
 		}
 	})
-}
-
-// noteDeletedBuckets records which buckets were deleted here, so that a restore does not bring them back.
-func (t *Takeover) noteDeletedBuckets() error {
-	rows, err := t.migrations()
-	if err != nil {
-		return err
-	}
-	changed := map[string]bucketState{}
-	for name, b := range t.snapshot().Buckets {
-		if b.Deleted == hasMigration(rows[name]) {
-			b.Deleted = !b.Deleted
-			changed[name] = b
-		}
-	}
-	return t.updateBuckets(changed)
 }

@@ -222,6 +222,8 @@ func (m *settingsMerge) planDocument(ctx context.Context, setting metadata.Setti
 	}
 	switch {
 	case outcome == threeway.Keep:
+	case outcome == threeway.Take && setting == metadata.SettingPolicy && len(here) == 0 && m.hasDeletedObjects():
+		m.lose("it stays private, because MinIO's new policy would publish objects that MinIO has deleted; delete them here, and set the policy yourself")
 	case outcome == threeway.Take:
 		m.write(setting, there.Stored)
 		for _, text := range there.Warnings {
@@ -243,6 +245,11 @@ func (m *settingsMerge) planDocument(ctx context.Context, setting metadata.Setti
 		m.warnOfConflict(setting)
 	}
 	return nil
+}
+
+func (m *settingsMerge) hasDeletedObjects() bool {
+	s := m.t.summaryOf(m.row.Bucket)
+	return s != nil && len(s.deleted) > 0
 }
 
 // narrow logs the document that it replaces, because MinIO's files do not have it.

@@ -2,7 +2,6 @@ package takeover
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -12,8 +11,6 @@ import (
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/target"
 )
-
-var errNoSpace = errors.New(`the remaining free space is kept for clients; see "partctl migrate volume"`)
 
 // spaceFor estimates the space that the copy of a version takes, with its checksums, padding and metadata.
 func spaceFor(size int64) int64 { return size + size/512 + 8<<10 }
@@ -27,7 +24,7 @@ func clientShare(capacity int64) int64 {
 }
 
 // minimumShare applies to a copy whose original is about to be deleted.
-func minimumShare(capacity int64) int64 { return clientShare(capacity) / 10 }
+func minimumShare(capacity int64) int64 { return min(capacity/400, 10<<30) }
 
 // driveSpace is the space of the file systems that hold a node's drives.
 type driveSpace struct {
@@ -78,7 +75,7 @@ func (g *spaceGuard) reserve(bytes int64, keep share) (release func(), err error
 		return nil, err
 	}
 	if g.reserved+bytes > available {
-		return nil, errNoSpace
+		return nil, migrate.ErrNoSpace
 	}
 	g.reserved += bytes
 	return func() {

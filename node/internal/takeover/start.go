@@ -22,6 +22,9 @@ const (
 	blockedRetry = 2 * time.Second       // while it is full, or an operator holds the upgrade
 )
 
+// summaryTime limits how long clients wait so that the status has the findings from the beginning.
+const summaryTime = 2 * time.Second
+
 // Start imports the identities, starts the migrations, and takes over what MinIO has changed since the last start. The
 // node must not serve clients unless it succeeds. It waits while the registry does not accept the changes.
 func (t *Takeover) Start(ctx context.Context) error {
@@ -51,7 +54,7 @@ func (t *Takeover) startOnVolume(ctx context.Context) (err error) {
 	for err = t.start(ctx); isTemporary(err) && ctx.Err() == nil; err = t.start(ctx) {
 		pause := startRetry
 		if errors.Is(err, metadata.ErrNotYet) || errors.Is(err, metadata.ErrFull) {
-			t.setProblem(fmt.Errorf("clients are not served until MinIO's changes are taken over: %w", err))
+			t.setProblem(fmt.Errorf(`clients are not served until MinIO's changes are taken over: %w. If you hold the upgrade, run "partctl upgrade --release"`, err))
 			t.logProgress(ctx)
 			pause = blockedRetry
 		}
@@ -98,6 +101,9 @@ func (t *Takeover) start(ctx context.Context) error {
 	if err := t.startNewBuckets(ctx); err != nil {
 		return err
 	}
+	loading, cancel := context.WithTimeout(ctx, summaryTime)
+	defer cancel()
+	_ = t.loadSummaries(loading) // Run loads the others, and reports an error
 	return t.catchUpAccess(ctx)
 }
 
@@ -168,6 +174,9 @@ func (t *Takeover) restartMissingBuckets(ctx context.Context) error {
 		}
 		_, gone, err := t.migrationOf(ctx, name)
 		if err == nil && gone {
+			t.mu.Lock()
+			delete(t.summaries, name)
+			t.mu.Unlock()
 			err = t.update(func(s *state) { delete(s.Buckets, name) })
 		}
 		if err != nil {

@@ -56,7 +56,6 @@ type state struct {
 type bucketState struct {
 	Settings string `json:"settings"`          // a digest
 	Pending  bool   `json:"pending,omitempty"` // its quota and notification rules are still to be copied
-	Deleted  bool   `json:"deleted,omitempty"` // its migration is gone, as happens when a client deletes the bucket
 }
 
 // loadState returns the zero state before the first start.

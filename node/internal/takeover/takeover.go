@@ -108,7 +108,6 @@ const (
 // the volume is freed or ctx ends.
 func (t *Takeover) Run(ctx context.Context) error {
 	defer t.closeVolume()
-	defer func() { _ = t.noteDeletedBuckets() }() // the next start repeats it
 	for t.snapshot().Phase != phaseFreed {
 		err := t.step(ctx)
 		if ctx.Err() != nil {
@@ -139,12 +138,15 @@ func (t *Takeover) step(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := t.loadSummaries(ctx); err != nil {
+		return err
+	}
 	if s.Request != "" {
 		return t.carryOut(ctx, s.request)
 	}
 	rows, err := t.migrations()
 	t.indexTime.observe(ctx, t.volume, rows, time.Now())
-	err = errors.Join(err, t.noteDeletedBuckets(), t.CopySettings(ctx))
+	err = errors.Join(err, t.CopySettings(ctx))
 	if len(t.snapshot().Changes) > 0 || t.Ready() != nil { // clients are waiting for the index
 		return err
 	}

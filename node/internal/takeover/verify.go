@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/migrate"
 )
 
 // verifyKey compares the data of each original of a key with its copy, once in a free run.
@@ -58,7 +59,7 @@ func (s *survey) copyPending(ctx context.Context, it *item) error {
 		return err
 	}
 	release, err := s.space.reserve(need, minimumShare)
-	if errors.Is(err, errNoSpace) {
+	if errors.Is(err, migrate.ErrNoSpace) {
 		return nil
 	} else if err != nil {
 		return err
