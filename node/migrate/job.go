@@ -43,6 +43,7 @@ type job struct {
 	slots   targetSlots
 	hints   chan place
 	copies  sync.WaitGroup
+	listing singlePass // only run uses this
 
 	mu       sync.Mutex
 	busy     map[place]bool
@@ -118,6 +119,7 @@ func (j *job) index(ctx context.Context, row metadata.Migration) error {
 		}
 		_, err = j.m.Registry.IndexStubs(ctx, row, page.Versions, page.Next, page.Last)
 	}
+	j.listing.note(row, from, page, err)
 	if compares && (errors.Is(err, remote.ErrOrder) || errors.Is(err, metadata.ErrInvalid)) {
 		_, err = j.m.Registry.IndexStubs(ctx, row, nil, listed, false) // the comparison takes keys in any order
 	}
@@ -127,8 +129,11 @@ func (j *job) index(ctx context.Context, row metadata.Migration) error {
 	return err
 }
 
-// completeIndex corrects the index with a second listing, and opens the bucket. It holds no data yet.
+// completeIndex corrects the index with a second listing if it needs one, and opens the bucket. It holds no data yet.
 func (j *job) completeIndex(ctx context.Context, row metadata.Migration) error {
+	if j.listing.suffices() {
+		return j.m.conclude(ctx, row, metadata.ConcludeCompared, 0)
+	}
 	for try := 1; ; try++ {
 		c, err := j.m.compare(ctx, row, Options{CatchUp: true, Delete: true, progress: func() { j.note(ctx, nil, false) }})
 		if err != nil {

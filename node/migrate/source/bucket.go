@@ -36,6 +36,14 @@ func New(c *remote.Client, cluster, destination string) Bucket {
 	return Bucket{client: MarkLoops(c, cluster, destination)}
 }
 
+// Volume returns the URL of the source if it is a MinIO volume that this process reads, or "".
+func (b Bucket) Volume() string {
+	if !b.client.Local() {
+		return ""
+	}
+	return b.client.Endpoint()
+}
+
 // Error is a failure of the source or of the way to it, as opposed to one of this cluster.
 type Error struct{ Err error }
 
