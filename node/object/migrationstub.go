@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"strings"
 
@@ -98,6 +99,11 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 		d, err = source.Describe(ctx, stub)
 		return err
 	})
+	if err != nil {
+		if _, notCopied := s.copyOf(ctx, stub); notCopied == nil {
+			return stub, metadata.ErrStubGone
+		}
+	}
 	r, ok := s.cfg.Registry.(stubRegistry)
 	if err != nil || !ok {
 		return stub, cmp.Or(err, metadata.ErrStub)
@@ -269,6 +275,13 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 // stubRange implements Range for a stub.
 func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	r := &stubReader{left: length, fail: func(err error) error { return o.service.sourceError(ctx, &o.info, err) }}
+	r.openCopy = func() (io.ReadCloser, error) {
+		copied, err := o.service.copyOf(ctx, o.info)
+		if err != nil {
+			return nil, err
+		}
+		return copied.openRange(ctx, offset, length, false)
+	}
 	var refused error // by the KMS key that the copy will have, which is no failure of the source
 	err := o.service.askSource(ctx, &o.info, func(source Source) (err error) {
 		switch r.body, err = source.Open(ctx, o.info, offset, length); {
@@ -279,6 +292,9 @@ func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCl
 		}
 		return err
 	})
+	if errors.Is(err, metadata.ErrStub) {
+		return r.openCopy()
+	}
 	if err = cmp.Or(err, refused); err != nil {
 		return nil, err
 	}
@@ -290,22 +306,32 @@ type stubReader struct {
 	body io.ReadCloser
 	left int64
 	fail func(error) error
+	err  error // set once a read has failed
+
+	openCopy func() (io.ReadCloser, error) // opens the same range; nil once it has been tried
+	sent     int64
+	sum      uint32 // the CRC of the bytes that were sent
 }
 
 func (r *stubReader) Read(p []byte) (int, error) {
-	if r.left == 0 {
-		return 0, io.EOF
+	if r.left == 0 || r.err != nil {
+		return 0, cmp.Or(r.err, io.EOF)
 	}
 	n, err := r.body.Read(p[:min(int64(len(p)), r.left)])
-	r.left -= int64(n)
 	switch {
-	case err == nil, errors.Is(err, io.EOF) && r.left == 0:
+	case err == nil, errors.Is(err, io.EOF) && int64(n) == r.left:
+		r.left -= int64(n)
+		r.sent += int64(n)
+		r.sum = crc32.Update(r.sum, crc32.IEEETable, p[:n])
 		return n, nil
+	case r.openCopy != nil && r.switchToCopy() == nil:
+		return r.Read(p)
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
 	// withhold the n bytes: if they were the last ones, the client would take the failed response for complete
-	return 0, r.fail(err)
+	r.err = r.fail(err)
+	return 0, r.err
 }
 
 func (r *stubReader) Close() error { return r.body.Close() }
