@@ -97,7 +97,7 @@ func printTakeoverProgress(w io.Writer, t admin.Takeover) {
 	if t.Verified.Versions > 0 {
 		fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
 	}
-	if t.SpaceMissing > 0 && t.State != admin.TakeoverFreeing {
+	if t.SpaceMissing > 0 && !t.PartlyFreed {
 		fmt.Fprintf(w, "To copy the rest and keep MinIO's files, the volume needs about %s more.\n", size(t.SpaceMissing))
 	}
 	if t.PartlyFreed {

@@ -127,7 +127,7 @@ func (m *merger) decide(i item) threeway.Outcome {
 		outcome = threeway.Conflict
 	case outcome != threeway.Conflict, here != "":
 	case entry.Unknown:
-		m.report(i, `is in MinIO but not here; "partctl user import" creates all that are missing, including those that you have deleted`)
+		m.report(i, `is in MinIO but not here; "partctl user import VOLUME" creates all that are missing, including those that you have deleted`)
 		outcome = threeway.Keep
 	default:
 		m.report(i, "was changed in MinIO and deleted here, so it stays deleted")

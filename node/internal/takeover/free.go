@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -206,7 +207,11 @@ func (t *Takeover) mayFree(q admin.FreeRequest) error {
 	if changes := t.snapshot().Changes; len(changes) > 0 {
 		return fmt.Errorf("MinIO has changed the volume (%s); take the changes over with \"partctl migrate resync\"", changes[0])
 	}
-	for _, name := range sortedKeys(rows) {
+	for _, name := range t.bucketNames() {
+		dir := filepath.Join(t.cfg.Dir, name)
+		if err := ignoreMissing(checkWritable(dir)); err != nil {
+			return fmt.Errorf("cannot delete in %q: %w; give MinIO's files to user %d with chown -R", dir, err, os.Getuid())
+		}
 		switch row := rows[name]; {
 		case isIndexing(row):
 			return fmt.Errorf("bucket %q is still being indexed; see \"partctl migrate volume\"", name)

@@ -50,7 +50,7 @@ func (t *Takeover) noteRestore(ctx context.Context) error {
 	}
 	if s.Phase != "" || miniovolume.IsPartlyFreed(t.cfg.Dir) {
 		err := t.warn("the registry was restored after MinIO's files were deleted. Objects that were copied after its backup, " +
-			"and then freed, are missing; restore a backup from after freeing to get them back")
+			"and then freed, are missing; if you have a newer backup, restore that")
 		if err != nil {
 			return err
 		}

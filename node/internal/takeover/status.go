@@ -106,7 +106,11 @@ func (t *Takeover) describeBuckets(status *admin.Takeover, rows map[string]metad
 	if status.SpaceMissing == 0 {
 		status.TooLarge = nil
 	}
+	// A run of free --as-copied has just ended for lack of space, which the migrations have yet to notice.
+	stuck := status.PartlyFreed && len(status.TooLarge) > 0 && status.Refusal != ""
 	switch paused := states[admin.TakeoverPaused] > 0; {
+	case stuck:
+		return admin.TakeoverPaused
 	case states[admin.TakeoverCopying] > 0, paused && status.SpaceMissing == 0:
 		return admin.TakeoverCopying
 	case paused:

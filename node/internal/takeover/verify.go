@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/migrate"
@@ -68,7 +70,7 @@ func (s *survey) copyPending(ctx context.Context, it *item) error {
 	for _, e := range due {
 		stub, err := s.lookUp(ctx, it.object.Key, e.Original.ID)
 		if err == nil && e.Original.isImportedAs(stub) && stub.Stub != metadata.NoStub {
-			err = s.cfg.Manager.Migrator.CopyStub(ctx, row.MigrationRequest, *stub)
+			err = s.copyStub(ctx, row, *stub)
 		}
 		if err != nil {
 			return fmt.Errorf("copy %q: %w", it.object.Key, err)
@@ -77,6 +79,18 @@ func (s *survey) copyPending(ctx context.Context, it *item) error {
 	}
 	it.before = it.after
 	return s.merge(ctx, it)
+}
+
+// copyStub waits for a short outage to pass, such as a drive that clients have filled for a moment, because an error
+// ends a run that may have taken days.
+func (t *Takeover) copyStub(ctx context.Context, row metadata.Migration, stub metadata.Object) error {
+	const firstPause, lastPause = 250 * time.Millisecond, 16 * time.Second
+	for pause := firstPause; ; pause *= 2 {
+		err := t.cfg.Manager.Migrator.CopyStub(ctx, row.MigrationRequest, stub)
+		if err == nil || pause > lastPause || tick.Sleep(ctx, pause) != nil {
+			return err
+		}
+	}
 }
 
 // verifyDropped treats an original as given up only if it is unreadable. The operator was shown only those.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // isLocked reports whether another process holds a lock on a file.
@@ -17,3 +19,6 @@ func isLocked(path string) bool {
 	defer f.Close() // this releases the lock
 	return errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK)
 }
+
+// checkWritable returns an error if this process may not delete the entries of a folder.
+func checkWritable(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

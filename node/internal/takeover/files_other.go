@@ -4,3 +4,6 @@ package takeover
 
 // isLocked cannot tell on this system.
 func isLocked(string) bool { return false }
+
+// checkWritable cannot tell on this system.
+func checkWritable(string) error { return nil }
