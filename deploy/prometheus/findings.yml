@@ -396,7 +396,7 @@ groups:
           severity: warning
         annotations:
           summary: "A migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source."
-          description: "Impact: clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, and fix the cause that it names."
+          description: "Impact: if the source cannot be read, clients get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, or partctl migrate volume for a MinIO volume, and fix the cause that it names."
           runbook: docs/reference/health-codes.md#migration_failing
       - alert: PartstoreRestoreHold
         expr: max by (job) (max_over_time(partstore_finding{code="restore_hold",severity="warning"}[2m])) > 0
@@ -443,6 +443,15 @@ groups:
           summary: "Access keys expire within 7 days. Keys that are disabled or have already expired are not reported."
           description: "Impact: clients that still use these keys will be refused when they expire. Fix: create a new key with partctl key create, switch the clients to it, and delete the old key. If the access is meant to end, do nothing."
           runbook: docs/reference/health-codes.md#access_key_expires
+      - alert: PartstoreVaultTokenExpires
+        expr: max by (job) (max_over_time(partstore_finding{code="vault_token_expires",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The named nodes have a token for Vault or OpenBao that they cannot replace. Either the token in vault_token_file reaches its maximum lifetime within 7 days, or a new login has failed."
+          description: "Impact: when the token expires, downloads and uploads with the KMS keys in that server get 503. Fix: write a new periodic token to vault_token_file, or a new secret ID to vault_approle_secret_file, or correct the Kubernetes role. No restart is needed; see Keep the token valid."
+          runbook: docs/reference/health-codes.md#vault_token_expires
       - alert: PartstoreBackupOld
         expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
         for: 60m

@@ -884,6 +884,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreAccessKeyExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
+  - name: vault_token_expires, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="vault_token_expires",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: vault_token_expires, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="vault_token_expires",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: backup_old, warning, lasts
     interval: 1m
     input_series:
