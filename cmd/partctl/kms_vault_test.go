@@ -32,6 +32,11 @@ func TestMovingAKeyToVault(t *testing.T) {
 	}
 	n.must("kms create moved")
 	holdsKey := map[string]bool{backup(1, time.Hour): false, backup(1, 0): true, backup(2, 0): true}
+	setAside := filepath.Join(n.cluster.Dir(1), datadir.ReplacedPrefix+"1", datadir.BackupsDir)
+	if err := os.MkdirAll(setAside, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	holdsKey[setAside] = true
 	for _, step := range []struct {
 		line  string
 		moves bool

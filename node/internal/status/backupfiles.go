@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
@@ -49,11 +50,29 @@ func (cl *Cluster) backupsOf(ctx context.Context, node layout.NodeID, since time
 func (cl *Cluster) HandleBackups(_ context.Context, _ layout.NodeID, since time.Time) ([]string, error) {
 	defaultDir := filepath.Join(cl.cfg.DataDir, datadir.BackupsDir)
 	files, err := backupsIn(defaultDir, since)
+	files = append(files, setAsideIn(cl.cfg.DataDir)...)
 	if b := cl.Backup(); b != nil && b.Dir != defaultDir {
 		more, moreErr := backupsIn(b.Dir, since)
 		return append(files, more...), errors.Join(err, moreErr)
 	}
 	return files, err
+}
+
+// setAsideIn returns the folders in which a restore has left an earlier registry or its backups.
+func setAsideIn(dataDir string) (folders []string) {
+	entries, _ := os.ReadDir(dataDir) // backupsIn reports the error
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), datadir.ReplacedPrefix) {
+			continue
+		}
+		for _, name := range []string{datadir.RegistryDir, datadir.BackupsDir} {
+			folder := filepath.Join(dataDir, e.Name(), name)
+			if _, err := os.Stat(folder); err == nil {
+				folders = append(folders, folder)
+			}
+		}
+	}
+	return folders
 }
 
 func backupsIn(dir string, since time.Time) (files []string, err error) {
