@@ -54,6 +54,9 @@ func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub
 	if t.sse, err = m.localSSE(ctx, stub.Bucket, t.facts.SSE); err != nil {
 		return err
 	}
+	if before := sse.Of(stub.DataKey); before.Encrypts() { // a version that is copied again keeps its encryption
+		t.sse = before
+	}
 	m.noteReplacedKey(stub.Bucket, t.facts.SSE, t.sse)
 	if source.PartCount(stub) > 0 && stub.Size > 0 {
 		if err := t.inUpload(ctx, t.facts.Checksum, t.copyParts); !errors.Is(err, source.ErrNoParts) {

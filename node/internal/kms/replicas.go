@@ -24,12 +24,7 @@ type ReplicaRegistry interface {
 }
 
 // NoteDataLoss tells WatchReplicas that a key was deleted although data may have needed it.
-func (k *Keys) NoteDataLoss() {
-	select {
-	case k.dataLoss <- struct{}{}:
-	default: // a scan is already due
-	}
-}
+func (k *Keys) NoteDataLoss() { tick.Wake(k.dataLoss) }
 
 // WatchReplicas runs until ctx ends. After each NoteDataLoss, it lets the source of every affected replica know.
 func (k *Keys) WatchReplicas(ctx context.Context, r ReplicaRegistry) error {

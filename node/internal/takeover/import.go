@@ -38,9 +38,9 @@ func (e *entry) noteRefusal(ctx context.Context, err error) error {
 	return nil
 }
 
-// isTemporary reports whether an error concerns the whole registry.
+// isTemporary reports whether an error ends without a change to the version that it was about.
 func isTemporary(err error) bool {
-	return errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, metadata.ErrNotYet)
+	return errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, metadata.ErrNotYet) || errors.Is(err, metadata.ErrBucketRestoring)
 }
 
 // removeStub removes the stub of an original, and reports whether the bucket has a copy instead.

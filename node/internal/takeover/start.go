@@ -19,7 +19,7 @@ import (
 // The pauses between two tries to start.
 const (
 	startRetry   = 50 * time.Millisecond // while the registry is unavailable
-	blockedRetry = 2 * time.Second       // while it is full, or an operator holds the upgrade
+	blockedRetry = 2 * time.Second       // while it is full, a bucket is being restored, or an operator holds the upgrade
 )
 
 // summaryTime limits how long clients wait so that the status has the findings from the beginning.
@@ -53,8 +53,11 @@ func (t *Takeover) startOnVolume(ctx context.Context) (err error) {
 	}
 	for err = t.start(ctx); isTemporary(err) && ctx.Err() == nil; err = t.start(ctx) {
 		pause := startRetry
-		if errors.Is(err, metadata.ErrNotYet) || errors.Is(err, metadata.ErrFull) {
-			t.setProblem(fmt.Errorf(`clients are not served until MinIO's changes are taken over: %w. If you hold the upgrade, run "partctl upgrade --release"`, err))
+		if errors.Is(err, metadata.ErrNotYet) {
+			err = fmt.Errorf(`%w. If you hold the upgrade, run "partctl upgrade --release"`, err)
+		}
+		if errors.Is(err, metadata.ErrNotYet) || errors.Is(err, metadata.ErrFull) || errors.Is(err, metadata.ErrBucketRestoring) {
+			t.setProblem(fmt.Errorf("clients are not served until MinIO's changes are taken over: %w", err))
 			t.logProgress(ctx)
 			pause = blockedRetry
 		}

@@ -134,6 +134,8 @@ func (s *survey) verifyCopy(ctx context.Context, e *entry, there miniovolume.Ver
 			e.setOutcome(unverified, fmt.Sprintf("neither its copy nor MinIO's file can be read: %v", errOriginal))
 		case errOriginal != nil:
 			e.setOutcome(unverified, fmt.Sprintf("its copy is readable, but MinIO's file is not: %v", errOriginal))
+		case errCopy != nil && !e.Original.isImportedAs(&here):
+			e.setOutcome(unverified, fmt.Sprintf("a client has replaced it with an object of the same ETag, which cannot be read: %v", errCopy))
 		case errCopy != nil && try == 2:
 			if err = s.copyAgain(ctx, here, errCopy); err == nil || errors.Is(err, metadata.ErrObjectChanged) {
 				continue
