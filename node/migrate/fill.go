@@ -33,6 +33,7 @@ type transfer struct {
 	*Migrator
 	job    metadata.MigrationRequest
 	urgent bool          // a client is waiting
+	again  bool          // the version is no stub, and its data is replaced
 	from   source.Bucket // set by retry
 	stub   metadata.Object
 	facts  source.Facts
@@ -42,8 +43,12 @@ type transfer struct {
 
 // fill copies and verifies a stub, and turns it into an ordinary version.
 func (m *Migrator) fill(ctx context.Context, job metadata.MigrationRequest, stub metadata.Object, urgent bool) error {
+	return m.carryOut(ctx, &transfer{Migrator: m, job: job, urgent: urgent, stub: stub})
+}
+
+func (m *Migrator) carryOut(ctx context.Context, t *transfer) error {
 	ctx = kms.WithUser(ctx, metadata.RootUser) // also if a client has caused the copy
-	t := &transfer{Migrator: m, job: job, urgent: urgent, stub: stub}
+	stub := t.stub
 	err := t.retry(ctx, func() (err error) {
 		t.facts, err = t.from.Describe(ctx, stub)
 		return err
@@ -111,7 +116,7 @@ func (t *transfer) draft() object.ContentDraft {
 
 // adopt leaves out the source's checksum, which may be wrong. The content has one of its own bytes.
 func (t *transfer) adopt(ctx context.Context, c metadata.Content, verified bool) error {
-	if t.stub.Stub == metadata.NoStub {
+	if t.again {
 		return t.refill(ctx, t.stub, c)
 	}
 	f := metadata.Fill{Content: c, SizeOnly: !verified}

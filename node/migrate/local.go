@@ -50,7 +50,7 @@ func (m *Migrator) CopyStub(ctx context.Context, q metadata.MigrationRequest, st
 
 // CopyAgain replaces the data of a version that was copied before.
 func (m *Migrator) CopyAgain(ctx context.Context, q metadata.MigrationRequest, o metadata.Object) error {
-	return m.fill(ctx, q, o, false)
+	return m.carryOut(ctx, &transfer{Migrator: m, job: q, again: true, stub: o})
 }
 
 // refill attaches the data that CopyAgain has stored.
