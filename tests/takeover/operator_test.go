@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // The flags of "migrate free".
@@ -32,9 +33,14 @@ func (r *run) throttle() {
 }
 
 func (r *run) unthrottle() {
-	if r.throttled {
-		r.node.spawn("target", "update", "minio-volume", "--bandwidth", "0").Wait() // a freed volume has no target
-		r.throttled = false
+	if !r.throttled {
+		return
+	}
+	r.node.spawn("target", "update", "minio-volume", "--bandwidth", "0").Wait() // a freed volume has no target
+	r.throttled = false
+	if r.drive.wasFilled { // running transfers keep their limit, and the large objects would take minutes
+		r.stop(syscall.SIGTERM)
+		r.node.start()
 	}
 }
 
