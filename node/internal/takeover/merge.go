@@ -196,15 +196,13 @@ func (s *survey) applyChoice(ctx context.Context, c *comparison) error {
 	switch keep := s.chosenSide(c, contentConflict); {
 	case keep == admin.KeepPartstore:
 		c.settle()
-	case keep == admin.KeepMinIO:
-		if _, err := s.digestOriginal(ctx, c.there); err != nil { // it must not replace readable data
+	case keep == admin.KeepMinIO, s.copyMissing && c.here == nil && c.Conflict == noConflict:
+		if _, err := s.digestOriginal(ctx, c.there); err != nil { // it must not replace or hide readable data
 			return c.noteRefusal(ctx, err)
 		}
 		return s.importVersion(ctx, c)
 	case c.here != nil:
 		c.setConflict(contentConflict)
-	case s.copyMissing && c.Conflict == noConflict && c.there.Unreadable == nil:
-		return s.importVersion(ctx, c)
 	}
 	return nil
 }
