@@ -136,6 +136,9 @@ type Status struct {
 	Stores StoreCounts `json:"stores"`
 	Groups GroupCounts `json:"groups"`
 
+	// Rebuilds are the drives that are receiving data. Earlier releases omit them.
+	Rebuilds []Rebuild `json:"rebuilds,omitempty"`
+
 	// Usable is absent while the cluster forms, and in the answers of earlier releases.
 	Usable *Usable `json:"usable,omitempty"`
 
