@@ -123,3 +123,17 @@ func age(d time.Duration) string {
 		return fmt.Sprintf("%d days", int(d.Hours()/24))
 	}
 }
+
+// causeLines is the short form of health: each cause, with its consequences indented under it.
+func causeLines(s admin.Status) (lines []string) {
+	for _, c := range s.Diagnosis() {
+		if c.Code != "" {
+			c.Summary = c.Code + ": " + c.Summary
+		}
+		lines = append(lines, terminal.Line(c.Summary))
+		for _, e := range c.Effects {
+			lines = append(lines, "  "+terminal.Line(e.Code+": "+e.Message))
+		}
+	}
+	return lines
+}

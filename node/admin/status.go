@@ -20,6 +20,8 @@ const (
 type Status struct {
 	Health  Health   `json:"health"`
 	Reasons []Reason `json:"reasons"`
+	// Causes has the same findings, sorted under what causes them, worst first. Earlier releases omit it.
+	Causes []Cause `json:"causes,omitempty"`
 
 	Cluster layout.ClusterID `json:"cluster_id"`
 	Scheme  layout.Scheme    `json:"scheme"` // for new parts

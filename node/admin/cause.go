@@ -1,0 +1,51 @@
+package admin
+
+import "time"
+
+// Cause is one thing that is wrong, such as a missing drive, with its consequences and what to do about it.
+type Cause struct {
+	Summary  string     `json:"summary"` // one line, such as "n3: /mnt/drive1 is missing"
+	Severity Severity   `json:"severity"`
+	Since    *time.Time `json:"since,omitempty"`
+	Detail   string     `json:"detail,omitempty"` // such as the drive's error
+
+	// Code is set if the cause is itself a finding. Otherwise Effects has the findings that follow from it.
+	Code    string   `json:"code,omitempty"`
+	Effects []Effect `json:"effects,omitempty"`
+	Risk    string   `json:"risk,omitempty"` // that of the worst finding
+
+	Steps      []Remedy    `json:"steps,omitempty"` // none if there is nothing to do
+	LastResort *LastResort `json:"last_resort,omitempty"`
+}
+
+// Effect is a finding that follows from a Cause.
+type Effect struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// Remedy is one piece of advice. Its text says when it applies, and what to do before its commands.
+type Remedy struct {
+	Text     string     `json:"text"`
+	Commands [][]string `json:"commands,omitempty"`
+}
+
+// Diagnosis returns s.Causes. A node of an earlier release reports none, so each of its findings stands for itself.
+func (s *Status) Diagnosis() []Cause {
+	if len(s.Causes) > 0 {
+		return s.Causes
+	}
+	var causes []Cause
+	for _, r := range s.Reasons {
+		causes = append(causes, r.asCause())
+	}
+	return causes
+}
+
+func (r Reason) asCause() Cause {
+	c := Cause{Summary: r.Message, Severity: r.Severity, Since: r.Since, Code: r.Code, Risk: r.Risk, LastResort: r.LastResort}
+	if r.Do != "" {
+		c.Steps = []Remedy{{Text: r.Do, Commands: r.Commands}}
+	}
+	return c
+}
