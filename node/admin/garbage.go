@@ -32,6 +32,8 @@ type GarbageStatus struct {
 	Due           Amount         `json:"due"`            // of those, past the grace period
 	OldestSeconds float64        `json:"oldest_seconds"` // how long the first entry has waited
 	Stores        []GarbageShare `json:"stores"`         // by node
+
+	Freeing Freeing `json:"freeing,omitzero"`
 }
 
 // GarbageShare is one store's share.

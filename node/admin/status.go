@@ -94,6 +94,8 @@ type Status struct {
 
 	Upkeep Upkeep `json:"upkeep,omitzero"`
 
+	Freeing Freeing `json:"freeing,omitzero"`
+
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
 	MissingGrants MissingGrants `json:"missing_kms_grants,omitzero"`

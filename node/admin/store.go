@@ -48,6 +48,8 @@ type Store struct {
 	// SlowLatencySeconds is the mean duration of an operation, if the drive is much slower than the others.
 	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
 
+	Unfence Unfence `json:"unfence,omitzero"`
+
 	// Unchecked says that the drive has not been compared with the registry since it came back, or that
 	// its node does not respond. It may lack any of its chunks.
 	Unchecked bool `json:"unchecked,omitempty"`
@@ -124,6 +126,10 @@ type StorePlan struct {
 	Margin  int    `json:"margin"`  // fault tolerance of the worst group or part without this drive
 	Seconds int64  `json:"seconds"` // that it takes, at the current repair bandwidth and client load
 	Problem string `json:"problem,omitempty"`
+
+	// Unfences says that the drive is fenced, and so is not returned to service at once. Unless this is a dry run, its
+	// node has begun to verify it; see Store.Unfence.
+	Unfences bool `json:"unfences,omitempty"`
 
 	// SharedHardware says that drives share a disk or nodes share a host, which Margin does not take into account.
 	SharedHardware bool `json:"shared_hardware,omitempty"`
