@@ -23,6 +23,9 @@ func newEvents(e *env) *cobra.Command {
 		Long: `List recent events, oldest first: changes made by operators, drive failures,
 data moves, healing, and health findings. The registry keeps the last 1,000.
 
+On a terminal, each event is a sentence. Piped output is a table with the kind,
+the IDs and the recorded reason.
+
 Times are in UTC. A time marked with ~ is an estimate, because the event was
 recorded before the cluster reached version 7.`,
 		Example: `  partctl events
@@ -39,7 +42,7 @@ recorded before the cluster reached version 7.`,
 			if err != nil {
 				return err
 			}
-			return e.printEvents(l)
+			return e.printEvents(ctx, c, l)
 		}
 		if !cmd.Flags().Changed("limit") {
 			limit = admin.MaxEventLimit
@@ -66,7 +69,7 @@ func (e *env) eventsSince(ctx context.Context, c *admin.Client, since string, li
 	}
 	l.Events = slices.DeleteFunc(l.Events, tooOld)
 	l.Events = l.Events[max(0, len(l.Events)-limit):]
-	return e.printEvents(l)
+	return e.printEvents(ctx, c, l)
 }
 
 // parseSince returns a function that reports whether an event happened before the value of --since.
@@ -89,7 +92,23 @@ func parseSince(text string) (func(admin.Event) bool, error) {
 	return func(e admin.Event) bool { return e.AgeSeconds > age.Seconds() }, nil
 }
 
-func (e *env) printEvents(l admin.EventList) error {
+func printSentences(w io.Writer, events []admin.Event) {
+	for _, event := range events {
+		at := timestamp(event.Time)
+		if event.TimeEstimated {
+			at = "~" + at
+		}
+		printWrapped(w, fmt.Sprintf("%-22s", at), event.Text)
+	}
+}
+
+func (e *env) printEvents(ctx context.Context, c *admin.Client, l admin.EventList) error {
+	if e.screen() != nil {
+		list, _ := c.AllNodes(ctx) // without them, drives are shown by ID
+		admin.DescribeEvents(l.Events, list.Nodes)
+		printSentences(e.out, l.Events)
+		return nil
+	}
 	return e.print(l, func(w io.Writer) {
 		t := newTable(w, "TIME", "AGE", "EVENT", "NODE", "DRIVE", "REASON")
 		for _, event := range l.Events {

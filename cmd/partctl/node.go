@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -228,13 +229,13 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 				fmt.Fprintf(e.out, "Node %s is drained. To remove it, run \"partctl node decommission\".\n", terminal.Word(name))
 			}
 			return nil
-		case err == nil:
-			p.say("%d slots left", node.Needed())
+		case err == nil && p.due():
+			p.say("%s", cmp.Or(currentWork(ctx, c), countOf(node.Needed(), "slot")+" left"))
 		}
 	}
 	if e.output != formJSON {
 		p.end()
-		fmt.Fprintf(e.err, "Node %s is still draining. \"partctl drive list\" shows the progress.\n", name)
+		fmt.Fprintf(e.err, "Node %s is still draining. \"partctl status\" shows the progress.\n", name)
 	}
 	return errDegraded
 }

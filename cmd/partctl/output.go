@@ -107,10 +107,11 @@ const progressEvery = 2 * time.Second
 // progress tells people how far a long command is, on stderr; programs get
 // only the result.
 type progress struct {
-	out  io.Writer // nil: says nothing
-	what string
-	last time.Time
-	said bool
+	out     io.Writer // nil: says nothing
+	what    string
+	last    time.Time
+	said    bool
+	longest int // a shorter text must cover what is left of this many characters
 }
 
 func (e *env) newProgress(what string) *progress {
@@ -128,13 +129,18 @@ func (p *progress) rows(n int) {
 	}
 }
 
+// due reports whether say would print now.
+func (p *progress) due() bool { return p.out != nil && time.Since(p.last) >= progressEvery }
+
 // say says how far it is, now and then.
 func (p *progress) say(format string, args ...any) {
-	if p.out == nil || time.Since(p.last) < progressEvery {
+	if !p.due() {
 		return
 	}
 	p.last, p.said = time.Now(), true
-	fmt.Fprintf(p.out, "\r%s: %s", p.what, fmt.Sprintf(format, args...))
+	line := fmt.Sprintf(format, args...)
+	p.longest = max(p.longest, len(line))
+	fmt.Fprintf(p.out, "\r%s: %-*s", p.what, p.longest, line)
 }
 
 func (p *progress) end() {

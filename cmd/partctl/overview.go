@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,8 +30,8 @@ To learn whether something is wrong and how to fix it, use "partctl health".`,
 func printOverview(w io.Writer, o admin.Overview) {
 	t := newTable(w)
 	t.AppendRow(row("health", fmt.Sprintf("%s: %s", o.Status.Health, terminal.Line(o.Summary))))
-	for _, r := range o.Status.Reasons {
-		t.AppendRow(row("", r.Code+": "+r.Message))
+	for _, line := range causeLines(o.Status) {
+		t.AppendRow(row("", line))
 	}
 	for _, line := range offlineLines(o.Status.Offline) {
 		t.AppendRow(row("", line))
@@ -51,10 +50,13 @@ func printOverview(w io.Writer, o admin.Overview) {
 	t.AppendRow(row("space", fmt.Sprintf("%s of %s free", size(o.Space.FreeBytes), size(o.Space.CapacityBytes))))
 	t.AppendRow(row("forecast", o.Space.Forecast()))
 	if o.Status.Usable != nil {
-		appendUsable(t, o.Status.Usable)
+		t.AppendRow(row("usable", usableSpace(o.Status.Usable)))
+	}
+	if limits := o.Status.CanRebuild(); limits != "" {
+		t.AppendRow(row("can rebuild", limits))
 	}
 	for _, work := range o.Work {
-		t.AppendRow(row("work", howFar(work)))
+		t.AppendRow(row("work", work.What+": "+work.Progress()))
 	}
 	a := o.Answers
 	if load := o.Throughput; len(load.ByMinute) > 0 { // earlier releases do not report it
@@ -64,19 +66,6 @@ func printOverview(w io.Writer, o admin.Overview) {
 	t.AppendRow(row("writes", answerTimes(a.Writes, a.Minutes)))
 	t.AppendRow(row("failed", fmt.Sprintf("%d in %d minutes", a.Failed, a.Minutes)))
 	t.Render()
-}
-
-func howFar(w admin.Work) string {
-	left, end := fmt.Sprint(w.Left, " ", w.Unit), "time remaining unknown"
-	if w.Unit == "bytes" {
-		left = size(w.Left)
-	}
-	if w.Paused {
-		end = "paused"
-	} else if w.SecondsLeft != nil {
-		end = "done in " + age(time.Duration(*w.SecondsLeft)*time.Second)
-	}
-	return fmt.Sprintf("%s: %d%%, %s left, %s", w.What, 100*w.Done/max(1, w.Done+w.Left), left, end)
 }
 
 func answerTimes(a admin.AnswerTimes, minutes int) string {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,7 +24,8 @@ func newRepairStatus(e *env) *cobra.Command {
 	return e.watched(&cobra.Command{
 		Use:   "status",
 		Short: "Show the progress of healing on each node",
-		Long: `Show whether healing is paused or throttled, and what each node has healed.
+		Long: `Show the bytes and time that are left to rebuild or move, whether healing is
+paused or throttled, and what each node has healed.
 
 From the node's last scan:
   CHUNKS      chunks that belong on its drives
@@ -67,6 +69,9 @@ type nodeHeal struct {
 type repairState struct {
 	admin.RepairPolicy
 	Nodes []nodeHeal `json:"nodes"`
+
+	Work     []admin.Work    `json:"work,omitempty"`
+	Rebuilds []admin.Rebuild `json:"rebuilds,omitempty"`
 }
 
 func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
@@ -82,7 +87,15 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 	for i, n := range list.Nodes {
 		nodes[i] = nodeHeal{n.Ref(), n.Heal}
 	}
-	return e.print(repairState{policy, nodes}, func(w io.Writer) {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return e.print(repairState{policy, nodes, s.Work, s.Rebuilds}, func(w io.Writer) {
+		lines := workLines(s)
+		for _, line := range slices.Insert(lines, min(1, len(lines)), rebuildLines(s.Rebuilds)...) { // their total comes first
+			fmt.Fprintln(w, line)
+		}
 		if policy.Paused {
 			fmt.Fprintln(w, "Healing is paused.")
 		}

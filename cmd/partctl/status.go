@@ -4,28 +4,31 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func newStatus(e *env) *cobra.Command {
 	return e.watched(&cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster status",
-		Long: `Show the health, fault tolerance, leader, voters, nodes, drives and placement
-groups of the cluster, as seen by the node you ask. The exit status is 3 unless
-health is ok.
+		Short: "Show health, fault tolerance, capacity, traffic and rebuilding",
+		Long: `Show the cluster on one screen, as seen by the node you ask: health with its
+causes, fault tolerance, capacity, the traffic of the last one to two minutes,
+and how far rebuilding is. The nodes, drives and registry follow. The exit status
+is 3 unless health is ok.
 
 Fault tolerance is how many more drives or nodes can fail at the same time
 without losing data. A placement group is at risk while one of its drives is
 offline.
 
-To learn whether something is wrong and how to fix it, use "partctl health".`,
+To learn how to fix what is wrong, use "partctl health".`,
 		Example: `  partctl status
   partctl status --watch
   partctl status -o json`,
@@ -49,6 +52,65 @@ func (e *env) status(ctx context.Context, c *admin.Client, _ []string) error {
 }
 
 func printStatus(w io.Writer, s admin.Status) {
+	printField(w, "health", string(s.Health))
+	printField(w, "", causeLines(s)...)
+	if slices.ContainsFunc(s.Diagnosis(), func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
+		printField(w, "", `Run "partctl health" to see what to do.`)
+	}
+	printField(w, "fault tolerance", s.FaultTolerance())
+	if s.Usable != nil {
+		printField(w, "usable", usableSpace(s.Usable))
+	}
+	printField(w, "can rebuild", s.CanRebuild())
+	printActivity(w, s)
+	fmt.Fprintln(w)
+	printHardware(w, s)
+	fmt.Fprintln(w)
+	printRegistry(w, s)
+}
+
+func printActivity(w io.Writer, s admin.Status) {
+	if s.Traffic != nil {
+		printField(w, "traffic", trafficLine(*s.Traffic, s.Nodes.Up))
+	}
+	if s.Queue != nil {
+		printField(w, "queued requests", s.Queue.String())
+	}
+	switch {
+	case len(s.Work) > 0:
+		printField(w, "background work", workLines(s)...)
+	case s.Traffic == nil:
+		printField(w, "background work", `not reported by this node; see "partctl overview"`)
+	case s.PartsUncounted || s.NarrowParts > 0 || len(s.Upkeep.DrivesUnchecked)+len(s.Upkeep.DrivesIncomplete) > 0:
+		printField(w, "background work", "not measured yet")
+	default:
+		printField(w, "background work", "nothing is being rebuilt or moved")
+	}
+}
+
+func trafficLine(t admin.Traffic, nodesUp int) string {
+	line := fmt.Sprintf("%.1f requests/s, %s/s in, %s/s out", t.Requests, size(int64(t.BytesIn)), size(int64(t.BytesOut)))
+	if t.Failed > 0 {
+		line += ", " + countOf(t.Failed, "request") + " failed"
+	}
+	if t.Nodes < nodesUp {
+		line += fmt.Sprintf(" (on %d of %d nodes)", t.Nodes, nodesUp)
+	}
+	return line
+}
+
+func printHardware(w io.Writer, s admin.Status) {
+	printField(w, "nodes", fmt.Sprintf("%d up, %d down", s.Nodes.Up, s.Nodes.Down))
+	printField(w, "", offlineLines(s.Offline)...)
+	printField(w, "drives", fmt.Sprintf("%d up, %d down, %d fenced; %s of %s free", s.Stores.Up, s.Stores.Down,
+		s.Stores.Fenced, size(s.Stores.FreeBytes), size(s.Stores.CapacityBytes)))
+	printField(w, "scheme", s.Scheme.String())
+	printField(w, "groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
+		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable))
+	printField(w, "parts at risk", atRisk(s.Groups))
+}
+
+func printRegistry(w io.Writer, s admin.Status) {
 	leader := "none known"
 	if s.Leader != nil {
 		leader = s.Leader.Name
@@ -57,45 +119,44 @@ func printStatus(w io.Writer, s admin.Status) {
 	for _, v := range s.Voters {
 		voters = append(voters, v.Name)
 	}
-	t := newTable(w)
-	t.AppendRow(row("health", s.Health))
-	for _, r := range s.Reasons {
-		t.AppendRow(row("", r.Code+": "+r.Message))
-	}
-	t.AppendRow(row("cluster", s.Cluster))
-	t.AppendRow(row("scheme", s.Scheme))
-	t.AppendRow(row("fault tolerance", s.FaultTolerance()))
-	t.AppendRow(row("seen by", fmt.Sprintf("%s, version %s", s.Node.Name, s.Version)))
-	t.AppendRow(row("leader", fmt.Sprintf("%s, term %d", leader, s.Term)))
-	t.AppendRow(row("voters", or(strings.Join(voters, " "))))
-	t.AppendRow(row("registry digest", digest(s.Digest)))
-	t.AppendRow(row("registry audit", registryAudit(s.Audit)))
+	printField(w, "cluster", s.Cluster.String())
+	printField(w, "seen by", fmt.Sprintf("%s, version %s", s.Node.Name, s.Version))
+	printField(w, "leader", fmt.Sprintf("%s, term %d", leader, s.Term))
+	printField(w, "voters", or(strings.Join(voters, " ")))
+	printField(w, "registry digest", digest(s.Digest))
+	printField(w, "registry audit", registryAudit(s.Audit))
 	if s.IndexBuild != nil {
-		t.AppendRow(row("registry index", fmt.Sprintf("building: %d rows done, about two for each object", s.IndexBuild.Rows)))
+		printField(w, "registry index", fmt.Sprintf("building: %d rows done, about two for each object", s.IndexBuild.Rows))
 	}
-	t.AppendRow(row("nodes", fmt.Sprintf("%d up, %d down", s.Nodes.Up, s.Nodes.Down)))
-	for _, line := range offlineLines(s.Offline) {
-		t.AppendRow(row("", line))
-	}
-	t.AppendRow(row("drives", fmt.Sprintf("%d up, %d down, %d fenced; %s of %s free", s.Stores.Up, s.Stores.Down,
-		s.Stores.Fenced, size(s.Stores.FreeBytes), size(s.Stores.CapacityBytes))))
-	if s.Usable != nil {
-		appendUsable(t, s.Usable)
-	}
-	t.AppendRow(row("groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
-		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable)))
-	t.AppendRow(row("parts at risk", atRisk(s.Groups)))
-	if s.Queue != nil {
-		t.AppendRow(row("queued requests", s.Queue.String()))
-	}
-	t.Render()
 }
 
-func appendUsable(t table.Writer, u *admin.Usable) {
-	t.AppendRow(row("usable", fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))))
-	if limits := u.RebuildLimits(); limits != "" {
-		t.AppendRow(row("can rebuild", limits))
+// labelWidth is the width of the first column of the status.
+const labelWidth = 17
+
+// printField prints lines beside a label. It prints nothing for an empty line.
+func printField(w io.Writer, label string, lines ...string) {
+	for _, line := range lines {
+		if line != "" {
+			printWrapped(w, fmt.Sprintf("%-*s", labelWidth, label), line)
+			label = ""
+		}
 	}
+}
+
+// printWrapped prints a prefix and a line, which continues with a deeper indent where it exceeds screenWidth.
+func printWrapped(w io.Writer, prefix, line string) {
+	const screenWidth, hanging = 100, 2
+	words := strings.TrimLeft(line, " ")
+	prefix += line[:len(line)-len(words)]
+	indent := len(prefix) + hanging
+	for part := range strings.SplitSeq(text.WrapSoft(terminal.Line(words), screenWidth-indent), "\n") {
+		fmt.Fprintln(w, prefix+strings.TrimRight(part, " "))
+		prefix = strings.Repeat(" ", indent)
+	}
+}
+
+func usableSpace(u *admin.Usable) string {
+	return fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))
 }
 
 func digest(d *admin.Digest) string {

@@ -26,7 +26,8 @@ func newWait(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until the cluster is healthy, clean or upgraded",
-		Long: `Wait until the cluster reaches a state, and print what is still missing.
+		Long: `Wait until the cluster reaches a state, and print what is still missing. While
+data is being rebuilt or moved, also print the bytes and time that are left.
 
   healthy   health is ok
   clean     health is ok, and nothing is left to heal, move or re-encode
@@ -45,7 +46,8 @@ keeps retrying while the node is unreachable.`,
 		if !known {
 			return fmt.Errorf("%w: invalid --for %q; use healthy, clean or upgraded", errUsage, *state)
 		}
-		return e.wait(ctx, *state, *timeout, func(ctx context.Context) ([]string, error) {
+		work := func() string { return currentWork(ctx, c) }
+		return e.wait(ctx, *state, *timeout, work, func(ctx context.Context) ([]string, error) {
 			waits, err := missing(ctx, c)
 			if !errors.Is(err, admin.ErrUnauthorized) {
 				return waits, err
@@ -73,9 +75,11 @@ type waited struct {
 	WaitsFor []string `json:"waits_for"` // in the end
 }
 
-// waitPoll is how often "wait" looks, and lookTimeout how long a look may take.
+// waitPoll is how often "wait" looks, and lookTimeout how long a look may take. workPoll is how often it
+// prints the progress.
 const (
 	waitPoll    = time.Second
+	workPoll    = 5 * time.Second
 	lookTimeout = 10 * time.Second
 )
 
@@ -91,10 +95,12 @@ func polls(ctx context.Context, interval time.Duration) func(func() bool) {
 	}
 }
 
-func (e *env) wait(ctx context.Context, state string, timeout time.Duration, missing func(context.Context) ([]string, error)) error {
+func (e *env) wait(ctx context.Context, state string, timeout time.Duration, work func() string, missing func(context.Context) ([]string, error)) error {
 	polling, stop := context.WithTimeout(ctx, timeout) // does not interrupt a request, so --timeout 0 checks once
 	defer stop()
 	var last []string
+	var lastWork string
+	var workShown time.Time
 	for range polls(polling, waitPoll) {
 		look, cancel := context.WithTimeout(ctx, lookTimeout)
 		waits, err := missing(look)
@@ -113,6 +119,13 @@ func (e *env) wait(ctx context.Context, state string, timeout time.Duration, mis
 			fmt.Fprintln(e.err, "Waiting for:", strings.Join(waits, "; "))
 		}
 		last = waits
+		if e.output != formJSON && err == nil && time.Since(workShown) >= workPoll {
+			now := work()
+			if now != "" && now != lastWork {
+				fmt.Fprintln(e.err, "  "+now)
+			}
+			lastWork, workShown = now, time.Now()
+		}
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -91,18 +91,38 @@ func UsableOf(f layout.Forecast, nodes []Node) *Usable {
 }
 
 // RebuildLimits says how full the cluster may be and still rebuild a lost drive or node. It returns ""
-// if that is not known.
+// if that is not known. It considers only space; Status.CanRebuild also checks that the data would survive.
 func (u *Usable) RebuildLimits() string {
 	if u.Rebuildable == nil || u.CapacityBytes == 0 {
 		return ""
 	}
-	limit := func(what string, bytes int64) string {
-		if bytes == 0 {
-			return "a lost " + what + " only after it is replaced"
-		}
-		return fmt.Sprintf("a lost %s up to %.0f%% full", what, math.Floor(100*float64(bytes)/float64(u.CapacityBytes)))
+	return u.rebuildLimit("drive", u.Rebuildable.DriveBytes) + ", " + u.rebuildLimit("node", u.Rebuildable.NodeBytes)
+}
+
+func (u *Usable) rebuildLimit(what string, bytes int64) string {
+	if bytes == 0 {
+		return "a lost " + what + " only after it is replaced"
 	}
-	return limit("drive", u.Rebuildable.DriveBytes) + ", " + limit("node", u.Rebuildable.NodeBytes)
+	return fmt.Sprintf("a lost %s up to %.0f%% full", what, math.Floor(100*float64(bytes)/float64(u.CapacityBytes)))
+}
+
+// CanRebuild says which further loss the cluster could rebuild now. It returns "" if it would not survive the loss
+// of a drive, or if that is not known.
+func (s *Status) CanRebuild() string {
+	u, t := s.Usable, s.Tolerance
+	if u == nil || u.Rebuildable == nil || u.CapacityBytes == 0 || t == nil || t.Drives <= 0 {
+		return ""
+	}
+	if s.Leader == nil || s.Stores.Down+s.Stores.Fenced > 0 { // the limits assume that all drives can take data
+		return ""
+	}
+	limit := func(what string, bytes int64) string {
+		if u.CapacityBytes-u.FreeBytes > bytes {
+			bytes = 0
+		}
+		return u.rebuildLimit(what, bytes)
+	}
+	return limit("drive", u.Rebuildable.DriveBytes) + when(t.Nodes > 0, ", "+limit("node", u.Rebuildable.NodeBytes))
 }
 
 func (s *Status) capacityLimit() string {

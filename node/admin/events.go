@@ -27,6 +27,9 @@ type Event struct {
 	Node           *NodeRef        `json:"node"`  // null if it is about none
 	Store          *layout.StoreID `json:"store"` // null if it is about none
 	Reason         string          `json:"reason"`
+
+	// Text is the event as a sentence. It is set in an Overview, and by DescribeEvents.
+	Text string `json:"text,omitempty"`
 }
 
 // EventList is the answer to "events", oldest first.

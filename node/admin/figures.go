@@ -8,13 +8,18 @@ import (
 
 // Work is something that nodes do in the background, and how far they are.
 type Work struct {
-	Kind        string   `json:"kind"` // heal, move, scheme or scrub
+	Kind        string   `json:"kind"` // heal, move, narrow, scheme or scrub
 	What        string   `json:"what"` // for people
 	Unit        string   `json:"unit"` // of Done and Left: bytes or chunks
 	Done        int64    `json:"done"`
 	Left        int64    `json:"left"`
 	SecondsLeft *float64 `json:"seconds_left"` // at the pace so far; null: there is none
 	Paused      bool     `json:"paused"`
+
+	// Stalled says that none of the work can proceed.
+	Stalled bool `json:"stalled,omitempty"`
+	// Waiting is the part of Left that no drive can take.
+	Waiting int64 `json:"waiting,omitempty"`
 }
 
 // scrubbing is the passes under way as one, if there is anything to read. It ends with the

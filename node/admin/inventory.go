@@ -23,6 +23,13 @@ type Load struct {
 	BytesOut float64 `json:"bytes_out"`
 }
 
+// Traffic is the Load of the current minute and the one before.
+type Traffic struct {
+	Load
+	Failed int64 `json:"failed"` // requests that failed by the cluster's fault
+	Nodes  int   `json:"nodes"`  // how many nodes reported theirs
+}
+
 // Throughput is the recent Load.
 type Throughput struct {
 	Load            // the mean of the last Answers.Minutes minutes

@@ -38,6 +38,10 @@ type Overview struct {
 	FaultTolerance string `json:"fault_tolerance,omitempty"`
 	// Forecast is what Space.Forecast returns.
 	Forecast string `json:"forecast,omitempty"`
+	// CanRebuild is what Status.CanRebuild returns.
+	CanRebuild string `json:"can_rebuild,omitempty"`
+	// Progress has the result of Work.Progress for each kind of Work.
+	Progress map[string]string `json:"progress,omitempty"`
 	// S3URL is the S3 endpoint of the responding node; "" if its S3 API is off.
 	S3URL string `json:"s3_url,omitempty"`
 
@@ -109,10 +113,17 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 	l.Status.date(events)
 	nodes := Present(l.Nodes)
 	summaries, drives := summarize(nodes, l.Status.Reasons), space(nodes, l.Growth, l.Status.Usable)
+	recent := slices.Clone(events[max(0, len(events)-overviewEvents):])
+	namesIn(events, l.Nodes).describe(recent)
+	work := slices.Concat(l.Work, scrubbing(nodes, now))
+	progress := map[string]string{}
+	for _, w := range work {
+		progress[w.Kind] = w.Progress()
+	}
 	return Overview{
 		Time: now.UTC(), Summary: l.Status.summary(), Status: l.Status, Zones: zones(summaries),
-		Work: list(slices.Concat(l.Work, scrubbing(nodes, now))), Space: drives, Answers: answers(&l.Minutes),
-		Events: list(events[max(0, len(events)-overviewEvents):]), FaultTolerance: l.Status.FaultTolerance(), Forecast: drives.Forecast(),
+		Work: list(work), Progress: progress, CanRebuild: l.Status.CanRebuild(), Space: drives, Answers: answers(&l.Minutes),
+		Events: list(recent), FaultTolerance: l.Status.FaultTolerance(), Forecast: drives.Forecast(),
 		S3URL: l.S3URL, Nodes: summaries, Stored: l.Stored, Throughput: throughput(&l.Minutes, now),
 	}
 }

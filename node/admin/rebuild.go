@@ -15,7 +15,7 @@ type Rebuild struct {
 
 	TotalBytes  int64   `json:"total_bytes"`
 	LeftBytes   int64   `json:"left_bytes"`   // including the slots that have not started to move
-	SecondsLeft float64 `json:"seconds_left"` // 0 if unknown
+	SecondsLeft float64 `json:"seconds_left"` // until all drives are done; 0 if unknown
 
 	// Restores is true if the data restores lost redundancy, and false if it only moves from working drives.
 	Restores bool `json:"restores_redundancy"`
@@ -27,19 +27,35 @@ type Rebuild struct {
 
 // Progress returns a text such as "40 %, 1.2 TiB and 3 hours left".
 func (r Rebuild) Progress() string {
-	done := float64(r.TotalBytes-r.LeftBytes) / float64(max(r.TotalBytes, 1))
-	text := fmt.Sprintf("%.0f %%, %s", math.Floor(100*done), byteSize(r.LeftBytes))
-	switch {
-	case r.Paused:
-		return text + " left, paused"
-	case r.Stalled:
-		return text + " left, stalled"
-	case r.LeftBytes == 0:
-		return "finishing"
-	case r.SecondsLeft == 0:
-		return text + " left"
-	case r.SecondsLeft < 2*60:
-		return text + " and " + count(int(math.Ceil(r.SecondsLeft)), "second") + " left"
+	w := Work{Done: r.TotalBytes - r.LeftBytes, Left: r.LeftBytes, Paused: r.Paused, Stalled: r.Stalled}
+	if r.SecondsLeft > 0 {
+		w.SecondsLeft = &r.SecondsLeft
 	}
-	return text + " and " + roughly(r.SecondsLeft) + " left"
+	return w.Progress()
+}
+
+// Progress returns a text such as "40 %, 1.2 TiB and 3 hours left".
+func (w Work) Progress() string {
+	left := byteSize(w.Left)
+	if w.Unit == "chunks" {
+		left = count(int(w.Left), "chunk")
+	}
+	text := fmt.Sprintf("%d %%, %s", 100*w.Done/max(w.Done+w.Left, 1), left)
+	switch {
+	case w.Paused:
+		return text + " left, paused"
+	case w.Waiting > 0 && w.Waiting == w.Left:
+		return left + " left, waiting for a drive that can take it"
+	case w.Waiting > 0:
+		return text + " left, of which no drive can take " + byteSize(w.Waiting)
+	case w.Stalled:
+		return text + " left, stalled"
+	case w.Left == 0:
+		return "finishing"
+	case w.SecondsLeft == nil:
+		return text + " left"
+	case *w.SecondsLeft < 2*60:
+		return text + " and " + count(int(math.Ceil(*w.SecondsLeft)), "second") + " left"
+	}
+	return text + " and " + roughly(*w.SecondsLeft) + " left"
 }

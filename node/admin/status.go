@@ -142,6 +142,10 @@ type Status struct {
 
 	// Rebuilds are the drives that are receiving data. Earlier releases omit them.
 	Rebuilds []Rebuild `json:"rebuilds,omitempty"`
+	// Work is the progress of all those drives together, and of re-encoding. Earlier releases omit it.
+	Work []Work `json:"work,omitempty"`
+	// Traffic is absent in the responses of earlier releases.
+	Traffic *Traffic `json:"traffic,omitempty"`
 
 	// Usable is absent while the cluster forms, and in the answers of earlier releases.
 	Usable *Usable `json:"usable,omitempty"`

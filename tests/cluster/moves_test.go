@@ -139,7 +139,7 @@ func (l *fleet) awaitNoMoves(through int) {
 	l.T.Helper()
 	l.Await("no moves are left", func() error {
 		o, err := l.Admin(through).Overview(l.T.Context())
-		if err == nil && len(o.Work) > 0 {
+		if err == nil && slices.ContainsFunc(o.Work, func(w admin.Work) bool { return w.Kind != "narrow" }) {
 			err = fmt.Errorf("%+v", o.Work)
 		}
 		return err

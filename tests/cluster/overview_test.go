@@ -37,6 +37,22 @@ func awaitWork(c *testcluster.Cluster, kind, how string, wanted func(admin.Work)
 	})
 }
 
+// awaitSameWork waits until two nodes have the same figures for paused work.
+func awaitSameWork(c *testcluster.Cluster, a, b int) {
+	c.T.Helper()
+	work := func(i int) []admin.Work {
+		s, err := c.Admin(i).Status(c.T.Context())
+		c.Must(err)
+		return s.Work
+	}
+	c.Await("the nodes agree", func() error {
+		if first, second := work(a), work(b); len(first) == 0 || !slices.Equal(first, second) {
+			return fmt.Errorf("%+v and %+v", first, second)
+		}
+		return nil
+	})
+}
+
 func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 	c := startNodes(t, 4, smallScheme, func(cfg *node.Config) { cfg.HealInterval = 300 * time.Millisecond })
 	ctx, operator := t.Context(), c.Admin(1)
@@ -69,6 +85,7 @@ func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 		c.Must(operator.ChangeRepair(ctx, metadata.RepairThrottle, 128<<10))
 		all := begin()
 		awaitWork(c, kind, "waits", func(w admin.Work) bool { return w.Paused && w.Left >= all/2 && w.SecondsLeft == nil })
+		awaitSameWork(c, 1, 4)
 		c.Must(operator.ChangeRepair(ctx, metadata.RepairResume, 0))
 		awaitWork(c, kind, "has an end", func(w admin.Work) bool { return w.Done > 0 && w.SecondsLeft != nil })
 		c.Must(operator.ChangeRepair(ctx, metadata.RepairThrottle, 0))

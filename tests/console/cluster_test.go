@@ -49,6 +49,7 @@ func TestClusterView(t *testing.T) {
 	b.run("one node", func(b *browser) {
 		b.signIn(s.console(1)+"#/cluster", rootKey)
 		b.awaitText("The node is up", "Objects 0", "Nodes up 1 of 1", "A drive failure will lose data.", "Scheme One copy")
+		b.awaitNoText("Can rebuild")
 		b.checkView("cluster-single")
 	})
 	b.run("without permission", func(b *browser) {
@@ -94,7 +95,7 @@ func TestClusterView(t *testing.T) {
 				b.t.Errorf("copied %q, want %q", got, want)
 			}
 		}
-		b.awaitText("Last resort. Use this only if", "Full in 175 days", "Healing 41%")
+		b.awaitText("Last resort. Use this only if", "Full in 175 days", "Healing 41 %, 472.0 GiB and 53 minutes left", `Created key: user "usr-backup"`)
 		b.checkView("cluster-busy")
 	})
 	b.run("names stay text", func(b *browser) {

@@ -46,10 +46,10 @@ func showsEveryCluster(b *browser) {
 		cluster *cluster
 		shows   []string
 	}{
-		{"well", well(6, 3), []string{"Healthy. All 6 nodes are up; all data can be read.", "Fault tolerance: 2 drives, 2 nodes or 1 zone.", "68% of 96 TiB", "Full in 210 days", "1,204,551", "done in 5 days", "1,000 served",
+		{"well", well(6, 3), []string{"Healthy. All 6 nodes are up; all data can be read.", "Fault tolerance: 2 drives, 2 nodes or 1 zone.", "68% of 96 TiB", "Full in 210 days", "1,204,551", "5 days left", `Created key: user "usr-backup"`, "1,000 served",
 			"803,112 objects, 44 TiB stored", "S3 endpoint: https://s3.example.com", "node2 10.0.0.2:7071 /mnt/drive1 (5 TiB free", "MiB/s out"}},
 		{"young", young(), []string{"No forecast yet"}},
-		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "for 12 min", "Last resort. Use this only if", "partctl member replace node4", "41%", "done in 53 min", "5 of 6 up"}},
+		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "for 12 min", "Last resort. Use this only if", "partctl member replace node4", "41 %, 472.0 GiB and 53 minutes left", "5 of 6 up"}},
 		{"leaderless", leaderless(), []string{"Unavailable. 3 of 6 nodes are down; all reads and writes are refused.", "Start the voters", "812 failed"}},
 		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node_slow", "node100 draining"}},
 		{"hostile", hostile(), []string{markup + " is down", "partctl member replace " + terminal.Word(markup)}},

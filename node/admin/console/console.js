@@ -92,16 +92,17 @@ function verdict({health, reasons}) {
   return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
 }
 
-// The worst finding is open, and the others are a line each.
-function finding(reason, now, worst) {
-  const since = reason.since ? `, for ${span((new Date(now) - new Date(reason.since)) / 1000)}` : '';
+// The worst cause is open, and the others are a line each.
+function cause({summary, severity, since, detail, code, effects = [], risk, steps = [], last_resort: last}, now, worst) {
+  const lasting = since && `for ${span((new Date(now) - new Date(since)) / 1000)}`;
   const commands = from => (from?.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '))
     .map(line => el('p.command', el('code', line), set(el('button', 'Copy'), {'aria-label': `Copy ${line}`})));
-  const last = reason.last_resort;
-  const title = [el('strong', capital(brief(reason.message))), ' ', el('span.aside', `${reason.code}, ${reason.severity}${since}`)];
+  const title = [el('strong', brief(code ? capital(summary) : summary)), ' ', el('span.aside', [code, severity, lasting].filter(Boolean).join(', '))];
   const advice = [
-    el('p', `${capital(reason.do)}. `, el('span.aside', `Impact: ${reason.risk}.`)),
-    ...commands(reason),
+    detail && el('p.effect.aside', brief(detail)),
+    ...effects.map(effect => el('p.effect', brief(effect.message), ' ', el('span.aside', effect.code))),
+    risk && el('p.effect.aside', `Impact: ${risk}.`),
+    ...steps.flatMap(step => [el('p', capital(step.text).replace(/(?<![.:])$/, '.')), ...commands(step)]),
     ...(last ? [el('p', el('strong.bad', 'Last resort.'), ` ${last.warning}`), ...commands(last)] : []),
   ];
   return worst ? el('li', el('p', title), advice) : el('li', el('details', el('summary', title), advice));
@@ -135,14 +136,9 @@ function space({space, status, stored, forecast}) {
     space.fullest && el('p.aside', `The fullest drive is on ${space.fullest.node.name}: ${space.fullest_percent}%.`));
 }
 
-function work({work}) {
-  const rows = work.map(job => {
-    const left = job.unit === 'bytes' ? size(job.left) : `${number(job.left)} ${job.unit}`;
-    const end = job.seconds_left === null ? 'time remaining unknown' : `done in ${span(job.seconds_left)}`;
-    const share = job.done / (job.done + job.left) || 0;
-    return el('li', pair(capital(job.what), el('strong', percent(share))), bar(job.paused ? 'warn' : 'busy', share),
-      el('p.aside', `${left} left, `, job.paused ? el('strong.warn', 'paused') : end));
-  });
+function work({work, progress}) {
+  const rows = work.map(job => el('li', el('p', el('strong', capital(job.what))),
+    bar(job.paused || job.stalled ? 'warn' : 'busy', job.done / (job.done + job.left) || 0), el('p', progress[job.kind])));
   return el('ul.rows', work.every(job => job.kind === 'scrub') && el('li', 'Nothing is being healed or moved.'), rows);
 }
 
@@ -213,7 +209,7 @@ function events({events}) {
   if (events.length === 0) return el('p.aside', 'No events yet.');
   return el('ul', events.toReversed().map(event => el('li',
     set(el('time.aside', `${span(event.age_seconds)} ago`), {datetime: event.time, title: event.time}), ' ',
-    el('span', el('strong', event.kind), event.node && ` ${event.node.name}:`, ` ${brief(event.reason)}`))));
+    el('span', brief(event.text)))));
 }
 
 // Asking
@@ -226,7 +222,9 @@ function show(overview) {
   const {status, time, summary} = shown = overview;
   say(...verdict(status), summary);
   fill('tolerance', overview.fault_tolerance && `Fault tolerance: ${overview.fault_tolerance}`);
-  fill('findings', status.reasons.length > 0 && el('ul', status.reasons.map((reason, i) => finding(reason, time, i === 0))));
+  const {traffic} = status;
+  fill('traffic', traffic && `Traffic: ${number(traffic.requests)} requests/s, ${size(traffic.bytes_in)}/s in, ${size(traffic.bytes_out)}/s out`);
+  fill('findings', status.causes && el('ul', status.causes.map((one, i) => cause(one, time, i === 0))));
   for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
   fill('endpoint', overview.s3_url && ['S3 endpoint: ', el('code', overview.s3_url)]);
   fill('origin', `cluster ${status.cluster_id} · scheme ${status.scheme} · version ${status.version} · seen by ${status.node.name} at ${clock(time)}`);
@@ -240,6 +238,7 @@ function show(overview) {
 function showSilence(why) {
   say('bad', 'No response', `${capital(why)}.`);
   fill('tolerance');
+  fill('traffic');
   fill('findings', el('p', 'The rest of the cluster may be healthy: open this page on another node.', shown && ` The data below is from ${clock(shown.time)}.`));
   $('cards').className = 'stale';
 }
@@ -251,6 +250,7 @@ function askForToken(sentence) {
   shown = undefined;
   say('idle', 'Locked', sentence);
   fill('tolerance');
+  fill('traffic');
   fill('findings');
   fill('endpoint');
   fill('origin');

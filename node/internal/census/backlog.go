@@ -22,7 +22,21 @@ type backlog struct {
 	// scheme is the progress of re-encoding in the whole cluster. A part must be re-encoded if it is in a
 	// placement group that accepts no new parts.
 	scheme Progress
+	// narrow is the same for the parts that were written with a smaller scheme than usual.
+	narrow Progress
+
+	drives     map[layout.StoreID]driveBacklog // the share of each local drive in heal
+	newestMove layout.RegistryTime
 }
+
+// lacks adds bytes that are missing from a local drive.
+func (b *backlog) lacks(drive layout.StoreID, bytes int64) {
+	b.heal.Left += bytes
+	b.drives[drive] = driveBacklog{left: b.drives[drive].left + bytes}
+}
+
+// idle reports whether there is no work whose progress has to be measured.
+func (b *backlog) idle() bool { return b.heal == Progress{} && b.scheme == Progress{} && b.queued == 0 }
 
 // Progress describes one kind of background work, such as healing. Left and Done are in bytes. Done and Seconds
 // restart from zero when a census finds that no work remains; see backlogCounter.end for an exception.
@@ -55,13 +69,16 @@ type backlogCounter struct {
 	at      time.Time // when `last` was computed, or when Counter.Run last confirmed that it is still valid
 	written int64     // total bytes that healing had written on this node when `last` was computed
 
-	scan backlogScan // for the census in progress
+	scan        backlogScan              // for the census in progress
+	scanWritten map[layout.StoreID]int64 // what each healer had written when that census began
 }
 
 func (c *backlogCounter) begin() {
 	c.scan = backlogScan{view: c.cfg.View.Current(), own: map[layout.StoreID]chunkIndex{}, leaving: map[layout.StoreID]bool{}}
+	c.scanWritten = map[layout.StoreID]int64{}
 	for _, s := range c.cfg.Drives.List() {
 		c.scan.own[s.ID()] = s
+		c.scanWritten[s.ID()] = s.Workers().Healer.Written()
 	}
 	topology, _ := c.cfg.Registry.LocalTopology()
 	for _, drive := range topology.Duties {
@@ -91,18 +108,26 @@ type backlogScan struct {
 //
 //   - The size of the chunks that belong on the drive, but that the registry does not record as durable.
 //   - The number of chunks that the drive should have minus the number that it has, multiplied by the average
-//     chunk size.
+//     chunk size. The drive also has the chunks of the slots that are leaving it.
 func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
-	type expected struct{ chunks, bytes, notDurable int64 }
+	type expected struct{ chunks, bytes, notDurable, leaving int64 }
+	b.drives = map[layout.StoreID]driveBacklog{}
 	drives := map[layout.StoreID]*expected{}
 	for id := range s.own {
 		drives[id] = &expected{}
 	}
 	plan.EachTally(tallies, s.view.Groups, func(g layout.Group, t layout.Tally) {
+		typical := t.Layout
+		typical.Size = t.Bytes / max(t.Parts, 1)
 		if g.Old {
 			b.scheme.Left += t.Bytes
+		} else if typical.NarrowIn(g.Purpose) {
+			b.narrow.Left += t.Bytes
 		}
 		for i, slot := range t.Layout.Slots {
+			if origin := g.Origin(slot); origin != g.Slots[slot] && drives[origin] != nil {
+				drives[origin].leaving += t.Parts
+			}
 			if holder := g.Slots[slot]; s.leaving[holder] {
 				b.queued += t.ChunkBytes
 			} else if e := drives[holder]; e != nil {
@@ -115,28 +140,28 @@ func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	})
 	for id, e := range drives {
 		if e.chunks > 0 {
-			absent := float64(e.chunks-int64(s.own[id].Usage().Chunks)) / float64(e.chunks)
-			b.heal.Left += max(e.notDurable, int64(absent*float64(e.bytes)))
+			absent := float64(e.chunks+e.leaving-int64(s.own[id].Usage().Chunks)) / float64(e.chunks)
+			b.lacks(id, max(e.notDurable, int64(min(absent, 1)*float64(e.bytes))))
 		}
 	}
 	return b
 }
 
-// missing returns exactly how many bytes of the part with layout l are missing from this node's drives. It ignores
-// drives in s.leaving.
-func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
+// missing returns the drives of this node that lack their chunk of the part with layout l. It ignores drives in
+// s.leaving.
+func (s *backlogScan) missing(l layout.Layout) (drives []layout.StoreID) {
 	group, known := s.view.GroupOf(l)
 	if !known {
-		return 0
+		return nil
 	}
 	for i, slot := range l.Slots {
 		if drive := s.own[group.Slots[slot]]; drive != nil && !s.leaving[group.Slots[slot]] {
 			if _, present := drive.Size(l.Chunk(i)); !present {
-				bytes += l.Scheme.ChunkSize(l.Size)
+				drives = append(drives, group.Slots[slot])
 			}
 		}
 	}
-	return bytes
+	return drives
 }
 
 // end completes b, the backlog of the current census, by filling in how much work has been done and how fast. It
@@ -147,15 +172,20 @@ func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
 // its share of the moves.
 func (c *backlogCounter) end(b backlog) backlog {
 	var written int64
-	for _, s := range c.cfg.Drives.List() {
-		written += s.Workers().Healer.Written()
+	for id, total := range c.scanWritten {
+		written += total
+		b.drives[id] = c.last.drives[id].next(b.drives[id].left, total, b.heal.Left > 0)
 	}
+	b.newestMove = newestMove(c.scan.view.Groups)
 	seconds := time.Since(c.at).Seconds()
 	if !c.at.IsZero() && (b.heal.Left+b.queued > 0 || admin.CountGroups(c.scan.view).Moving > 0) {
 		b.heal.advance(c.last.heal, written-c.written, seconds)
 	}
 	if !c.at.IsZero() && b.scheme.Left > 0 {
 		b.scheme.advance(c.last.scheme, max(0, c.last.scheme.Left-b.scheme.Left), seconds)
+	}
+	if !c.at.IsZero() && b.narrow.Left > 0 {
+		b.narrow.advance(c.last.narrow, max(0, c.last.narrow.Left-b.narrow.Left), seconds)
 	}
 	c.last, c.at, c.written = b, time.Now(), written
 	return b

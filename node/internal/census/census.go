@@ -82,8 +82,9 @@ func (ct *Counter) censusBasis() censusBasis {
 }
 
 // These constants set how often Run takes a census. It does so every censusInterval, or less often if that would
-// use more than 1/censusShare of a CPU core. While an operator is viewing the status overview, the limit is
-// 1/watchedShare of a core instead. Neither CPU limit extends the pause between two censuses beyond half of
+// use more than 1/censusShare of a CPU core. While an operator is viewing the status overview, or data is
+// moving, the limit is 1/watchedShare of a core instead.
+// Neither CPU limit extends the pause between two censuses beyond half of
 // Config.HealInterval, the time between healing passes.
 const (
 	censusInterval = 5 * time.Second
@@ -102,7 +103,7 @@ func (ct *Counter) Run(ctx context.Context) error {
 			return nil
 		}
 		pause := censusShare * took
-		if ct.watched.Load() {
+		if ct.watched.Load() || ct.dataMoves() {
 			pause = watchedShare * took
 		}
 		if time.Since(ended) < min(pause, ct.cfg.HealInterval/2) {
@@ -118,15 +119,25 @@ func (ct *Counter) Run(ctx context.Context) error {
 	})
 }
 
+// dataMoves reports whether the last census saw progress, or slots have been reassigned since.
+func (ct *Counter) dataMoves() bool {
+	last := ct.last.Load()
+	if last == nil {
+		return false
+	}
+	b := last.backlog
+	return b.heal.working || b.narrow.working || b.scheme.working || last.basis.topology != ct.cfg.View.Current().Topology
+}
+
 // renewCensus reports whether the last census is still valid, so that no new census is needed. A census is still
 // valid if its inputs (censusBasis) have not changed, and it found neither a backlog nor an exposed part. In that
 // case, renewCensus also updates the timestamp of that census to the current time.
 func (ct *Counter) renewCensus() bool {
 	last, now := ct.last.Load(), time.Now()
-	if last == nil || last.basis != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
+	if last == nil || last.basis != ct.censusBasis() || !last.backlog.idle() || last.exposed {
 		return false
 	}
-	ct.last.Store(&census{parts: last.parts, tallies: last.tallies, began: now, basis: last.basis})
+	ct.last.Store(&census{parts: last.parts, tallies: last.tallies, backlog: last.backlog, began: now, basis: last.basis})
 	return true
 }
 
@@ -180,11 +191,14 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 		return c, err
 	}
 	parts, err = filter.Live(slices.DeleteFunc(parts, func(p metadata.OwnedPart) bool {
-		return scan.missing(p.Layout) == 0
+		return len(scan.missing(p.Layout)) == 0
 	}))
 	c.backlog.heal.Left = 0
+	clear(c.backlog.drives)
 	for _, p := range parts {
-		c.backlog.heal.Left += scan.missing(p.Layout)
+		for _, drive := range scan.missing(p.Layout) {
+			c.backlog.lacks(drive, p.Layout.Scheme.ChunkSize(p.Layout.Size))
+		}
 	}
 	return c, err
 }
@@ -222,19 +236,23 @@ func (ct *Counter) Survives(view *layout.View) layout.Level {
 	return view.Survives()
 }
 
-// Tallies returns the number and size of the parts with each layout according to the last census, or nil before
-// the first census.
+// Tallies returns the number and size of the parts with each layout according to the last census, or to Pending if
+// that counted later. It returns nil before the first count.
 func (ct *Counter) Tallies() []layout.Tally {
-	if c := ct.last.Load(); c != nil {
+	c, r := ct.last.Load(), ct.recounted.Load()
+	switch {
+	case r != nil && (c == nil || r.began.After(c.began)):
+		return r.tallies
+	case c != nil:
 		return c.tallies
 	}
 	return nil
 }
 
-// Backlog returns the progress of healing on this node, and the progress of re-encoding in the whole cluster.
-func (ct *Counter) Backlog() (heal, reencode Progress) {
+// Healing returns the progress of healing on this node.
+func (ct *Counter) Healing() Progress {
 	if c := ct.last.Load(); c != nil {
-		return c.backlog.heal, c.backlog.scheme
+		return c.backlog.heal
 	}
-	return heal, reencode
+	return Progress{}
 }

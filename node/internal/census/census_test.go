@@ -88,7 +88,9 @@ func conclusions(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally
 	}
 	fewest, thin := plan.ThinParts(left, tallies, 2, 1)
 	scan := backlogScan{view: left, own: map[layout.StoreID]chunkIndex{{4}: countedDrive{}}, leaving: map[layout.StoreID]bool{{5}: true}}
-	return []any{census.BySpare(left), fewest, thin, plan.SlotBytes(tallies, t.Groups), scan.estimate(tallies)}
+	work := scan.estimate(tallies)
+	work.narrow = Progress{} // it goes by the average size of a tally's parts
+	return []any{census.BySpare(left), fewest, thin, plan.SlotBytes(tallies, t.Groups), work}
 }
 
 func TestCountsFromTheIndexEqualAScan(t *testing.T) {

@@ -25,8 +25,9 @@ type Pending struct {
 // recount is the result of counting on demand.
 type recount struct {
 	Pending
-	parts layout.Census
-	began time.Time
+	parts   layout.Census
+	tallies []layout.Tally
+	began   time.Time
 
 	records, shortfalls, topology uint64 // the registry's counters when the count began
 }
@@ -50,6 +51,7 @@ func (ct *Counter) Pending(ctx context.Context) (Pending, error) {
 	if err != nil {
 		return Pending{}, err
 	}
+	now.tallies = tallies
 	for _, t := range tallies {
 		now.parts.Add(t)
 	}

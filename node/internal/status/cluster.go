@@ -24,14 +24,14 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	topology, _ := cl.open.Registry.LocalTopology()
 	nodes := cl.nodesIn(ctx, topology)
 	counted.Wait()
-	return cl.status(topology, nodes, pending), nil
+	return cl.status(ctx, topology, nodes, pending), nil
 }
 
 // status builds the cluster's status from the descriptions of the nodes and from this node's own state. A topology
 // is the registry's list of nodes, drives and placement groups. The caller must have built the descriptions from
 // the same topology that it passes, or the result could contradict itself. For example, it could show all
 // placement groups as healthy, and also a lost drive that a group still needs.
-func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node, pending pendingWork) admin.Status {
+func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes []admin.Node, pending pendingWork) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
 	needed.Groups = plan.NeededGroups(topology)
@@ -147,7 +147,8 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node, pendin
 		s.CutOff = append(s.CutOff, s.Node)
 	}
 	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace)
-	s.Usable = cl.usable(topology, nodes)
+	cl.addForecast(ctx, &s, topology, nodes, pending)
+	s.Traffic = cl.traffic(nodes)
 	s.Stores.CountSpaceOnce(nodes)
 	s.CountToleranceOn(withoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
@@ -230,39 +231,3 @@ func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
 }
 
 func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Started) }
-
-// forecast predicts the slot moves that the leader has yet to make. f describes the drives and how much data they
-// hold.
-func (cl *Cluster) forecast(f *layout.Fleet, t metadata.Topology) layout.Forecast {
-	return f.Forecast(t.Groups, cl.open.Rebalance)
-}
-
-// usableCache holds the last result of Cluster.usable. The result is expensive to compute in a large cluster, and
-// status is polled frequently.
-type usableCache struct {
-	mu     sync.Mutex
-	usable *admin.Usable
-	until  time.Time
-}
-
-// In a cluster with more than smallCluster placement groups, Cluster.usable caches its result. The result expires
-// after usableCacheFactor times the duration of the computation. In a smaller cluster it is not cached.
-const smallCluster, usableCacheFactor = 256, 20
-
-// usable estimates how much object data the cluster can store. It returns nil if the cluster has no erasure coding
-// scheme yet, which is the case during bootstrap.
-func (cl *Cluster) usable(t metadata.Topology, nodes []admin.Node) *admin.Usable {
-	if t.Scheme().Data == 0 {
-		return nil
-	}
-	c := &cl.usableCache
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if began := time.Now(); !began.Before(c.until) {
-		c.usable = admin.UsableOf(cl.forecast(plan.Fleet(t, nodes, cl.open.Census.Tallies()), t), nodes)
-		if len(t.Groups) > smallCluster {
-			c.until = time.Now().Add(usableCacheFactor * time.Since(began))
-		}
-	}
-	return c.usable
-}

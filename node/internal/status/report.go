@@ -77,6 +77,8 @@ type Report struct {
 
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 
+	Activity activity `json:"activity,omitzero"`
+
 	Queue *admin.Queue `json:"queue,omitempty"`
 
 	Hardware drives.Hardware `json:"hardware,omitzero"`
@@ -119,6 +121,7 @@ func (cl *Cluster) Own() Report {
 	s.RestoreHold = s.RestoreHold || holds.VersionsHeld(cl.open.Registry)
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
+	s.Activity = cl.ownActivity()
 	s.VaultWarning = cl.open.KMS.TokenWarning()
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes

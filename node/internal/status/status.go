@@ -106,7 +106,8 @@ type Cluster struct {
 	// node's drives share a file system. The value is kept so that shared space is not counted twice even while
 	// the node is offline.
 	hardware     sync.Map
-	usableCache  usableCache
+	activities   sync.Map // the activity that each layout.NodeID last reported
+	forecasts    forecastCache
 	usageHistory atomic.Pointer[usageHistory]
 
 	// WatchFindings and WatchUsage set the following fields. They are nil unless this node is the leader.

@@ -2,7 +2,7 @@
 
 import {el, userText, visible} from '../../lib/dom.js';
 import {count, dateTime, duration, number, size} from '../../lib/format.js';
-import {badge, facts, meter, notice, stat} from '../../lib/ui.js';
+import {facts, meter, notice, stat} from '../../lib/ui.js';
 
 export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 export const shorten = text => visible(text.length > 240 ? `${text.slice(0, 240)}…` : text);
@@ -30,14 +30,13 @@ export function headline({stored, status, space, nodes}) {
     stored ? stat('Data stored', size(stored.bytes + stored.noncurrent_bytes), el('p.hint', 'Before redundancy')) : unknown('Data stored'),
     stat('Usable capacity', size(usable.capacity_bytes), el('p.hint', `${size(usable.free_bytes)} free`)),
     stat('Nodes up', `${up(active)} of ${number(active.length)}`, el('p.hint', `${up(drives)} of ${count(drives.length, 'drive')} up`)),
+    status.traffic && stat('Requests', `${number(status.traffic.requests)}/s`,
+      el('p.hint', `${size(status.traffic.bytes_in)}/s in, ${size(status.traffic.bytes_out)}/s out`)),
     status.queue && stat('Queued requests', number(status.queue.waiting), el('p.hint', queueNote(status.queue))),
   ];
 }
 
-const rebuildLimit = (bytes, usable) =>
-  bytes > 0 ? `Up to ${Math.floor(100 * bytes / usable.capacity_bytes)}% full` : 'Only after it is replaced';
-
-export function capacity({space, status, stored, forecast}) {
+export function capacity({space, status, stored, forecast, can_rebuild: canRebuild}) {
   const usable = status.usable ?? space, [data, parity] = status.scheme.split('+').map(Number);
   const oneCopy = status.reasons.some(reason => reason.code === 'no_redundancy') && status.stores.total === 1;
   const used = status.stores.down + status.stores.fenced > 0 ? 'used or offline' : 'used';
@@ -48,8 +47,7 @@ export function capacity({space, status, stored, forecast}) {
     facts([
       data > 0 && ['Scheme', oneCopy ? 'One copy, until you add a drive' : `${status.scheme} (${data} data, ${parity} parity)`],
       ['Raw space', `${size(space.free_bytes)} free of ${size(space.capacity_bytes)}`],
-      usable.rebuildable && ['Can rebuild a lost drive', rebuildLimit(usable.rebuildable.drive_bytes, usable)],
-      usable.rebuildable && ['Can rebuild a lost node', rebuildLimit(usable.rebuildable.node_bytes, usable)],
+      canRebuild && ['Can rebuild', capital(canRebuild)],
       space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
       stored && ['Older versions', size(stored.noncurrent_bytes)],
       stored && ['Incomplete uploads', size(stored.upload_bytes)],
@@ -57,21 +55,18 @@ export function capacity({space, status, stored, forecast}) {
   ];
 }
 
-function job({what, unit, done, left, seconds_left: seconds, paused}) {
-  const share = done / (done + left) || 0, end = seconds === null ? '' : `, about ${duration(seconds)}`;
-  return el('div', pair([capital(what), ' ', paused && badge('Paused', 'warn')], el('strong', percent(share))),
-    meter(capital(what), share, paused ? 'warn' : 'info'),
-    el('p.hint', `${unit === 'bytes' ? size(left) : `${number(left)} ${unit}`} left${paused ? '' : end}`));
-}
+export const job = ({kind, what, done, left, paused, stalled}, progress) => el('div',
+  pair(el('strong', capital(what)), progress[kind]),
+  meter(capital(what), done / (done + left) || 0, paused || stalled ? 'warn' : 'info'));
 
 export const work = overview => [
   overview.work.every(({kind}) => kind === 'scrub') && el('p.muted', 'Nothing is being healed or moved.'),
-  overview.work.map(job),
+  overview.work.map(one => job(one, overview.progress)),
 ];
 
-const event = ({time, age_seconds: age, kind, node, reason}) => el('li',
+const event = ({time, age_seconds: age, text}) => el('li',
   el('time.muted', {datetime: time, title: dateTime(time)}, `${duration(age)} ago`), ' ',
-  el('p', el('strong', capital(visible(kind).replaceAll('-', ' '))), ' ', node && [userText(node.name), ' '], el('span.muted', shorten(reason))));
+  el('p', shorten(text)));
 
 export const events = overview =>
   overview.events.length > 0 ? el('ul.events', overview.events.toReversed().map(event)) : el('p.muted', 'No events yet.');

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"strings"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// workLines says how far each kind of background work is.
+func workLines(s admin.Status) (lines []string) {
+	for _, w := range s.Work {
+		lines = append(lines, w.What+": "+w.Progress())
+	}
+	return lines
+}
+
+// currentWork returns workLines as one line. It is empty if the node does not respond, because the commands that
+// wait do not depend on it.
+func currentWork(ctx context.Context, c *admin.Client) string {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	s, _ := c.Status(ctx)
+	return strings.Join(workLines(s), "; ")
+}
+
+// rebuildLines says how far each receiving drive is. It leaves out the time, which is that of all drives together.
+func rebuildLines(drives []admin.Rebuild) (lines []string) {
+	for _, d := range drives {
+		name := d.Store.String()
+		if d.Dir != "" {
+			name = d.Node.Name + ":" + d.Dir
+		}
+		d.SecondsLeft = 0
+		lines = append(lines, "  to "+terminal.Word(name)+": "+d.Progress())
+	}
+	return lines
+}

@@ -1,0 +1,141 @@
+package admin
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// The registry stores an event's kind and reason, which programs rely on and earlier releases write too. This file
+// words them for people when they are shown.
+
+// DescribeEvents sets the Text of each event. The nodes, which should include replaced ones, supply the names.
+func DescribeEvents(events []Event, nodes []Node) {
+	namesIn(events, nodes).describe(events)
+}
+
+func (n eventNames) describe(events []Event) {
+	for i, e := range events {
+		events[i].Text = strings.TrimSuffix(n.sentence(e), ".") + "."
+	}
+}
+
+// eventNames maps the IDs of nodes to their names, and those of drives to NODE:PATH.
+type eventNames map[string]string
+
+func namesIn(events []Event, nodes []Node) eventNames {
+	lastDir := map[layout.StoreID]string{} // for drives that their nodes no longer report
+	for _, e := range events {
+		if dir, _, found := strings.Cut(e.Reason, ": "); found && e.Kind == metadata.EventStoreMissing && e.Store != nil {
+			lastDir[*e.Store] = dir
+		}
+	}
+	names := eventNames{}
+	for _, n := range nodes {
+		names[n.ID.String()] = n.Name
+		for _, s := range n.Stores {
+			names[s.ID.String()] = s.ID.String() + " on " + n.Name
+			if dir := cmp.Or(s.Dir, lastDir[s.ID]); dir != "" {
+				names[s.ID.String()] = n.Name + ":" + dir
+			}
+		}
+	}
+	return names
+}
+
+func (n eventNames) of(id string) string { return cmp.Or(n[id], id) }
+
+var (
+	eventWord  = regexp.MustCompile(`[\w-]+`)
+	eventBytes = regexp.MustCompile(`\b\d{4,18} bytes`)
+)
+
+// readable replaces the IDs and byte counts in a text.
+func (n eventNames) readable(text string) string {
+	text = eventBytes.ReplaceAllStringFunc(text, func(match string) string {
+		bytes, _ := strconv.ParseInt(strings.TrimSuffix(match, " bytes"), 10, 64) // the pattern admits only numbers that fit
+		return byteSize(bytes)
+	})
+	return eventWord.ReplaceAllStringFunc(text, n.of)
+}
+
+func (n eventNames) sentence(e Event) string {
+	var node string
+	if e.Node != nil {
+		node = cmp.Or(e.Node.Name, e.Node.ID.String())
+	}
+	if e.Store != nil {
+		return n.driveSentence(e, n.of(e.Store.String()))
+	}
+	head, rest, _ := strings.Cut(e.Reason, ": ")
+	switch e.Kind {
+	case metadata.EventFindingBegins:
+		return "Health reported " + head + ": " + n.readable(rest)
+	case metadata.EventFindingEnds:
+		return "Health no longer reports " + head
+	case metadata.EventSlotsMove:
+		return "Started to move " + n.readable(rest) + "; reason: " + head
+	case metadata.EventStoreMissing:
+		return "Drive " + node + ":" + head + " cannot be used: " + rest
+	case metadata.EventScheme:
+		return "The scheme " + e.Reason
+	case metadata.EventRepairChanged:
+		return cmp.Or(repairSentences[e.Reason], "Healing was set to "+n.readable(e.Reason))
+	case metadata.EventRegistryRebuilt:
+		return "Node " + node + " rebuilt its damaged registry: " + e.Reason
+	case metadata.EventSteppedDown:
+		return "Node " + node + " stepped down as the leader: " + e.Reason
+	}
+	if change, ok := parseChange(e.Reason); ok {
+		return change.sentence(n)
+	}
+	if node != "" {
+		return "On " + node + ", " + e.Reason
+	}
+	return upperFirst(cmp.Or(e.Reason, e.Kind))
+}
+
+var repairSentences = map[string]string{
+	metadata.RepairPause.String():  "Healing was paused",
+	metadata.RepairResume.String(): "Healing was resumed",
+	metadata.RepairHurry.String():  "Healing was set to full speed",
+	metadata.RepairYield.String():  "Healing was set to low priority",
+}
+
+func (n eventNames) driveSentence(e Event, drive string) string {
+	reason := n.readable(e.Reason)
+	head, rest, hasRest := strings.Cut(reason, ": ")
+	switch {
+	case e.Kind == metadata.EventDuty:
+		rest = strings.Replace(rest, "replaced by drive "+drive, "replaced by a new drive at "+drive, 1)
+		return "Drive " + drive + " was marked " + head + when(rest != "", ": "+rest)
+	case e.Kind == metadata.EventStoreMissing:
+		_, why, _ := strings.Cut(e.Reason, ": ")
+		return "Drive " + drive + " went offline: " + why
+	case e.Kind == metadata.EventStoreFenced:
+		return "Drive " + drive + " was fenced, and takes no writes: " + e.Reason
+	case e.Kind == metadata.EventSlotsMove && hasRest:
+		return "Started to move data off " + drive + " (" + head + "): " + rest
+	case e.Kind == metadata.EventSlotsWait:
+		return "Data cannot move off " + drive + " (" + head + "): " + rest
+	case e.Kind == metadata.EventRebuilt:
+		return "Drive " + drive + " " + rebuiltCause.ReplaceAllString(reason, "$2 ($1)")
+	case e.Kind == metadata.EventWidened:
+		return "Drive " + drive + " " + reason
+	}
+	return "On drive " + drive + ", " + reason
+}
+
+// rebuiltCause matches, for example, "missing or damaged: rebuilt 3 chunks".
+var rebuiltCause = regexp.MustCompile(`(\w[^:;]*): ([^;]+)`)
+
+func upperFirst(text string) string {
+	if text == "" || text[0] < 'a' || text[0] > 'z' {
+		return text
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
