@@ -20,7 +20,11 @@ func AutoScheme(candidates []Candidate) Scheme {
 	if s := widestScheme(candidates, autoSchemes[0].scheme, LevelNode); s != BaseScheme {
 		return s
 	}
-	return wideScheme(candidates)
+	wide := wideScheme(candidates)
+	if sharesDisks(candidates) && sampleTolerance(wide, candidates).disks < sampleTolerance(BaseScheme, candidates).disks {
+		return BaseScheme
+	}
+	return wide
 }
 
 // Raised returns the scheme that a cluster should use now that its drives are the candidates. s is the cluster's
@@ -33,30 +37,34 @@ func (s Scheme) Raised(candidates []Candidate) Scheme { return widestScheme(cand
 // has at least the fault tolerance of the previously accepted scheme.
 //
 // Fault tolerance is compared as a Level: the largest failure domain (drive, node, rack or zone) whose loss the
-// data survives. Each level is capped at `most` before the comparison.
+// data survives. Each level is capped at `most` before the comparison. The number of disk failures that the data
+// survives must not fall either.
 func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
-	best, level := from, LevelNone
+	best, needed := from, tolerance{}
 	for _, next := range autoSchemes {
 		if next.stores > len(candidates) || next.scheme.Total() < from.Total() {
 			continue
 		}
-		if l := min(most, levelOf(next.scheme, candidates)); next.scheme == from || l >= level {
-			best, level = next.scheme, l
+		t := sampleTolerance(next.scheme, candidates)
+		t.level = min(t.level, most)
+		if next.scheme == from || t.covers(needed) {
+			best, needed = next.scheme, t
 		}
 	}
 	return best
 }
 
-// levelOf estimates the fault tolerance of scheme s on the candidates. It builds a sample of 32 placement groups
-// and returns the lowest level among them.
-func levelOf(s Scheme, candidates []Candidate) Level {
+// sampleTolerance estimates the fault tolerance of scheme s on the candidates. It builds a sample of 32 placement
+// groups, and returns the lowest level and number of disks among them.
+func sampleTolerance(s Scheme, candidates []Candidate) tolerance {
 	groups, err := NewGroups(s, candidates, 32)
 	if err != nil {
-		return LevelNone
+		return tolerance{}
 	}
 	level := LevelZone
-	for _, g := range Balanced(groups, candidates) {
+	groups = Balanced(groups, candidates)
+	for _, g := range groups {
 		level = min(level, g.Survives)
 	}
-	return level
+	return tolerance{level: level, disks: fleetOfCandidates(candidates).DisksSurvived(groups, s)}
 }

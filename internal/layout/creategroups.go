@@ -25,6 +25,8 @@ type Candidate struct {
 	// directories on one file system. Each of those drives reports the free space of the whole pool in FreeBytes.
 	// Space is "" if the drive does not share its free space.
 	Space string
+	// Disk names the physical disk of the drive. Drives on one disk fail together. Disk is "" if it is unknown.
+	Disk string
 }
 
 // GroupCount returns how many groups a new cluster of n drives gets if each group has width slots. It aims for 32

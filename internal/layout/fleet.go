@@ -24,6 +24,7 @@ type Departure struct {
 	Lost      bool // the drive is marked out or dead; its slots move without delay, even if that lowers fault tolerance
 	MayReturn bool // the drive is marked out but not dead, so it may return to service
 	Since     RegistryTime
+	Successor StoreID // the drive that an operator has added to replace this one, or zero
 }
 
 // Change assigns a slot of a group to the drive To.
@@ -54,15 +55,28 @@ func (g Group) AnyUnsettled() bool {
 	return slices.ContainsFunc(g.Moves, func(m Move) bool { return !m.Former.IsZero() })
 }
 
+func fleetOfCandidates(candidates []Candidate) *Fleet {
+	f := &Fleet{Takers: candidates, Places: map[StoreID]Candidate{}}
+	for _, c := range candidates {
+		f.Places[c.Store] = c
+	}
+	return f
+}
+
 // Balanced returns the groups with their slots reassigned in proportion to the capacities of the candidates, and
 // with Survives set to the resulting fault tolerance. It does not record which drives held the slots before, so
 // readers would not find existing chunks. Use it only for groups that hold no data yet.
 func Balanced(groups []Group, candidates []Candidate) []Group {
-	f := Fleet{Takers: candidates, Places: map[StoreID]Candidate{}}
-	for _, c := range candidates {
-		f.Places[c.Store] = c
-	}
+	f := fleetOfCandidates(candidates)
 	p := f.Plan(groups)
+	if p.disks.shared() { // NewGroups spreads slots over nodes and drives, but not over disks
+		for _, g := range groups {
+			changes, needed := p.spreadChanges(g.ID)
+			for _, c := range changes[:needed] {
+				p.Apply(c)
+			}
+		}
+	}
 	for c, ok := p.Balance(); ok; c, ok = p.Balance() {
 		p.Apply(c)
 	}

@@ -12,7 +12,8 @@ import (
 
 // Keeps reports whether moving the slot to the given drive leaves the group at or above its required level. The
 // required level is the lower of the level that the registry has recorded for the group (Group.Survives) and the
-// level that the group actually has before the move.
+// level that the group actually has before the move. The group must also survive as many disk failures as
+// before, unless the slot's drive is offline and so protects nothing.
 //
 // If the group already has unsettled slots, Keeps also checks the level that the group has while the moves are in
 // progress. That is a stricter condition, because the chunks of an unsettled slot are divided between its new
@@ -25,6 +26,9 @@ func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
 func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 	g := p.Groups[group]
 	if p.levelWith(group, slot, to) < min(g.Survives, p.level(group)) {
+		return false
+	}
+	if !p.keepsDisks(group, slot, to) && !p.fleet.Offline[g.Slots[slot]] {
 		return false
 	}
 	if p.schedule != nil || !g.AnyUnsettled() {
@@ -63,14 +67,15 @@ func (p *Plan) keepsNodesInTransit(c Change) bool {
 	return FailuresTolerated(byNode, int(g.Scheme.Parity)) >= p.tolerance(g.ID, 0, p.slots[g.ID][0]).nodes
 }
 
-// tolerance describes the failures that a group survives: its level, and the number of nodes that it can lose.
+// tolerance describes the failures that a group survives: its level, and how many nodes and disks it can lose.
 type tolerance struct {
 	level Level
 	nodes int
+	disks int
 }
 
 func (t tolerance) covers(other tolerance) bool {
-	return t.level >= other.level && t.nodes >= other.nodes
+	return t.level >= other.level && t.nodes >= other.nodes && t.disks >= other.disks
 }
 
 // tolerance returns the tolerance that a group would have if the given slot were on the given drive and all slots
@@ -85,11 +90,11 @@ func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 		byNode[len(byNode)-1]++
 	}
 	mayLose := int(p.Groups[group].Scheme.Parity)
-	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose)}
+	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose), p.disksWith(group, slot, holder)}
 }
 
 // keepsTolerance reports whether moving a slot to the given drive lowers neither the group's level nor the number
-// of node failures that the group survives.
+// of node or disk failures that the group survives.
 func (p *Plan) keepsTolerance(group GroupID, slot uint8, to int32) bool {
 	return p.tolerance(group, slot, to).covers(p.tolerance(group, slot, p.slots[group][slot]))
 }

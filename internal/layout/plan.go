@@ -27,6 +27,7 @@ type Plan struct {
 	places      []place // location of each drive; the takers come first
 	index       map[StoreID]int32
 	where       places
+	disks       disks
 	slots       [][]int32      // the holder of each slot, by group and slot
 	held        []int          // by taker: its number of slots, not counting old groups
 	bytes       SlotBytes      // size of each slot; nil if free space is ignored
@@ -40,6 +41,8 @@ type Plan struct {
 
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
 	lastStep map[GroupID]int // by group: the index in schedule.Steps of the group's last step
+
+	successorFits map[StoreID]bool // by replaced drive: the result of holdsAllOf before any of its slots moved
 }
 
 // Plan returns a new Plan that starts from the given groups.
@@ -48,11 +51,14 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
 		where: newPlaces(), index: map[StoreID]int32{{}: emptySlot},
+		disks:         disks{numbers: map[diskKey]int32{}},
+		successorFits: map[StoreID]bool{},
 	}
 	add := func(s StoreID, c Candidate) int32 {
 		i := int32(len(p.places))
 		p.index[s] = i
 		p.places = append(p.places, p.where.of(c))
+		p.disks.add(s, c.Disk)
 		return i
 	}
 	for _, c := range f.Takers {
@@ -165,6 +171,7 @@ func (p *Plan) hold(i int32, more int) {
 //   - a node with the fewest former holders of the group's other unsettled slots, because those drives may still
 //     have the only copy of some chunks;
 //   - the zone, and then the rack, with the fewest other slots of the group;
+//   - the disk with the fewest other slots of the group;
 //   - the drive with the fewest slots for its capacity.
 //
 // ok is false if no drive qualifies.
@@ -210,7 +217,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 					if r > z || r < z && len(p.where.racks) == len(p.where.zones) {
 						continue
 					}
-					to, ok = p.byLoad.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
+					to, ok = p.firstTaker(group, slot, func(i int32) bool {
 						at := p.places[i]
 						return u.zones[at.zone] == z && u.racks[at.rack] == r && u.nodes[at.node] == n && formers[at.node] == f &&
 							!slices.Contains(p.slots[group], i) && accept(i)
@@ -223,6 +230,20 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 		}
 	}
 	return 0, false
+}
+
+// firstTaker returns the least loaded of the accepted takers whose disks have the fewest other slots of the group.
+func (p *Plan) firstTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
+	for fewest := math.MaxInt; fewest > 0; fewest = p.othersOnDisk(group, int(slot), to) {
+		better, found := p.byLoad.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
+			return p.othersOnDisk(group, int(slot), i) < fewest && accept(i)
+		})
+		if !found {
+			break
+		}
+		to, ok = better, true
+	}
+	return to, ok
 }
 
 // usage counts the slots of a group in each node, rack and zone, leaving out the slot that is to move.
@@ -271,10 +292,15 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 //
 // Fill skips a group whose existing drive is offline, because no data could be copied to the new slot. Also, a
 // newly added drive may be needed to take over the offline drive's slot. A drive holds at most one slot of a
-// group, so giving it the empty slot would prevent that.
+// group, so giving it the empty slot would prevent that. For the same reason, Fill skips a group whose drive is
+// draining, out or dead.
 func (p *Plan) Fill() (c Change, ok bool) {
+	mayLeave := func(s StoreID) bool {
+		_, departs := p.fleet.Departures[s]
+		return departs || p.fleet.Offline[s]
+	}
 	for _, g := range p.Groups {
-		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
+		if slices.ContainsFunc(g.Slots, mayLeave) {
 			continue
 		}
 		for slot, s := range p.slots[g.ID] {
@@ -289,11 +315,12 @@ func (p *Plan) Fill() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// Spread returns a change that spreads a group over more failure domains. There are two kinds of such changes:
+// Spread returns a change that spreads a group over more failure domains. There are three kinds of such changes:
 //
 //   - A slot moves to a node that has fewer slots of the group.
 //   - A slot leaves a rack or zone that has more slots than the group can lose, and enters a rack or zone that is
 //     within that limit even with the additional slot.
+//   - A slot moves to a disk that has fewer slots of the group, and to no node, rack or zone that has more.
 //
 // ok is false if there is no such change. Spread skips groups that must wait, for example for an unsettled slot
 // (see mayImprove).
@@ -321,7 +348,9 @@ func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 		if s == emptySlot || ok && load <= most || !p.isCrowded(g, i, s) {
 			continue
 		}
-		to, found := p.bestTaker(id, slot, func(to int32) bool { return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) })
+		to, found := p.bestTaker(id, slot, func(to int32) bool {
+			return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) && p.keepsDisks(id, slot, to)
+		})
 		if found && p.isWider(g, i, s, to) {
 			c, ok, most = Change{Group: g, Slot: slot, To: p.takers[to].Store}, true, load
 		}
@@ -343,9 +372,12 @@ func (p *Plan) mayImprove(g Group) bool {
 }
 
 // isCrowded reports whether moving a slot off the given drive might spread the group more widely. That is the case
-// if the slot shares its node with another slot of the group. It is also the case if the slot's rack or zone has
+// if the slot shares its disk or node with another slot of the group. It is also the case if its rack or zone has
 // more slots than the group can lose, and another rack or zone has fewer than the group can lose.
 func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
+	if p.othersOnDisk(g.ID, slot, store) > 0 {
+		return true
+	}
 	c, mayLose := p.others(g.ID, slot, store), int(g.Scheme.Parity)
 	if c.node > 0 || c.zone < mayLose {
 		return c.node > 0
@@ -380,6 +412,9 @@ func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 }
 
 func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
+	if p.othersOnDisk(g.ID, slot, to) < p.othersOnDisk(g.ID, slot, from) && !p.crowds(g.ID, slot, from, to) {
+		return true
+	}
 	is, would, mayLose := p.others(g.ID, slot, from), p.others(g.ID, slot, to), int(g.Scheme.Parity)
 	if is.node != would.node {
 		return is.node > would.node
@@ -470,19 +505,28 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 		if ok && score <= most {
 			continue
 		}
-		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
-			// A 1+0 group has no redundancy, so the failure of any node that holds such a group loses data. Keep
-			// the group on its node, so that the number of those nodes does not grow.
-			continue
-		}
-		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
-			continue
-		}
-		if !p.crowds(g.ID, slot, from, to) || p.mustMove(g.ID, uint8(slot)) && p.keepsTolerance(g.ID, uint8(slot), to) {
+		if p.mayBalance(g, uint8(slot), to) {
 			best, most, ok = Change{Group: *g, Slot: uint8(slot), To: receiver}, score, true
 		}
 	}
 	return best, ok
+}
+
+// mayBalance reports whether a slot may move to a taker only to even out the load.
+func (p *Plan) mayBalance(g *Group, slot uint8, to int32) bool {
+	from := p.slots[g.ID][slot]
+	if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
+		// A 1+0 group has no redundancy, so the failure of any node that holds such a group loses data. Keep
+		// the group on its node, so that the number of those nodes does not grow.
+		return false
+	}
+	if slices.Contains(p.slots[g.ID], to) || !p.fits(g.ID, slot, to) || !p.mayImprove(*g) {
+		return false
+	}
+	if p.crowds(g.ID, int(slot), from, to) {
+		return p.mustMove(g.ID, slot) && p.keepsTolerance(g.ID, slot, to)
+	}
+	return p.keepsDisks(g.ID, slot, to)
 }
 
 // crowds reports whether moving a slot between the two drives would put more of its group's slots into one failure

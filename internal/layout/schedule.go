@@ -68,20 +68,9 @@ func (p *Plan) Schedule(rebalance bool) Schedule {
 // addSpreadSteps schedules the moves that raise a group's fault tolerance. Further moves that spread the group
 // without raising its fault tolerance are scheduled only if rebalance is true and they also even out the load.
 func (p *Plan) addSpreadSteps(id GroupID, rebalance bool) {
-	holders := p.slots[id]
-	p.slots[id] = slices.Clone(holders)
-	var changes []Change
-	needed, best := 0, p.tolerance(id, 0, holders[0])
-	for c, ok := p.spreadGroup(id); ok; c, ok = p.spreadGroup(id) {
-		to := p.index[c.To]
-		changes, p.slots[id][c.Slot] = append(changes, c), to
-		if now := p.tolerance(id, c.Slot, to); !best.covers(now) {
-			needed, best = len(changes), now
-		}
-	}
-	p.slots[id] = holders
+	changes, needed := p.spreadChanges(id)
 	for i, c := range changes {
-		from, to := holders[c.Slot], p.index[c.To]
+		from, to := p.slots[id][c.Slot], p.index[c.To]
 		if i >= needed && (!rebalance || int(from) >= len(p.takers) || p.removalGain(from) <= p.additionCost(to)) {
 			return
 		}
@@ -90,11 +79,39 @@ func (p *Plan) addSpreadSteps(id GroupID, rebalance bool) {
 	}
 }
 
+// spreadChanges returns the changes that spread a group as widely as possible, without applying them. Only the
+// first `needed` of them are necessary to raise its fault tolerance.
+func (p *Plan) spreadChanges(id GroupID) (changes []Change, needed int) {
+	holders := p.slots[id]
+	p.slots[id] = slices.Clone(holders)
+	best := p.tolerance(id, 0, holders[0])
+	for c, ok := p.spreadGroup(id); ok; c, ok = p.spreadGroup(id) {
+		to := p.index[c.To]
+		changes, p.slots[id][c.Slot] = append(changes, c), to
+		if now := p.tolerance(id, c.Slot, to); !best.covers(now) {
+			needed, best = len(changes), now
+		}
+	}
+	p.slots[id] = holders
+	return changes, needed
+}
+
 // ScheduleDepartures is like Schedule, but moves only the slots of departing drives.
 func (p *Plan) ScheduleDepartures() (s Schedule) {
 	p.schedule, p.lastStep = &s, map[GroupID]int{}
 	defer func() { p.schedule = nil }()
-	for _, step := range p.departing() {
+	var others []Step
+	for _, step := range p.departing() { // first, so that no other slot takes the successor's space or its place in a group
+		handover := step
+		handover.To = p.fleet.Departures[step.From].Successor
+		if p.HandsOver(handover) {
+			p.addStep(Change{Group: p.Groups[step.Group], Slot: step.Slot, To: handover.To}, step.Cause)
+			delete(p.lastStep, step.Group) // balancing must not redirect it: it could then have to wait, and delay a rebuild
+		} else {
+			others = append(others, step)
+		}
+	}
+	for _, step := range others {
 		if to, ok := p.Replacement(step.Group, step.Slot, step.Cause == CauseLost); ok {
 			p.addStep(Change{Group: p.Groups[step.Group], Slot: step.Slot, To: to}, step.Cause)
 		} else {
@@ -131,13 +148,21 @@ func (p *Plan) departing() (steps []Step) {
 // Replacement chooses a new drive for a slot. It ranks the drives as NextHolder does, preferring those that spread
 // the group and then those with the least load. It considers only drives with which the group keeps its fault
 // tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with enough space,
-// because rebuilding the slot on a poorly placed drive is better than not rebuilding it.
+// because rebuilding the slot on a poorly placed drive is better than not rebuilding it. A drive with
+// which the group would survive fewer disk failures is the last resort.
 func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {
 	fits := func(to int32) bool { return p.fits(group, slot, to) }
 	fitsAtAll := func(to int32) bool { return fits(to) || p.fitsReplacement(group, slot, to) }
-	to, ok := p.bestTaker(group, slot, func(to int32) bool { return fits(to) && p.keeps(group, slot, to) })
-	if !ok && lost {
-		to, ok = p.bestTaker(group, slot, fitsAtAll)
+	choose := func(allowed func(int32) bool) (to int32, ok bool) {
+		to, ok = p.bestTaker(group, slot, func(to int32) bool { return fits(to) && p.keeps(group, slot, to) && allowed(to) })
+		if !ok && lost {
+			to, ok = p.bestTaker(group, slot, func(to int32) bool { return fitsAtAll(to) && allowed(to) })
+		}
+		return to, ok
+	}
+	to, ok := choose(func(to int32) bool { return p.keepsDisks(group, slot, to) })
+	if !ok && p.disks.shared() {
+		to, ok = choose(func(int32) bool { return true })
 	}
 	if !ok {
 		return StoreID{}, false
@@ -216,5 +241,5 @@ func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 func (p *Plan) Allows(s Step) bool {
 	to, known := p.index[s.To]
 	return known && !p.Groups[s.Group].Ended && int(to) < len(p.takers) && p.Groups[s.Group].Slots[s.Slot] == s.From && !slices.Contains(p.slots[s.Group], to) &&
-		(p.fits(s.Group, s.Slot, to) || p.fitsReplacement(s.Group, s.Slot, to))
+		(p.fits(s.Group, s.Slot, to) || p.fitsReplacement(s.Group, s.Slot, to) || p.HandsOver(s))
 }

@@ -57,7 +57,7 @@ func FleetOf(nodes []Node, scheme layout.Scheme) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			c := layout.Candidate{Store: s.ID, Node: n.ID, Zone: n.Zone, CapacityBytes: s.CapacityBytes, Refuses: s.Full || s.State != StoreUp, Space: s.Volume.Space}
+			c := layout.Candidate{Store: s.ID, Node: n.ID, Zone: n.Zone, CapacityBytes: s.CapacityBytes, Refuses: s.Full || s.State != StoreUp, Space: s.Volume.Space, Disk: s.Volume.Disk}
 			if s.State == StoreUp {
 				c.FreeBytes = max(s.FreeBytes, 0)
 			}

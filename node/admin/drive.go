@@ -22,6 +22,7 @@ type AddedDrive struct {
 	Dir           string         `json:"dir"`
 	CapacityBytes int64          `json:"capacity_bytes"`
 	FreeBytes     int64          `json:"free_bytes"`
+	Volume        DriveVolume    `json:"volume,omitzero"`
 	Existing      bool           `json:"existing"` // the directory already held this drive
 	Warnings      []string       `json:"warnings,omitempty"`
 }

@@ -51,6 +51,11 @@ type Report struct {
 	// Spaces identifies drives that share their free space, such as drives on one file system. Such drives have
 	// the same value in this map.
 	Spaces map[layout.StoreID]string
+	// Disks names the physical disk of each drive that the node has identified. It is nil if the node does not
+	// identify disks; each drive then counts as a disk of its own.
+	Disks map[layout.StoreID]string
+	// Replaces holds, for each drive that was added as a replacement, the drive that it was to replace.
+	Replaces map[layout.StoreID]layout.StoreID
 	// Starting is true if the node has not checked its drives yet, so Missing may be incomplete.
 	Starting bool
 }
@@ -106,6 +111,7 @@ type leaderState struct {
 	stores int       // the number of drives in the topology at the last poll
 
 	unwritable map[layout.StoreID]refusal
+	awaited    map[layout.StoreID]time.Time // since when each drive has been awaited; see newdrives.go
 	arrivals   map[slotID]arrival
 	// rescued holds the slots that were moved off an offline drive to unblock uploads (see blockedgroups.go). The
 	// value is the group's epoch just after that move. Every move raises the epoch, so the value distinguishes
@@ -219,6 +225,7 @@ func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint
 	}
 	c.noteUnwritable(t, c.cfg.Now())
 	c.noteArrivals(t)
+	c.noteAwaited(t)
 	return c.decide(ctx, t, version)
 }
 

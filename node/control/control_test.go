@@ -28,6 +28,8 @@ type fakeCluster struct {
 	full          int64 // bytes in each slot
 	unsettled     bool  // moved slots never finish moving
 	afterMove     func()
+	disks         map[layout.StoreID]string
+	replaces      map[layout.StoreID]layout.StoreID
 }
 
 func node(i int) layout.NodeID   { return layout.NodeID{byte(i)} }
@@ -155,7 +157,7 @@ func (f *fakeCluster) run(t *testing.T, d time.Duration) {
 			if f.isSilent(n) {
 				return Report{}, errors.New("no answer")
 			}
-			r := Report{Free: f.free}
+			r := Report{Free: f.free, Disks: f.disks, Replaces: f.replaces}
 			for _, s := range f.t.Stores {
 				if s.Node == n && f.fenced[s.ID] {
 					r.Fenced = append(r.Fenced, s.ID)

@@ -29,12 +29,14 @@ type transit struct {
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
 	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
 	undoable     bool                     // true if a slot is moving off a drive that is marked out, a move that is undone if the drive returns
+	awaits       bool                     // true if a drive is awaited; see newdrives.go
 }
 
 func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 	m := &transit{
 		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
 		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.StoreID]int64{},
+		awaits: c.awaitsAny(),
 	}
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
@@ -70,11 +72,19 @@ func (m *transit) next(steps []layout.Step) int {
 	return -1
 }
 
+// isUrgent reports whether a step starts whatever else is moving. A lost slot does, to restore redundancy. So does
+// a slot that goes to its drive's successor, because a node keeps space only for the slots that it has been given.
+func (m *transit) isUrgent(s layout.Step) bool {
+	return s.Cause == layout.CauseLost || m.fleet.Departures[s.From].Successor == s.To && m.plan().HandsOver(s)
+}
+
 func (m *transit) mayBegin(s layout.Step) bool {
 	g := m.groups[s.Group]
 	switch {
-	case s.Cause == layout.CauseLost:
+	case m.isUrgent(s):
 		return true
+	case m.awaits:
+		return false
 	// a step that only spreads or balances data waits while slots move off an out drive, because the step may be
 	// unnecessary if that drive returns
 	case s.Cause >= layout.CauseSpread && m.undoable:

@@ -15,16 +15,21 @@ import (
 
 // fleet returns the description of the drives in t that the planner (layout.Plan) needs. Its field Takers lists
 // the drives that may be given slots. Such a drive is in the state "in", its node responded to the leader's last
-// poll, and the node reported it as neither missing nor fenced (refusing writes after an I/O failure).
+// poll, and the node reported it as neither missing nor fenced (refusing writes after an I/O failure). It is
+// not awaited either; see newdrives.go.
 func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}, Departures: t.Departures()}
 	for _, s := range t.Stores {
 		candidate := layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes}
-		f.Places[s.ID] = candidate
 		node := c.seen[s.Node]
+		if node != nil {
+			candidate.FreeBytes = node.report.Free[s.ID]
+			candidate.Space = node.report.Spaces[s.ID]
+			candidate.Disk = node.report.Disks[s.ID]
+		}
+		f.Places[s.ID] = candidate
 		f.Offline[s.ID] = node != nil && (!node.answers || slices.Contains(node.report.Missing, s.ID))
-		if _, departs := f.Departures[s.ID]; !departs && node != nil && node.answers && !node.lacks(s.ID) {
-			candidate.FreeBytes, candidate.Space = node.report.Free[s.ID], node.report.Spaces[s.ID]
+		if _, departs := f.Departures[s.ID]; !departs && node != nil && node.answers && !node.lacks(s.ID) && !c.awaits(s.ID) {
 			_, candidate.Refuses = c.unwritable[s.ID] // c.unwritable is more current than the node's report, which may be seconds old
 			f.Takers = append(f.Takers, candidate)
 		}
@@ -113,7 +118,7 @@ func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint
 		}
 	}
 	move, event, err := c.undo(ctx, t, *f)
-	if move == nil && err == nil {
+	if move == nil && err == nil && !c.awaitsAny() {
 		move, event, err = c.fill(ctx, t, f, now)
 	}
 	if move == nil && err == nil {

@@ -46,7 +46,7 @@ func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint6
 		return a == b
 	}
 	if s == nil || s.groups != len(t.Groups) || s.scheme != t.Scheme() || !slices.EqualFunc(s.fleet.Takers, f.Takers, sameStore) ||
-		!maps.Equal(s.fleet.Offline, f.Offline) || !maps.Equal(s.fleet.Departures, f.Departures) {
+		!maps.EqualFunc(s.fleet.Places, f.Places, sameStore) || !maps.Equal(s.fleet.Offline, f.Offline) || !maps.Equal(s.fleet.Departures, f.Departures) {
 		return true
 	}
 	if len(s.Steps) > 0 && len(s.Waiting) == 0 {
@@ -78,8 +78,8 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 // operators, which the caller must record first. Two other actions can take priority over the schedule:
 //
 //   - If no group accepts uploads, a rescue (see blockedgroups.go) comes before any step, except a step that
-//     rebuilds a slot of an out or dead drive. The reason for the exception is that the rescue could use up the
-//     space that the rebuild needs.
+//     rebuilds a slot of an out or dead drive, or hands it to a successor. The reason for the exception is that the
+//     rescue could use up the space that the step needs.
 //   - If there are too few groups to load the drives evenly, the groups are split. The split comes before any step
 //     that only spreads a group over more failure domains or balances drive usage.
 func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
@@ -97,11 +97,14 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 	}
 	moving := c.inTransit(t, &measured)
 	next := moving.next(s.Steps)
-	if next < 0 || s.Steps[next].Cause != layout.CauseLost {
+	if next < 0 || !moving.isUrgent(s.Steps[next]) {
 		if move, event, err := c.rescue(ctx, t, f, version); move != nil || err != nil {
 			c.planned = nil
 			return move, event, err
 		}
+	}
+	if next < 0 && moving.awaits {
+		return nil, nil, nil
 	}
 	if next < 0 || s.Steps[next].Cause >= layout.CauseSpread {
 		if b := c.announceWaiting(t, s); b != nil {

@@ -101,8 +101,12 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 		ID: found.ID, Node: dm.open.View.Ref(dm.cfg.Self), Dir: req.Dir, Existing: !found.ID.IsZero(),
 		CapacityBytes: space.Capacity, FreeBytes: max(0, space.Free-layout.FixedReserve(space.Capacity)),
 	}
+	hardware := dm.Hardware()
+	if hardware.Host != "" {
+		added.Volume = new(volumeProbe).get(hardware.Host, req.Dir)
+	}
 	if !added.Existing {
-		added.Warnings = dm.sharingWarnings(req)
+		added.Warnings = dm.sharingWarnings(req, added.Volume.Disk, hardware)
 	}
 	if _, open := dm.Get(found.ID); !open && !req.DryRun {
 		if ctx.Err() != nil {
@@ -126,18 +130,17 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 
 // sharingWarnings returns a warning if the new drive would share a file system with the data directory, or a disk
 // with another drive, because the two would then fail together.
-func (dm *Manager) sharingWarnings(req AddRequest) []string {
+func (dm *Manager) sharingWarnings(req AddRequest, disk string, hardware Hardware) (warnings []string) {
 	if !datadir.OnOtherDrive(req.Dir, dm.cfg.DataDir) {
-		return []string{req.Dir + " is on the same file system as the data directory, so they would fail together"}
+		warnings = append(warnings, req.Dir+" is on the same file system as the data directory, so they would fail together")
 	}
-	hardware := dm.Hardware()
-	disk := new(volumeProbe).get(hardware.Host, req.Dir).Disk
 	for _, other := range hardware.Drives {
 		if disk != "" && other.Disk == disk && other.ID != req.Replaces {
-			return []string{fmt.Sprintf("%s is on the same disk as drive %s, so they would fail together, which can lower the fault tolerance", req.Dir, other.ID)}
+			return append(warnings, fmt.Sprintf("%s is on the same disk as drive %s, so they would fail together. "+
+				"It adds no fault tolerance, and data moves to it only where that costs none", req.Dir, other.ID))
 		}
 	}
-	return nil
+	return warnings
 }
 
 // examineDir checks that req.Dir can be used. If the directory already holds a drive of this node, examineDir

@@ -31,6 +31,8 @@ type Status struct {
 	Hung               bool    `json:"hung,omitempty"`
 	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
 
+	Replaces layout.StoreID `json:"replaces,omitzero"` // the drive that this one was added to replace
+
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
 	// the drive's current size, which may differ from the size in the registry; releases before 0.5 omit it
@@ -54,6 +56,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		space := dm.Space(d)
 		s.FreeBytes, s.CapacityBytes = space.FreeBytes, space.CapacityBytes
 		s.UncompactedBytes = d.UncompactedBytes()
+		s.Replaces = dm.cfg.Dir.Identity().Known(d.ID()).Replaces
 		if d.heldBack.Load() {
 			s.Fault = errDriveHeldBack.Error()
 		}

@@ -54,7 +54,11 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 		}
 		since = time.Now() // if the change fails, wait for another OutGrace before retrying
 		class := t.Class(layout.StandardClass)
-		if to := class.Scheme.Raised(drives); to != class.Scheme {
+		if class.Scheme.Raised(drives) == class.Scheme { // no need to ask the nodes for their disks
+			return
+		}
+		drives, identified := k.withDisks(ctx, drives)
+		if to := class.Scheme.Raised(drives); identified && to != class.Scheme {
 			k.cfg.Logger.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(drives))
 			if _, err := k.cfg.Planner.TryScheme(ctx, admin.SchemeChange{To: to}, true); err != nil {
 				k.cfg.Logger.Info("cannot change the scheme yet; will retry", "err", err)

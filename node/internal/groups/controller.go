@@ -20,10 +20,13 @@ func (k *Keeper) NewController() *control.Controller {
 			s, err := k.cfg.Status.Of(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
 			r.Spaces = s.Spaces()
+			r.Disks = disksIn(s)
+			r.Replaces = map[layout.StoreID]layout.StoreID{}
 			// A node whose registry hangs cannot heal, so it must lose its slots like a node that is down.
 			hangs := s.RegistryStalled && s.Fault != ""
 			for _, x := range s.Stores {
 				r.Free[x.ID] = x.FreeBytes
+				r.Replaces[x.ID] = x.Replaces
 				// s.Missing lists only closed drives, so add those that have disappeared or hang but are still open
 				if (hangs || x.MissingSeconds > 0) && !slices.Contains(r.Missing, x.ID) {
 					r.Missing = append(r.Missing, x.ID)

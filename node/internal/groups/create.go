@@ -27,7 +27,7 @@ func (k *Keeper) CreateFirst(ctx context.Context) error {
 			complete = time.Now()
 		}
 		if k.cfg.Registry.Leads() {
-			if err := k.createGroups(ctx, topology, time.Since(complete) < view.StartPeriod); err != nil && !errors.Is(err, metadata.ErrGroupsExist) {
+			if err := k.createGroups(ctx, topology, time.Since(complete)); err != nil && !errors.Is(err, metadata.ErrGroupsExist) {
 				k.cfg.Logger.Warn("cannot create placement groups; will retry", "err", err)
 			}
 		}
@@ -43,13 +43,17 @@ func (k *Keeper) CreateFirst(ctx context.Context) error {
 // groupsInterval is how often CreateFirst retries while the topology does not change.
 const groupsInterval = 250 * time.Millisecond
 
+// disksWait is how long a new cluster waits for its nodes to say which drives share a disk.
+const disksWait = 3 * time.Second
+
 // createGroups creates the first placement groups. If no scheme is configured, it chooses one for the registered
 // drives.
 //
 // It does nothing and returns nil until Config.BootstrapExpect members have registered and there are enough drives
 // for the scheme. It then tries to raise the cluster version. If that attempt fails but may succeed soon, and
-// waitForUpgrade is true, createGroups returns nil without creating groups, and the caller tries again.
-func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForUpgrade bool) error {
+// the cluster has waited for less than view.StartPeriod, createGroups returns nil without creating groups, and the
+// caller tries again. It waits in the same way, up to disksWait, for the nodes to identify their disks.
+func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waited time.Duration) error {
 	nodes, drives := map[layout.NodeID]bool{}, plan.Candidates(t)
 	for _, c := range drives {
 		nodes[c.Node] = true
@@ -63,8 +67,14 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	}
 	// Raise the cluster version first. Nodes become ready as soon as there are groups, and their first client may
 	// use a feature that needs the newest version.
-	if again := k.cfg.Upgrade.RaiseNow(ctx); again && waitForUpgrade {
+	if again := k.cfg.Upgrade.RaiseNow(ctx); again && waited < view.StartPeriod {
 		return nil
+	}
+	if len(drives) > len(nodes) {
+		var identified bool
+		if drives, identified = k.withDisksOfEachNode(ctx, drives); !identified && waited < disksWait {
+			return nil
+		}
 	}
 	// Give the root user the admin policy. This is done here, and not when the cluster version is raised, because
 	// this code runs only in a new cluster. An upgrade must not add permissions to the root user of an existing
@@ -82,7 +92,7 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	// enable that feature; Registry.CreateGroups cannot.
 	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9)
 	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
-		return k.activateClass(ctx, t, class)
+		return k.activateClass(ctx, t, class, drives)
 	}
 	groups, err := plan.NewGroups(class.Scheme, drives)
 	if err != nil {
@@ -98,11 +108,10 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 //
 // It is safe to call again if an earlier call, possibly on another leader, was interrupted between these two
 // steps.
-func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class layout.Class) error {
+func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class layout.Class, drives []layout.Candidate) error {
 	if err := k.cfg.Registry.Require(metadata.Version3); err != nil {
 		return err
 	}
-	drives := plan.Candidates(t)
 	groups, err := plan.GroupsFor(t, class.Scheme, drives)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 // replacedBy begins the reason of a drive that was replaced. It is the only record that the drive is to be
 // marked dead once it is empty, so any later decision about the drive cancels that.
-const replacedBy = "replaced by drive "
+const replacedBy = layout.ReplacedBy
 
 // AwaitsRetirement reports whether a drive was replaced, and is to be marked dead once it is empty.
 func AwaitsRetirement(d metadata.Duty) bool {

@@ -202,9 +202,13 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 	policy.Hurries = true // the most garbage waits at the highest speed
 	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Seconds()))
 	plan.Room = max(0, growth) + waiting
+	disksBefore := fleet.DisksSurvived(t.Groups, plan.From)
+	disks := fleet.DisksSurvived(slices.Concat(t.Groups, groups), to)
 	switch {
 	case plan.Survives < plan.Before:
 		plan.Problem = fmt.Sprintf("the failure domain that data survives would be reduced to %s from %s", plan.Survives, plan.Before)
+	case disks < min(disksBefore, int(to.Parity)):
+		plan.Problem = fmt.Sprintf("some drives share a disk, so the number of disks that may fail would be reduced to %d from %d", disks, disksBefore)
 	case plan.Room > plan.Free:
 		plan.Problem = fmt.Sprintf("re-encoding needs %d bytes of free space, but only %d are free", plan.Room, plan.Free)
 	case written > 0:

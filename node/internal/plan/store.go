@@ -182,7 +182,7 @@ func onlineFleet(nodes []admin.Node) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
-			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space}
+			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space, Disk: s.Volume.Disk}
 			f.Places[s.ID], f.Offline[s.ID] = c, s.State == admin.StoreDown
 			if s.State == admin.StoreUp && s.Duty == "in" {
 				f.Takers = append(f.Takers, c)

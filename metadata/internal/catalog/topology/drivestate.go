@@ -136,7 +136,12 @@ func (t Topology) Departures() map[layout.StoreID]layout.Departure {
 	departures := map[layout.StoreID]layout.Departure{}
 	for _, d := range t.Duties {
 		if d.State != DutyIn {
-			departures[d.Store] = layout.Departure{Lost: d.State >= DutyOut, MayReturn: d.State == DutyOut, Since: d.Since}
+			departures[d.Store] = layout.Departure{
+				Lost:      d.State >= DutyOut,
+				MayReturn: d.State == DutyOut,
+				Since:     d.Since,
+				Successor: layout.SuccessorIn(d.Reason),
+			}
 		}
 	}
 	return departures
