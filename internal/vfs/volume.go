@@ -12,3 +12,9 @@ type Volume struct {
 	// FileSystem if the disk is not known.
 	Disk string
 }
+
+// DiskLabel is what is printed on a disk. A field is empty if the system does not give it.
+type DiskLabel struct {
+	Model  string `json:"model,omitempty"`
+	Serial string `json:"serial,omitempty"`
+}

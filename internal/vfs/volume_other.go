@@ -16,3 +16,6 @@ func VolumeOf(dir string) (Volume, error) {
 	name := fmt.Sprint(dev)
 	return Volume{FileSystem: name, Space: name, Disk: name}, nil
 }
+
+// Label returns an empty label, because only Linux gives one.
+func (Volume) Label() DiskLabel { return DiskLabel{} }

@@ -46,6 +46,22 @@ type ReplacedDrive struct {
 	New  AddedDrive `json:"new_drive"`
 }
 
+// DriveRemoval retires a drive without a replacement.
+type DriveRemoval struct {
+	Store  layout.StoreID `query:"store,required"`
+	Reason string         `query:"reason"`
+	NoRoom bool           `query:"no_room"` // skip the checks of redundancy and free space
+	DryRun bool           `query:"dry_run"`
+}
+
+// RemovedDrive is the response to a DriveRemoval. Done means that the removal has begun.
+type RemovedDrive struct {
+	StorePlan
+	// Duty is the new state of the drive: draining if it works, and otherwise out. It is dead if it was
+	// so before, or if NoRoom gave up its data.
+	Duty string `json:"duty"`
+}
+
 var (
 	// AddDrive adds a drive, through any node. It can be repeated. If the directory holds a drive of the
 	// node that is not open, it opens that. A directory that cannot be used is ErrRefused.
@@ -55,4 +71,8 @@ var (
 	// with ErrMargin, and changes nothing, if that is not safe.
 	ReplaceDrive = changes[DriveReplacement, ReplacedDrive]("POST /v1/store/replace", metadata.EventLayout, "replace drive",
 		"store", "path", "allow_unmounted", "no_room", dryRunParam)
+
+	// RemoveDrive moves or rebuilds a drive's data elsewhere. The drive's node then marks it dead and closes it.
+	// Unless it is a dry run, it fails with ErrMargin, and changes nothing, if that is not safe or cannot finish.
+	RemoveDrive = changes[DriveRemoval, RemovedDrive]("POST /v1/store/remove", metadata.EventLayout, "remove drive", "store", "no_room", dryRunParam)
 )

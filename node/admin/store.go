@@ -18,6 +18,15 @@ const (
 	StoreFenced StoreState = "fenced"
 )
 
+// DriveSetting is the setting that makes a node look for a drive.
+type DriveSetting string
+
+// The values of DriveSetting.
+const (
+	DriveInStoreDirs DriveSetting = "store_dirs"
+	DriveInDataDir   DriveSetting = "chunks_in_data_dir"
+)
+
 // Store describes one store of a node.
 type Store struct {
 	ID            layout.StoreID `json:"id"`
@@ -39,6 +48,18 @@ type Store struct {
 
 	// Volume is absent if the drive is missing, or its node does not report it.
 	Volume DriveVolume `json:"volume,omitzero"`
+
+	// Model and Serial describe the disk on which the node last opened the drive, if the system gave them.
+	Model  string `json:"model,omitempty"`
+	Serial string `json:"serial,omitempty"`
+	// Setting is empty if no setting of the node refers to the drive.
+	Setting DriveSetting `json:"setting,omitempty"`
+	// Replaces is the drive that this one was added to replace.
+	Replaces layout.StoreID `json:"replaces,omitzero"`
+	// Retiring says that the drive is being replaced or removed, and is marked dead once it is empty.
+	Retiring bool `json:"retiring,omitempty"`
+	// Closing says that the node has stopped using the drive, but still has files open on it.
+	Closing bool `json:"closing,omitempty"`
 
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`

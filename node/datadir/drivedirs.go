@@ -145,7 +145,7 @@ func (k KnownStore) unmountedFrom(dir string) bool {
 // vacatedBy reports whether no new drive may be created in the empty directory dir, because dir belonged to a
 // drive that is now marked dead. `former` is that drive. A new drive is refused in two cases:
 //
-//   - The dead drive's file system has been unmounted.
+//   - The dead drive's file system has been unmounted, or dir no longer exists.
 //   - Another drive has replaced the dead drive, and dir is on the root file system or on that of the data
 //     directory.
 //
@@ -158,7 +158,7 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 			return former, false
 		default: // if several dead drives have used dir, the result is based on the last of them in the list
 			replaced := slices.ContainsFunc(o.Identity.Stores, func(other KnownStore) bool { return other.Replaces == k.Store && !other.Creating })
-			former, found = k.Store, k.unmountedFrom(dir) || replaced && o.separateMount(dir) == ""
+			former, found = k.Store, k.unmountedFrom(dir) || mountOf(dir) == "" || replaced && o.separateMount(dir) == ""
 		}
 	}
 	_, elsewhere := o.found[former]

@@ -108,12 +108,16 @@ func (dm *Manager) closeDrive(d *Drive, why error) {
 		dm.reportMissing(d)
 	}
 	d.reportedMissing.Store(true)
+	if d.absentFor() == 0 {
+		dm.closing.Store(d.ID(), true)
+	}
 	closed := d.Detach()
 	dm.open.Workers.Forget(d)
 	dm.open.Registry.CloseMirror(d.MirrorDir())
 	tick.Wake(dm.changed)
 	go func() { // This goroutine blocks for as long as the drive hangs.
 		<-closed
+		dm.closing.Delete(d.ID())
 		dm.cfg.Logger.Info("closed a drive", "store", d.ID(), "dir", d.Dir, "reason", why)
 	}()
 }

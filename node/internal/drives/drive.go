@@ -48,6 +48,7 @@ type Drive struct {
 }
 
 func (ds *Set) newDrive(opened datadir.Store) *Drive {
+	ds.recordLabel(opened)
 	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, Drive.checkPresence later finds and reports the cause
 	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened
 	return &Drive{Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}}

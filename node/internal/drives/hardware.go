@@ -25,6 +25,8 @@ type Hardware struct {
 	Host   string            `json:"host"`
 	Data   admin.DriveVolume `json:"data"`
 	Drives []driveVolume     `json:"drives"`
+
+	Known []KnownDrive `json:"known,omitempty"` // releases before 0.6 omit it
 }
 
 type driveVolume struct {
@@ -85,8 +87,12 @@ func (p *volumeProbe) forget() {
 // Hardware returns the node's host and the volume of its data directory.
 func (ds *Set) Hardware() Hardware { return ds.hardware(nil) }
 
-// Hardware is like Set.Hardware, but includes the volumes of the open drives.
-func (dm *Manager) Hardware() Hardware { return dm.hardware(dm.List()) }
+// Hardware is like Set.Hardware, but includes the volumes of the open drives, and all known drives.
+func (dm *Manager) Hardware() Hardware {
+	h := dm.hardware(dm.List())
+	h.Known = dm.inventory()
+	return h
+}
 
 func (ds *Set) hardware(drives []*Drive) Hardware {
 	if ds.cfg.IgnoreSharedHardware {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -49,6 +50,8 @@ type Set struct {
 	cfg        Config
 	table      table
 	mirror     mirror
+	labels     diskLabels
+	closing    sync.Map    // the IDs of the working drives whose files are being closed
 	dataVolume volumeProbe // identifies the file system and disk of the data directory
 	// signaled when a drive is opened, closed or fenced; a fenced drive is read-only because an fsync failed
 	changed chan struct{}
@@ -70,6 +73,7 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 	if err != nil {
 		return fmt.Errorf("open drives: %w", err)
 	}
+	ds.loadLabels()
 	var drives driveList
 	for _, s := range stores {
 		if s.Disk != nil {

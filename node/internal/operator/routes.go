@@ -51,7 +51,7 @@ func (o *Operator) adminConfig() admin.Config {
 // whose name ends in Endpoint, and a new method of that kind must be added to this list.
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
-		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(),
+		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(), o.RemoveDriveEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
 		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),

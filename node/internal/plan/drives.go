@@ -25,7 +25,7 @@ func DescribeStore(t metadata.Topology, s metadata.Store, slots SlotCount, state
 	current := t.Duty(s.ID)
 	return admin.Store{
 		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
-		Duty: current.State.String(), Reason: current.Reason, Version: current.Version,
+		Duty: current.State.String(), Reason: current.Reason, Version: current.Version, Retiring: AwaitsRetirement(current),
 		Slots: slots.Held, Arriving: slots.Arriving, Leaving: slots.Leaving,
 	}
 }

@@ -16,9 +16,10 @@ import (
 // marked dead once it is empty, so any later decision about the drive cancels that.
 const replacedBy = layout.ReplacedBy
 
-// AwaitsRetirement reports whether a drive was replaced, and is to be marked dead once it is empty.
+// AwaitsRetirement reports whether a drive was replaced or removed, and is to be marked dead once it is empty.
 func AwaitsRetirement(d metadata.Duty) bool {
-	return (d.State == metadata.DutyDraining || d.State == metadata.DutyOut) && strings.HasPrefix(d.Reason, replacedBy)
+	requested := strings.HasPrefix(d.Reason, replacedBy) || strings.HasPrefix(d.Reason, removalReason)
+	return requested && (d.State == metadata.DutyDraining || d.State == metadata.DutyOut)
 }
 
 // PlanReplacement says what follows if a drive, which its node finds in the given state, gives way to

@@ -49,6 +49,7 @@ func (cl *Cluster) DrivesOf(ctx context.Context, node layout.NodeID) *[]datadir.
 	if s == nil || len(s.Stores) == 0 {
 		return nil
 	}
+	cl.hardware.Store(node, s.Hardware) // so that its disks are known if it fails before anyone asks for the status
 	var drives []datadir.PeerDrive
 	for _, store := range s.Stores {
 		if !store.ID.IsZero() {

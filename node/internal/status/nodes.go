@@ -180,6 +180,16 @@ func (cl *Cluster) addHardware(node *admin.Node) {
 			node.Stores[i].Volume = d.DriveVolume
 		}
 	}
+	for _, d := range h.Known {
+		if i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == d.ID }); i >= 0 {
+			s := &node.Stores[i]
+			s.Dir = cmp.Or(s.Dir, d.Dir)
+			s.Model, s.Serial = d.Model, d.Serial
+			s.Replaces = d.Replaces
+			s.Setting = d.Setting
+			s.Closing = d.Closing
+		}
+	}
 }
 
 // MembersAndNodes returns the members of the registry's Raft group. It calls Nodes to get each member's liveness
