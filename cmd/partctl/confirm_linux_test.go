@@ -70,8 +70,8 @@ func TestDestructiveCommandsAskOnATerminal(t *testing.T) {
 		line, will, did string
 		needsYes        bool // in a script
 	}{
-		{"drive replace " + drive + override, "of node node1 at /mnt/b dead", "Marked drive " + drive, false},
-		{"drive out " + drive + override, "Problem: too few nodes", "Marked drive " + drive, false},
+		{"drive replace " + drive + override, "node1:/mnt/b (ID " + drive + ") dead", "Marked drive node1:/mnt/b", false},
+		{"drive out " + drive + override, "Problem: too few nodes", "Marked drive node1:/mnt/b", false},
 		{"drive drain " + drive + override, "moves all data off", "Started to drain drive", false},
 		{"scheme set 1+0" + override, "a drive failure loses data", "now uses scheme 1+0", false},
 		{"scheme set 8+3 --force", "Problem: no room", "now uses scheme 8+3", false},

@@ -170,6 +170,7 @@ drain was refused. Exit status 3 means that it was still running after --wait.`,
 type storePlan struct {
 	Store layout.StoreID `json:"store"`
 	admin.StorePlan
+	name string // of the drive, for messages
 }
 
 // decideNode decides about every store of a node together, as far as that was not
@@ -183,11 +184,12 @@ func decideNode(ctx context.Context, c *admin.Client, d admin.StoreDecision, nod
 		if (s.Duty == d.Duty || s.Duty == "dead") && !d.DryRun {
 			continue
 		}
+		name := driveName(node.Name, s.Dir, s.ID)
 		plan, err := decideStoreOf(ctx, c, d, s)
 		if err != nil {
-			return plans, fmt.Errorf("drive %s: %w", s.ID, err)
+			return plans, fmt.Errorf("drive %s: %w", name, err)
 		}
-		plans = append(plans, storePlan{s.ID, plan})
+		plans = append(plans, storePlan{s.ID, plan, name})
 	}
 	return plans, nil
 }
@@ -200,7 +202,7 @@ func (e *env) drainNode(ctx context.Context, c *admin.Client, d admin.StoreDecis
 	}
 	shown := e.print(plans, func(w io.Writer) {
 		for _, p := range plans {
-			fmt.Fprintf(w, "Drive %s:\n", p.Store)
+			fmt.Fprintf(w, "Drive %s:\n", p.name)
 			if showPlan(w, p.StorePlan); p.Done {
 				fmt.Fprintln(w, "Started to drain it.")
 			}

@@ -130,9 +130,9 @@ func planRebuild(ctx context.Context, c *admin.Client, d admin.StoreDecision, no
 			continue
 		}
 		if !d.NoRoom {
-			return "", fmt.Errorf("%w: drive %s: %s; to accept that, add --override allow-data-loss", admin.ErrMargin, p.Store, p.Problem)
+			return "", fmt.Errorf("%w: drive %s: %s; to accept that, add --override allow-data-loss", admin.ErrMargin, p.name, p.Problem)
 		}
-		problems += fmt.Sprintf("\nProblem with drive %s: %s", p.Store, p.Problem)
+		problems += fmt.Sprintf("\nProblem with drive %s: %s", p.name, p.Problem)
 	}
 	return fmt.Sprintf("Data to rebuild on other drives: %s.%s", size(bytes), problems), nil
 }

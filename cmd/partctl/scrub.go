@@ -87,9 +87,9 @@ is not marked dead. Damaged chunks are healed automatically. This scrub ignores
 scrub_period and slows down only for clients. It continues after a restart.
 "partctl scrub status" shows the progress.
 
-If a drive is unreachable, the others still start and the exit status is 4.`,
+If a drive is unreachable, the others still start and the exit status is 4.` + driveNameHelp,
 		Example: `  partctl scrub run
-  partctl scrub run DRIVE_ID`,
+  partctl scrub run node3:/mnt/drive2`,
 		Args: atLeast(0, "[DRIVE...]"),
 		RunE: e.runs(e.scrubRun),
 	}
@@ -102,19 +102,22 @@ type begunScrub struct {
 	Problem string         `json:"problem,omitempty"` // why it does not read
 }
 
-func (e *env) scrubRun(ctx context.Context, c *admin.Client, ids []string) error {
-	stores, err := storesOf(ctx, nodesOf(c, len(ids) > 0))
+func (e *env) scrubRun(ctx context.Context, c *admin.Client, names []string) error {
+	stores, err := storesOf(ctx, nodesOf(c, len(names) > 0))
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
-		if _, err := findStore(stores, id); err != nil {
+	var ids []layout.StoreID
+	for _, name := range names {
+		s, err := findStore(stores, name)
+		if err != nil {
 			return err
 		}
+		ids = append(ids, s.ID)
 	}
 	begun, failed := []begunScrub{}, 0
 	for _, s := range stores {
-		if len(ids) > 0 && !slices.Contains(ids, s.ID.String()) || len(ids) == 0 && s.Duty == "dead" {
+		if len(ids) > 0 && !slices.Contains(ids, s.ID) || len(ids) == 0 && s.Duty == "dead" {
 			continue
 		}
 		b := begunScrub{Node: s.Node, Store: s.ID}

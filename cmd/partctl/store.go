@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -78,15 +76,6 @@ func storesOf(ctx context.Context, nodes func(context.Context) (admin.NodeList, 
 	return stores, err
 }
 
-// findStore returns the one of the stores that has an ID.
-func findStore(stores []listedStore, id string) (listedStore, error) {
-	at := slices.IndexFunc(stores, func(s listedStore) bool { return s.ID.String() == id })
-	if at < 0 {
-		return listedStore{}, fmt.Errorf("%w: drive %q; \"partctl drive list\" shows the IDs", admin.ErrNotFound, id)
-	}
-	return stores[at], nil
-}
-
 func (e *env) storeList(ctx context.Context, nodes func(context.Context) (admin.NodeList, error)) error {
 	stores, err := storesOf(ctx, nodes)
 	if err != nil {
@@ -125,8 +114,8 @@ func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Comman
 	cmd := &cobra.Command{
 		Use:     verb + " DRIVE",
 		Short:   short,
-		Long:    long,
-		Example: "  partctl drive " + verb + " DRIVE_ID",
+		Long:    long + driveNameHelp,
+		Example: "  partctl drive " + verb + " node3:/mnt/drive2",
 		Args:    exactly("DRIVE"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 			var err error
@@ -163,14 +152,6 @@ var driveChanges = map[string]struct{ will, did string }{
 	"out":      {"This marks %s out, and rebuilds its data on other drives.", `Marked %s out. To undo this, run "partctl drive in".`},
 	"dead": {"This marks %s dead, and rebuilds its data on other drives if it can. This cannot be undone.",
 		`Marked %s dead. "partctl wait --for clean" waits for any rebuild.`},
-}
-
-func (s listedStore) label() string {
-	label := fmt.Sprintf("drive %s of node %s", s.ID, terminal.Word(s.Node.Name))
-	if s.Dir != "" {
-		label += " at " + terminal.Word(s.Dir)
-	}
-	return label
 }
 
 // askAboutDrive shows the plan of a destructive change on a terminal, and asks. A plan that would

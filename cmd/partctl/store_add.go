@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,7 @@ const allowUnmountedHelp = "accept a directory that looks like a mount point wit
 
 func newStoreAdd(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "add PATH",
+		Use:   "add [NODE:]PATH",
 		Short: "Add a drive to a running node",
 		Long: `Add an empty directory as a new drive. PATH is its absolute path on the node,
 and the node's user must own it. The node remembers the drive, so store_dirs
@@ -26,21 +27,26 @@ needs no change. Data is then rebalanced onto it.
 
 If PATH holds a missing drive of the node, that drive is used again.
 
-Without --node, the command applies to the only node of the cluster, or to the
-node on this machine. If it is interrupted, run it again.`,
+Without NODE or --node, the command applies to the only node of the cluster, or
+to the node on this machine. If it is interrupted, run it again.`,
 		Example: `  partctl drive add /mnt/drive2
-  partctl drive add /mnt/drive2 --node node3 --dry-run`,
-		Args: exactly("PATH"),
+  partctl drive add node3:/mnt/drive2 --dry-run`,
+		Args: exactly("[NODE:]PATH"),
 	}
 	var q admin.DriveAddition
 	node := cmd.Flags().String("node", "", "`name` or ID of the node that has the drive")
 	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "check the directory without changing anything")
 	cmd.Flags().BoolVar(&q.AllowUnmounted, "allow-unmounted", false, allowUnmountedHelp)
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
-		if q.Path = args[0]; cmd.Flags().Changed("node") && *node == "" {
+		if cmd.Flags().Changed("node") && *node == "" {
 			return fmt.Errorf("%w: --node is empty", errUsage)
 		}
-		if q.Node, err = e.nodeForDrive(ctx, c, *node); err != nil {
+		named, dir := splitNewDrive(args[0])
+		if named != "" && *node != "" && named != *node {
+			return fmt.Errorf("%w: the drive is on node %q, but --node is %q; give only one of them", errUsage, named, *node)
+		}
+		q.Path = dir
+		if q.Node, err = e.nodeForDrive(ctx, c, cmp.Or(named, *node)); err != nil {
 			return err
 		}
 		added, err := admin.AddDrive.Call(ctx, c, q)
@@ -69,22 +75,23 @@ func (e *env) nodeForDrive(ctx context.Context, c *admin.Client, name string) (l
 	}
 	address := cmp.Or(e.address, e.getenv(addressEnv))
 	if s.Nodes.Total > 1 && address != "" && (strings.Contains(address, ",") || !isHere(address)) {
-		return layout.NodeID{}, fmt.Errorf(`%w: the cluster has %d nodes; name the one that has the drive with --node (see "partctl node list")`, errUsage, s.Nodes.Total)
+		return layout.NodeID{}, fmt.Errorf(`%w: the cluster has %d nodes; name the one that has the drive with NODE:PATH or --node (see "partctl node list")`, errUsage, s.Nodes.Total)
 	}
 	return s.Node.ID, nil
 }
 
 func describeAdded(d admin.AddedDrive) string {
-	where := fmt.Sprintf("at %s on node %s (%s)", terminal.Word(d.Dir), terminal.Word(d.Node.Name), size(d.CapacityBytes))
+	name := driveName(d.Node.Name, d.Dir, d.ID)
+	drive := fmt.Sprintf("%s (%s, ID %s)", name, size(d.CapacityBytes), d.ID)
 	switch {
 	case d.Existing && d.Done:
-		return fmt.Sprintf("Drive %s %s is in use.", d.ID, where)
+		return fmt.Sprintf("Drive %s is in use.", drive)
 	case d.Existing:
-		return fmt.Sprintf("Would use drive %s %s.", d.ID, where)
+		return fmt.Sprintf("Would use drive %s.", drive)
 	case d.Done:
-		return fmt.Sprintf("Added drive %s %s.", d.ID, where)
+		return fmt.Sprintf("Added drive %s.", drive)
 	}
-	return fmt.Sprintf("Would add a drive %s.", where)
+	return fmt.Sprintf("Would add a drive at %s (%s).", name, size(d.CapacityBytes))
 }
 
 // newStoreReplace marks a drive dead, or with --with, puts a new one in its place.
@@ -98,10 +105,10 @@ If the command is interrupted, run it again.
 
 Without --with, only mark the drive dead. Its chunks are rebuilt on other drives,
 and its node closes it, so that you can unmount it. This cannot be undone.`+safetyCheckHelp)
-	cmd.Example = "  partctl drive replace DRIVE_ID --with /mnt/drive3\n" + cmd.Example
+	cmd.Example = "  partctl drive replace node3:/mnt/drive2 --with /mnt/drive3\n" + cmd.Example
 	var q admin.DriveReplacement
 	flags, markDead := cmd.Flags(), cmd.RunE
-	flags.StringVar(&q.Path, "with", "", "absolute `path` of the new drive on the old drive's node")
+	flags.StringVar(&q.Path, "with", "", "absolute `path` of the new drive on the old drive's node, or NODE:PATH")
 	flags.BoolVar(&q.AllowUnmounted, "allow-unmounted", false, "with --with: "+allowUnmountedHelp)
 	replace := e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
 		value := func(name string) string { return flags.Lookup(name).Value.String() }
@@ -125,16 +132,22 @@ and its node closes it, so that you can unmount it. This cannot be undone.`+safe
 	return cmd
 }
 
-func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveReplacement, id string, yes bool) error {
+func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveReplacement, name string, yes bool) error {
 	stores, err := storesOf(ctx, c.AllNodes)
 	if err != nil {
 		return err
 	}
-	old, err := findStore(stores, id)
+	node, dir := splitNewDrive(q.Path)
+	old, err := findOldDrive(stores, name, dir)
 	if err != nil {
 		return err
 	}
-	if q.Store = old.ID; !q.DryRun && e.willAsk(yes) {
+	if _, sameNode := old.pathIn(q.Path); node != "" && !sameNode {
+		return fmt.Errorf(`%w: the new drive must be on node %s too; to use another node, run "partctl drive add" and "partctl drive remove"`, errUsage, terminal.Word(old.Node.Name))
+	}
+	q.Path = dir
+	repeated := old.Duty == "dead" && slices.ContainsFunc(stores, func(s listedStore) bool { return s.Replaces == old.ID && s.isAt(dir) })
+	if q.Store = old.ID; !q.DryRun && !repeated && e.willAsk(yes) {
 		if err := e.askAboutReplacement(ctx, c, q, old); err != nil {
 			return err
 		}
@@ -146,10 +159,14 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 	e.warn(r.New.Warnings)
 	err = e.print(r, func(w io.Writer) {
 		fmt.Fprintln(w, describeAdded(r.New))
+		if repeated && r.New.Existing {
+			fmt.Fprintf(w, "It has already replaced drive %s. Nothing was changed.\n", old.ID)
+			return
+		}
 		switch showPlan(w, r.StorePlan); {
 		case !r.Done:
 		case r.Duty == "dead":
-			fmt.Fprintf(w, driveChanges["dead"].did+"\n", old.label())
+			fmt.Fprintf(w, driveChanges["dead"].did+"\n", "the old "+old.label())
 		default:
 			fmt.Fprintf(w, "Moving the data off %s. Keep it mounted until \"partctl drive list\" no longer shows it.\n", old.label())
 		}
@@ -169,7 +186,7 @@ func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.
 	e.warn(r.New.Warnings)
 	will := fmt.Sprintf("This moves all data off %s, and then marks it dead.", old.label())
 	if r.Duty == "dead" {
-		will = fmt.Sprintf(driveChanges["dead"].will, old.label())
+		will = fmt.Sprintf(driveChanges["dead"].will, "the old "+old.label())
 	}
 	return e.askFirst(ctx, false, fmt.Sprintf("%s\n%s\n%s", describeAdded(r.New), will, describePlan(r.StorePlan)))
 }

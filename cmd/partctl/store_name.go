@@ -1,0 +1,135 @@
+package main
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// driveNameHelp ends the help of the commands that take a drive.
+const driveNameHelp = `
+
+DRIVE is NODE:PATH or an ID, as "partctl drive list" shows them. If several
+drives have had one path, it means the one that is not marked dead.`
+
+// driveName returns NODE:PATH as a word of the shell, or the ID if the path is unknown.
+func driveName(node, dir string, id layout.StoreID) string {
+	if node == "" || dir == "" {
+		return id.String()
+	}
+	return terminal.Word(node + ":" + dir)
+}
+
+func (s listedStore) name() string { return driveName(s.Node.Name, s.Dir, s.ID) }
+
+// nameAmong returns a name that findStore resolves to this drive, and not to another that has its path.
+func (s listedStore) nameAmong(stores []listedStore) string {
+	if found, err := findStore(stores, s.Node.Name+":"+s.Dir); err != nil || found.ID != s.ID {
+		return s.ID.String()
+	}
+	return s.name()
+}
+
+// label names the drive in a message, with what tells it from another drive at the same path.
+func (s listedStore) label() string {
+	switch {
+	case s.Dir == "":
+		return fmt.Sprintf("drive %s of node %s", s.ID, terminal.Word(s.Node.Name))
+	case s.Serial == "":
+		return fmt.Sprintf("drive %s (ID %s)", s.name(), s.ID)
+	case s.Model == "":
+		return fmt.Sprintf("drive %s (serial %s)", s.name(), terminal.Word(s.Serial))
+	}
+	return fmt.Sprintf("drive %s (%s, serial %s)", s.name(), terminal.Line(s.Model), terminal.Word(s.Serial))
+}
+
+// pathIn returns the PATH of a NODE:PATH, if NODE is the drive's node. Both parts may contain colons.
+func (s listedStore) pathIn(name string) (string, bool) {
+	if dir, ok := strings.CutPrefix(name, s.Node.ID.String()+":"); ok {
+		return dir, true
+	}
+	return strings.CutPrefix(name, s.Node.Name+":")
+}
+
+func (s listedStore) isAt(dir string) bool {
+	return s.Dir != "" && dir != "" && path.Clean(s.Dir) == path.Clean(dir)
+}
+
+// storesNamed returns the drive with an ID, or all drives that have been at a NODE:PATH.
+func storesNamed(stores []listedStore, name string) (named []listedStore) {
+	for _, s := range stores {
+		if dir, ok := s.pathIn(name); ok && s.isAt(dir) || s.ID.String() == name {
+			named = append(named, s)
+		}
+	}
+	return named
+}
+
+// findStore returns the drive that an ID or a NODE:PATH means.
+func findStore(stores []listedStore, name string) (listedStore, error) {
+	named := storesNamed(stores, name)
+	found := slices.DeleteFunc(slices.Clone(named), func(s listedStore) bool {
+		return s.Duty == "dead" && slices.ContainsFunc(named, func(other listedStore) bool { return other.Duty != "dead" || other.Replaces == s.ID })
+	})
+	switch len(found) {
+	case 0:
+		return listedStore{}, fmt.Errorf("%w: drive %q; %s", admin.ErrNotFound, name, suggestDrives(stores, name))
+	case 1:
+		return found[0], nil
+	}
+	var ids []string
+	for _, s := range found {
+		ids = append(ids, fmt.Sprintf("%s (%s, %s)", s.ID, stateOf(s.Store), s.Duty))
+	}
+	return listedStore{}, fmt.Errorf("%w: %d drives have been at %q; use the ID: %s", errUsage, len(found), name, strings.Join(ids, ", "))
+}
+
+// findOldDrive is findStore for a replacement by the directory with. When a replacement at the same path is
+// repeated, NODE:PATH already leads to the new drive, but still means the old one.
+func findOldDrive(stores []listedStore, name, with string) (listedStore, error) {
+	named := storesNamed(stores, name)
+	for _, s := range named {
+		old := slices.IndexFunc(named, func(old listedStore) bool { return old.ID == s.Replaces })
+		if old >= 0 && s.isAt(with) && s.Duty == "in" && s.Fault == "" {
+			return named[old], nil
+		}
+	}
+	return findStore(stores, name)
+}
+
+// suggestDrives says what to use instead of a name that matches no drive.
+func suggestDrives(stores []listedStore, name string) string {
+	var ofNode, atPath []string
+	for _, s := range stores {
+		switch _, onNode := s.pathIn(name); {
+		case s.Duty == "dead":
+		case onNode || s.Node.Name == name:
+			ofNode = append(ofNode, s.name())
+		case s.isAt(name):
+			atPath = append(atPath, s.name())
+		}
+	}
+	switch {
+	case len(ofNode) > 0:
+		return "that node has " + strings.Join(ofNode, ", ")
+	case len(atPath) > 0:
+		return "name its node too: " + strings.Join(atPath, ", ")
+	case strings.Contains(name, ":"):
+		return `no node of that name has a drive; see "partctl drive list"`
+	}
+	return `use NODE:PATH or an ID from "partctl drive list"`
+}
+
+// splitNewDrive splits the [NODE:]PATH of a directory that is no drive yet. PATH is absolute.
+func splitNewDrive(name string) (node, dir string) {
+	at := strings.Index(name, ":/")
+	if at <= 0 || path.IsAbs(name) {
+		return "", name
+	}
+	return name[:at], name[at+1:]
+}
