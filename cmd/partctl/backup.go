@@ -176,7 +176,7 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 		}
 	}
 	return errors.Join(unreadable, e.print(backups, func(w io.Writer) {
-		t := newTable(w, "BACKUP", "AS OF", "NODE", "OBJECTS", "SIZE", "COPIED", "LOST PARTS", "STATE")
+		t := newTable(w, "BACKUP", "AS OF", optional("NODE"), "OBJECTS", "SIZE", optional("COPIED"), "LOST PARTS", "STATE")
 		for _, b := range backups {
 			if b.Created.IsZero() { // its description is unreadable
 				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "DAMAGED"))

@@ -87,9 +87,9 @@ var bucketColumns = []bucketColumn{
 
 func printBuckets(w io.Writer, buckets []admin.Bucket) {
 	columns := slices.DeleteFunc(slices.Clone(bucketColumns), func(c bucketColumn) bool { return !slices.ContainsFunc(buckets, c.applies) })
-	header := row("BUCKET", "OWNER", "OBJECTS", "SIZE", "INCOMPLETE UPLOADS", "CREATED")
+	header := row("BUCKET", optional("OWNER"), "OBJECTS", "SIZE", optional("INCOMPLETE UPLOADS"), optional("CREATED"))
 	for _, c := range columns {
-		header = append(header, c.title)
+		header = append(header, optional(c.title))
 	}
 	t := newTable(w, header...)
 	for _, b := range buckets {

@@ -88,7 +88,7 @@ func (e *env) verifyBucket(ctx context.Context, c *admin.Client, q admin.VerifyR
 	case e.output == formJSON:
 		err = document.end(&report)
 	default:
-		printVerifyReport(e.out, report)
+		printVerifyReport(e.tableOut(), report)
 	}
 	return degradedIf(report.Result != admin.VerifyEqual, err)
 }

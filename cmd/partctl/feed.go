@@ -107,7 +107,7 @@ func printFeedFailures(w io.Writer, l admin.FeedFailures) {
 		fmt.Fprintln(w, "No key has failed.")
 		return
 	}
-	t := newTable(w, "TARGET", "KEY", "SINCE", "ERROR")
+	t := newTable(w, "TARGET", "KEY", optional("SINCE"), "ERROR")
 	for _, f := range l.Failures {
 		t.AppendRow(row(terminal.Word(f.Target), terminal.Word(f.Key), timestamp(f.Since), oneLine(f.Error)))
 	}

@@ -64,7 +64,7 @@ ENCRYPTION shows how the secret is stored:
 }
 
 func printKeys(w io.Writer, l admin.KeyList) {
-	t := newTable(w, "ID", "USER", "STATE", "ENCRYPTION", "CREATED", "EXPIRES", "SCOPE", "DESCRIPTION")
+	t := newTable(w, "ID", "USER", "STATE", optional("ENCRYPTION"), optional("CREATED"), "EXPIRES", "SCOPE", "DESCRIPTION")
 	for _, k := range slices.Concat(l.Keys, l.Configured) {
 		t.AppendRow(row(terminal.Word(k.ID), terminal.Word(k.User), keyState(k), keyEncryption(k), optionalTime(k.Created),
 			optionalTime(k.Expires), scopeSummary(k), or(terminal.Line(k.Description))))

@@ -116,7 +116,7 @@ ENCRYPTION shows how the key is stored:
 		RunE: shows(e, func(c *admin.Client, ctx context.Context) (admin.KMSKeyList, error) {
 			return admin.ListKMSKeys.Call(ctx, c, admin.None{})
 		}, func(w io.Writer, l admin.KMSKeyList) {
-			t := newTable(w, "NAME", "STATE", "ENCRYPTION", "VERSIONS", "ROTATED", "USERS")
+			t := newTable(w, "NAME", "STATE", "ENCRYPTION", optional("VERSIONS"), optional("ROTATED"), "USERS")
 			for _, k := range l.Keys {
 				t.AppendRow(row(terminal.Word(k.Name), kmsState(k), kmsEncryption(k), k.Versions, optionalTime(k.Rotated), kmsUserSummary(k)))
 			}

@@ -53,7 +53,7 @@ func (e *env) lifecycleStatus(ctx context.Context, c *admin.Client) error {
 		nodes[i] = nodeLifecycle{n.Ref(), n.Role == admin.RoleLeader, n.Lifecycle, held}
 	}
 	return e.print(nodes, func(w io.Writer) {
-		t := newTable(w, "NODE", "LEADER", "SCAN STARTED", "CURRENT BUCKET", "LAST FULL SCAN", "NEXT SCAN", "FAILED BUCKETS", "LOCKED", "EXPIRED", "VERSIONS", "MARKERS", "ABORTED")
+		t := newTable(w, "NODE", "LEADER", optional("SCAN STARTED"), optional("CURRENT BUCKET"), "LAST FULL SCAN", "NEXT SCAN", "FAILED BUCKETS", optional("LOCKED"), "EXPIRED", optional("VERSIONS"), optional("MARKERS"), optional("ABORTED"))
 		for _, n := range nodes {
 			leads := yesNo(n.Leads)
 			if l := n.Lifecycle; l != nil {

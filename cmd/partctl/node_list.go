@@ -49,7 +49,7 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 }
 
 func printNodes(w io.Writer, nodes []admin.Node) {
-	t := newTable(w, "NAME", "ID", "ZONE", "ALIVE", "ROLE", "APPLIED", "S3", "QINGSTOR", "PEER", "GOSSIP", "ADMIN", "VERSION", "LAST SEEN")
+	t := newTable(w, "NAME", optional("ID"), optional("ZONE"), "ALIVE", "ROLE", optional("APPLIED"), "S3", optional("QINGSTOR"), "PEER", optional("GOSSIP"), optional("ADMIN"), "VERSION", "LAST SEEN")
 	for _, n := range nodes {
 		applied := ""
 		if n.AppliedIndex != nil {
@@ -90,7 +90,7 @@ func printSlowLinks(w io.Writer, nodes []admin.Node) {
 }
 
 func printStores(w io.Writer, nodes []admin.Node) {
-	t := newTable(w, "DRIVE", "NODE", "STATUS", "FREE", "CAPACITY", "DIRECTORY", "FAULT")
+	t := newTable(w, optional("DRIVE"), "NODE", "STATUS", "FREE", optional("CAPACITY"), "DIRECTORY", "FAULT")
 	for _, n := range nodes {
 		for _, s := range n.Stores {
 			t.AppendRow(row(s.ID, n.Name, stateOf(s), size(s.FreeBytes), size(s.CapacityBytes), or(s.Dir), or(s.Fault)))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
-	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/partstore/partstore/internal/terminal"
 )
@@ -22,7 +21,7 @@ const (
 // print writes v as JSON, or lets table write it for people.
 func (e *env) print(v any, table func(w io.Writer)) error {
 	if e.output != formJSON {
-		table(e.out)
+		table(e.tableOut())
 		return nil
 	}
 	enc := json.NewEncoder(e.out)
@@ -44,21 +43,6 @@ func (e *env) printNotDone(id, text string) error { return e.printOutcome(done{i
 
 func (e *env) printOutcome(d done, text string) error {
 	return e.print(d, func(w io.Writer) { fmt.Fprintln(w, text) })
-}
-
-// newTable returns a plain table: a header, columns, no lines.
-func newTable(w io.Writer, header ...any) table.Writer {
-	t := table.NewWriter()
-	t.SetOutputMirror(w)
-	t.SetStyle(table.StyleLight)
-	t.Style().Options = table.OptionsNoBordersAndSeparators
-	t.Style().Format.Header = text.FormatDefault
-	t.Style().Box.PaddingLeft = ""
-	t.Style().Box.PaddingRight = "  "
-	if len(header) > 0 {
-		t.AppendHeader(header)
-	}
-	return t
 }
 
 // row is table.Row with less to read.

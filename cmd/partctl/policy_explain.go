@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -105,18 +104,19 @@ func printExplanation(w io.Writer, x admin.Explanation) {
 		outcome = "ALLOWED"
 	}
 	fmt.Fprintf(w, "%s: %s\n", outcome, terminal.Line(x.Reason))
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	t := newTable(w)
+	t.SuppressTrailingSpaces()
 	for _, s := range x.Steps {
 		layer := strings.NewReplacer("_", " ", "acl", "ACL", "kms", "KMS").Replace(s.Layer)
 		if s.Name != "" {
 			layer += " (" + terminal.Line(s.Name) + ")"
 		}
-		fmt.Fprintf(t, "  %s\t%s\n", layer, stepResult(s))
+		t.AppendRow(row("  "+layer, stepResult(s)))
 		for _, reason := range s.Skipped {
-			fmt.Fprintf(t, "\t  %s\n", terminal.Line(reason))
+			t.AppendRow(row("", "  "+terminal.Line(reason)))
 		}
 	}
-	_ = t.Flush() // like the other writes to the terminal
+	t.Render()
 	if len(x.MissingKeys) > 0 {
 		fmt.Fprintf(w, "Condition keys without a value: %s\nTo set one, add --context NAME=VALUE.\n", wordList(x.MissingKeys))
 	}

@@ -151,7 +151,7 @@ func newProviderList(e *env) *cobra.Command {
 		Example: "  partctl provider list",
 		Args:    exactly(),
 		RunE: shows(e, (*admin.Client).Providers, func(w io.Writer, l admin.ProviderList) {
-			t := newTable(w, "NAME", "ISSUER", "AUDIENCES", "KEYS", "ROLES")
+			t := newTable(w, "NAME", "ISSUER", optional("AUDIENCES"), optional("KEYS"), "ROLES")
 			for _, p := range l.Providers {
 				t.AppendRow(row(p.Name, p.Issuer, wordList(p.Audiences), keySource(p), len(p.Roles)))
 			}

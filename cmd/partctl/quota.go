@@ -119,7 +119,7 @@ func newQuotaList(e *env) *cobra.Command {
 
 func printQuotas(ctx context.Context, w io.Writer, c *admin.Client, quotas ...admin.QuotaStatus) {
 	names := userNames{client: c}
-	t := newTable(w, "KIND", "NAME", "SIZE", "SIZE LIMIT", "OBJECTS", "OBJECT LIMIT", "USED", "RECORDS")
+	t := newTable(w, "KIND", "NAME", "SIZE", "SIZE LIMIT", "OBJECTS", "OBJECT LIMIT", "USED", optional("RECORDS"))
 	for _, q := range quotas {
 		name := terminal.Word(q.Bucket)
 		if q.User != "" {

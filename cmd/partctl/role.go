@@ -178,7 +178,7 @@ func newRoleList(e *env) *cobra.Command {
 		Example: "  partctl role list",
 		Args:    exactly(),
 		RunE: shows(e, (*admin.Client).Roles, func(w io.Writer, l admin.RoleList) {
-			t := newTable(w, "NAME", "PROVIDER", "POLICIES", "GROUPS", "DISABLED", "ARN")
+			t := newTable(w, "NAME", "PROVIDER", "POLICIES", "GROUPS", "DISABLED", optional("ARN"))
 			for _, r := range l.Roles {
 				t.AppendRow(row(r.Name, r.Provider, wordList(r.Policies), wordList(r.Groups), yesNo(r.Disabled), r.ARN))
 			}

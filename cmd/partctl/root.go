@@ -58,6 +58,7 @@ type env struct {
 	caFile    string
 	pinFile   string
 	output    string
+	wide      bool // tables ignore the width of a terminal
 	watching  bool // prints the same again and again
 }
 
@@ -105,6 +106,7 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVar(&e.caFile, "ca-file", "", "`path` of a PEM file with the CA certificates to trust instead of the system's (env: "+caEnv+")")
 	flags.StringVar(&e.pinFile, "pinned-cert", "", "`path` of a PEM file with the only certificate to accept, under any host name (env: "+pinEnv+")")
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
+	flags.BoolVar(&e.wide, "wide", false, "show all columns of tables; without it, they fit 100 columns on a terminal")
 	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))

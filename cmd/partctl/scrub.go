@@ -51,10 +51,10 @@ func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
 		stores[i] = storeScrub{s.Node, s.ID, s.Scrub}
 	}
 	return e.print(stores, func(w io.Writer) {
-		t := newTable(w, "NODE", "DRIVE", "STARTED", "CHUNKS READ", "LAST FULL SCRUB", "DAMAGED", "PERIOD")
-		for _, s := range stores {
+		t := newTable(w, "NODE", "DRIVE", optional("STARTED"), "CHUNKS READ", "LAST FULL SCRUB", "DAMAGED", optional("PERIOD"))
+		for _, s := range list {
 			if s.Scrub == nil {
-				t.AppendRow(row(s.Node.Name, s.Store, "?", "?", "?", "?", "?"))
+				t.AppendRow(row(s.Node.Name, s.cell(w), "?", "?", "?", "?", "?"))
 				continue
 			}
 			read := fmt.Sprintf("%d of %d", s.Scrub.Read, max(s.Scrub.Read, s.Scrub.Total))
@@ -65,7 +65,7 @@ func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
 			if s.Scrub.Hurried {
 				read += " (run)"
 			}
-			t.AppendRow(row(s.Node.Name, s.Store, orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged, period))
+			t.AppendRow(row(s.Node.Name, s.cell(w), orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged, period))
 		}
 		t.Render()
 	})
@@ -100,6 +100,8 @@ type begunScrub struct {
 	Node    admin.NodeRef  `json:"node"`
 	Store   layout.StoreID `json:"store"`
 	Problem string         `json:"problem,omitempty"` // why it does not read
+
+	drive listedStore
 }
 
 func (e *env) scrubRun(ctx context.Context, c *admin.Client, names []string) error {
@@ -120,7 +122,7 @@ func (e *env) scrubRun(ctx context.Context, c *admin.Client, names []string) err
 		if len(ids) > 0 && !slices.Contains(ids, s.ID) || len(ids) == 0 && s.Duty == "dead" {
 			continue
 		}
-		b := begunScrub{Node: s.Node, Store: s.ID}
+		b := begunScrub{Node: s.Node, Store: s.ID, drive: s}
 		if err := c.RunScrub(ctx, s.ID); err != nil {
 			b.Problem = err.Error()
 			failed++
@@ -130,7 +132,7 @@ func (e *env) scrubRun(ctx context.Context, c *admin.Client, names []string) err
 	err = e.print(begun, func(w io.Writer) {
 		t := newTable(w, "NODE", "DRIVE", "SCRUB")
 		for _, b := range begun {
-			t.AppendRow(row(b.Node.Name, b.Store, cmp.Or(b.Problem, "started")))
+			t.AppendRow(row(b.Node.Name, b.drive.cell(w), cmp.Or(b.Problem, "started")))
 		}
 		t.Render()
 	})

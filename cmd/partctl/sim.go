@@ -145,7 +145,7 @@ func simTable(w io.Writer, r simulation.Result) {
 	}
 	t.Render()
 	fmt.Fprintln(w)
-	t = newTable(w, "FAILURE", "NODES", "SLOTS LOST", "GROUPS LOST", "NO REDUNDANCY", "DEGRADED", "STUCK", "HEALED IN", "BUSIEST NODE")
+	t = newTable(w, "FAILURE", "NODES", "SLOTS LOST", "GROUPS LOST", "NO REDUNDANCY", "DEGRADED", "STUCK", "HEALED IN", optional("BUSIEST NODE"))
 	for _, f := range r.Failures {
 		t.AppendRow(row(f.Kind, f.Nodes, f.Slots, f.Lost, f.AtRisk, f.Reduced, f.Stuck, seconds(f.Seconds), size(f.Busiest)))
 	}

@@ -68,7 +68,7 @@ func (e *env) simFleet(ctx context.Context, cmd *cobra.Command, given simulation
 func fleetTable(w io.Writer, r fleetsim.Result) {
 	fmt.Fprintf(w, "Seed %d: %d nodes, %d drives, scheme %s, %s of objects stored and %s free\n\n",
 		r.Seed, r.Start.Nodes, r.Start.Drives, r.Scheme, size(r.Start.StoredBytes), size(r.Start.FreeBytes))
-	t := newTable(w, "DAY", "EVENT", "MOVED", "TAKES", "DEGRADED FOR", "DRIVES", "STORED", "FREE", "SLOTS THAT DO NOT FIT")
+	t := newTable(w, "DAY", "EVENT", "MOVED", "TAKES", "DEGRADED FOR", optional("DRIVES"), optional("STORED"), "FREE", "SLOTS THAT DO NOT FIT")
 	for _, o := range r.Outcomes {
 		t.AppendRow(row(fmt.Sprintf("%.0f", o.Day), o.Event, size(o.MovedBytes), longTime(o.Seconds), degradedFor(o),
 			o.After.Drives, size(o.After.StoredBytes), size(o.After.FreeBytes), o.After.WaitingSlots))

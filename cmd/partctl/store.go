@@ -13,7 +13,7 @@ import (
 )
 
 func newStore(e *env) *cobra.Command {
-	cmd := group("drive", "List, add, drain and replace drives", newStoreList(e), newStoreAdd(e),
+	cmd := group("drive", "List, add, replace and remove drives", newStoreList(e), newStoreAdd(e), newStoreRemove(e),
 		newDriveStateCommand(e, "drain", "draining", "Move all data off a drive while it stays online",
 			`Move a drive's data to other drives. The drive keeps serving until the move is
 complete. "partctl drive list" shows the progress, and "partctl drive in" cancels
@@ -26,29 +26,6 @@ back, "partctl drive in" returns it to service.`+safetyCheckHelp),
 			"Return a drive that is marked out to service, or cancel its drain."))
 	cmd.Aliases = []string{"store"}
 	return cmd
-}
-
-func newStoreList(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List drives with their state and slots",
-		Long: `List every drive with its ID and node.
-
-  STATUS    whether the drive works now: up, full, down or fenced
-  STATE     in, draining, out or dead; REASON says why
-  SLOTS     slots that are assigned to the drive
-  ARRIVING  assigned slots whose chunks are still being copied or rebuilt
-  LEAVING   reassigned slots whose new drive may still need this one
-
-You can remove a drive when both SLOTS and LEAVING are 0.`,
-		Example: "  partctl drive list",
-		Args:    exactly(),
-	}
-	all := cmd.Flags().Bool("all", false, "also list drives that were replaced")
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		return e.storeList(ctx, nodesOf(c, *all))
-	})
-	return e.watched(cmd)
 }
 
 // nodesOf lists the nodes that are there, or all there ever were.
@@ -74,20 +51,6 @@ func storesOf(ctx context.Context, nodes func(context.Context) (admin.NodeList, 
 		}
 	}
 	return stores, err
-}
-
-func (e *env) storeList(ctx context.Context, nodes func(context.Context) (admin.NodeList, error)) error {
-	stores, err := storesOf(ctx, nodes)
-	if err != nil {
-		return err
-	}
-	return e.print(stores, func(w io.Writer) {
-		t := newTable(w, "DRIVE", "NODE", "STATUS", "STATE", "SLOTS", "ARRIVING", "LEAVING", "REASON")
-		for _, s := range stores {
-			t.AppendRow(row(s.ID, s.Node.Name, stateOf(s.Store), s.Duty, s.Slots, s.Arriving, s.Leaving, s.Reason))
-		}
-		t.Render()
-	})
 }
 
 // stateOf is the state of a store for people.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"path"
 	"slices"
 	"strings"
@@ -33,6 +34,14 @@ func (s listedStore) nameAmong(stores []listedStore) string {
 		return s.ID.String()
 	}
 	return s.name()
+}
+
+// cell names the drive in a table that also has its node: by its path on a terminal, and otherwise by its ID.
+func (s listedStore) cell(w io.Writer) string {
+	if isNarrow(w) && s.Dir != "" {
+		return terminal.Word(s.Dir)
+	}
+	return s.ID.String()
 }
 
 // label names the drive in a message, with what tells it from another drive at the same path.

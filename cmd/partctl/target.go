@@ -132,7 +132,7 @@ func newTargetList(e *env) *cobra.Command {
 			}
 			return e.print(l, func(w io.Writer) {
 				names := userNames{client: c}
-				table := newTable(w, "NAME", "TYPE", "URL", "SETTINGS", "USERS", "USED BY")
+				table := newTable(w, "NAME", "TYPE", "URL", optional("SETTINGS"), optional("USERS"), "USED BY")
 				for _, t := range l.Targets {
 					var users []string
 					for _, id := range t.Users {

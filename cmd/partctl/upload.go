@@ -49,7 +49,7 @@ func (e *env) uploadList(ctx context.Context, c *admin.Client, q admin.UploadQue
 		return err
 	}
 	return e.print(l, func(w io.Writer) {
-		t := newTable(w, "BUCKET", "KEY", "UPLOAD", "CREATED")
+		t := newTable(w, "BUCKET", "KEY", "UPLOAD", optional("CREATED"))
 		for _, u := range l.Uploads {
 			t.AppendRow(row(u.Bucket, terminal.Word(u.Key), u.ID, timestamp(u.Created)))
 		}
@@ -104,7 +104,7 @@ func printUpload(w io.Writer, d admin.UploadDetail) {
 		return
 	}
 	fmt.Fprintln(w)
-	t = newTable(w, "PART", "SIZE", "ETAG", "MODIFIED", "SCHEME", "GROUP", "ATTEMPT")
+	t = newTable(w, "PART", "SIZE", "ETAG", "MODIFIED", "SCHEME", "GROUP", optional("ATTEMPT"))
 	for _, p := range d.Parts {
 		t.AppendRow(row(p.Number, size(p.Size), p.ETag, timestamp(p.Modified), p.Scheme, p.Group, p.Attempt))
 	}

@@ -39,7 +39,7 @@ func newUserList(e *env) *cobra.Command {
 		Example: "  partctl user list",
 		Args:    exactly(),
 		RunE: shows(e, (*admin.Client).Users, func(w io.Writer, l admin.UserList) {
-			t := newTable(w, "ID", "NAME", "CREATED", "STATE", "RESTRICTED")
+			t := newTable(w, "ID", "NAME", optional("CREATED"), "STATE", "RESTRICTED")
 			for _, u := range l.Users {
 				t.AppendRow(row(u.ID, terminal.Line(u.Name), timestamp(u.Created), switchState(u.Disabled), yesNo(u.Restricted)))
 			}

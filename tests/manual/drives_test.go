@@ -72,7 +72,11 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "chown partstore: /mnt/drive2") {
 		t.Errorf("a drive that belongs to root: %v: %s", err, out)
 	}
+	m.set("DRIVE", m.nodeName()+":/mnt/drive2")
 	m.follow(replace, 3, 4, 5)
+	if out := m.follow(replace, 4); !strings.Contains(out, "Nothing was changed") {
+		t.Errorf("a repeated replacement: %s", out)
+	}
 	m.awaitSlots(m.driveIn("/mnt/drive2"), `[1-9][0-9]* 0 0`)
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
 
@@ -106,10 +110,8 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.awaitSlots(m.words["DRIVE"], `[1-9][0-9]* 0 0`)
 
 	const remove = "guides/drives.md#remove-a-drive"
-	m.follow(remove, 1)
-	m.awaitSlots(m.words["DRIVE"], "0 0 0")
-	m.follow(remove, 2)
-	m.await(remove, 3)
+	m.set("DRIVE", m.nodeName()+":/mnt/drive2")
+	m.follow(remove)
 
 	const rejoin = "guides/drives.md#rejoin-a-cluster"
 	m.mount("/mnt/drive2", "4g")
