@@ -216,6 +216,7 @@ func (c *core) createManagement() {
 	c.planner = &plan.Planner{
 		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
 		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
+		Locate: c.background.Locate,
 	}
 	c.upgrade = upgrade.NewRaiser(upgrade.Config{Registry: c.registry, Member: c.member, Status: c.status, View: c.view, Gossip: c.gossip, Logger: c.log})
 	c.operator = operator.New(c.local, operator.OpenConfig{

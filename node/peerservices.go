@@ -41,7 +41,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Suspect:   respond(func() struct{} { return struct{}{} }),
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 
-		peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
+		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 	}
@@ -70,6 +70,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Sweep:           calls.Handler(c.background.HandleSweep),
 		calls.Suspect:         c.background.HandleSuspect,
 		calls.Prefetch:        calls.Handler(c.background.HandlePrefetch),
+		calls.Locate:          calls.Handler(c.background.HandleLocate),
 		calls.Lost:            calls.Handler(c.background.HandleLost),
 		calls.Scrub:           calls.Handler(c.background.HandleScrub),
 		calls.AddDrive:        calls.Handler(c.driveManager.HandleAdd),

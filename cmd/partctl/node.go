@@ -82,17 +82,13 @@ func newNodeOKToStop(e *env) *cobra.Command {
 		Use:   "ok-to-stop NODE...",
 		Short: "Check whether nodes can be stopped safely",
 		Long: `Check whether the given nodes (names or IDs) can be stopped at the same time.
-They can if the registry keeps its quorum, all data stays readable, writes still
-succeed, and no missing chunks are waiting to be healed. Otherwise the exit
-status is 4. The command changes nothing.
+They can if the registry keeps its quorum, and the reads and uploads that work
+now would still work. Otherwise the exit status is 4. Nodes in maintenance count
+as stopped. The command changes nothing.
 
-The check also fails while another node does not respond, or has drives that were
-not compared with the registry since they came back. Nodes in maintenance count
-as stopped.
-
-A chunk that was skipped during a write counts as missing until it is healed.
-The check takes the same time with any number of parts. It reads every part
-record only while the registry's index is being built or is damaged.`,
+While chunks are being moved or healed, the check asks the drives where they
+are. If a drive that is needed does not respond, or there are too many parts to
+examine in five seconds, the result is "not checked yet", also with status 4.`,
 		Example: `  partctl node ok-to-stop node2
   partctl node ok-to-stop node2 node5`,
 		Args: atLeast(1, "NODE..."),
@@ -127,7 +123,14 @@ func printStopVerdict(w io.Writer, v admin.StopVerdict) {
 	if len(v.Problems) == 0 {
 		fmt.Fprintln(w, "Safe to stop.")
 	}
-	fmt.Fprintf(w, "Fault tolerance while stopped: %s. Voters left: %d (%d needed).\n", driveTolerance(v.Margin), v.Voters, v.Majority)
+	tolerance := driveTolerance(v.Margin)
+	switch {
+	case v.Unchecked:
+		tolerance = "not checked yet"
+	case v.Margin < 0 && len(v.Problems) == 0:
+		tolerance = "none; some data cannot be read now, but the stop does not add to it"
+	}
+	fmt.Fprintf(w, "Fault tolerance while stopped: %s. Voters left: %d (%d needed).\n", tolerance, v.Voters, v.Majority)
 	fmt.Fprint(w, sharedHardwareNote(v.SharedHardware))
 	for _, p := range v.Problems {
 		fmt.Fprintln(w, "Problem:", p)

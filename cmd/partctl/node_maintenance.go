@@ -22,6 +22,8 @@ keeps serving until you stop it, and health shows the reduced redundancy.
 
 The command makes the checks of "partctl node ok-to-stop" for this node and all
 others in maintenance. If they fail, nothing is changed and the exit status is 4.
+With --override allow-downtime, the maintenance starts anyway, and requests may
+fail while the node is stopped. A stop deletes no data.
 
 Run it again to set a new end. If the node is still offline at the end, the
 rebuild starts as soon as it has been offline for out_grace in total.`,
@@ -33,12 +35,19 @@ rebuild starts as soon as it has been offline for out_grace in total.`,
 	cmd.Flags().DurationVar(&q.For, "for", 0, "how long the maintenance lasts from now; at most 72h")
 	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "show the result without changing anything")
 	end := cmd.Flags().Bool("end", false, "end the maintenance now")
+	override := cmd.Flags().String("override", "", "`name` of an override: allow-downtime starts the maintenance although the checks fail")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		if *end == cmd.Flags().Changed("for") {
 			return fmt.Errorf("%w: give either --for with a duration, such as --for 4h, or --end", errUsage)
 		}
 		if !*end && (q.For <= 0 || q.For > metadata.MaxMaintenance) {
 			return fmt.Errorf("%w: --for must be more than 0 and at most 72h", errUsage)
+		}
+		switch q.AllowDowntime = *override != ""; {
+		case q.AllowDowntime && *override != "allow-downtime":
+			return fmt.Errorf("%w: unknown override %q; the only one is allow-downtime", errUsage, *override)
+		case q.AllowDowntime && *end:
+			return fmt.Errorf("%w: --end needs no override", errUsage)
 		}
 		node, err := findNodeOf(ctx, c, args[0])
 		if err != nil {
@@ -65,7 +74,7 @@ func (e *env) startMaintenance(ctx context.Context, c *admin.Client, node admin.
 			fmt.Fprintln(w, "Nothing was done (--dry-run).")
 		}
 	})
-	if err == nil && len(m.Stop.Problems) > 0 {
+	if err == nil && len(m.Stop.Problems) > 0 && !q.AllowDowntime {
 		return admin.ErrMargin
 	}
 	return err

@@ -21,6 +21,22 @@ func (v *View) Spare(g Group) int {
 	return spare
 }
 
+// PartSpare is like Spare, for a part of the group.
+func (v *View) PartSpare(g Group, l Layout) int {
+	spare := -int(l.Scheme.Data)
+	for i := range l.Slots {
+		if v.ReachesChunk(g, l, i) {
+			spare++
+		}
+	}
+	return spare
+}
+
+// ReachesChunk reports whether chunk i of a part is durable, and all drives that may have it are alive.
+func (v *View) ReachesChunk(g Group, l Layout, i int) bool {
+	return l.IsDurable(i) && v.reaches(g, l.Slots[i])
+}
+
 // reaches reports whether all drives that may have chunks of a slot are alive: its current drive and, if the slot
 // is still moving, its former drives.
 func (v *View) reaches(g Group, slot uint8) bool {

@@ -12,6 +12,8 @@ type MaintenanceRequest struct {
 	Node   layout.NodeID `query:"node,required"`
 	For    time.Duration `query:"for,required"` // from now; at most metadata.MaxMaintenance
 	DryRun bool          `query:"dry_run"`
+	// AllowDowntime starts the maintenance although requests may fail while the node is stopped.
+	AllowDowntime bool `query:"allow_downtime,omitzero"`
 }
 
 // Maintenance is the response to a MaintenanceRequest.
@@ -22,9 +24,9 @@ type Maintenance struct {
 }
 
 var (
-	// StartMaintenance starts the maintenance of a node, or sets a new end. Unless it is a dry run, it
-	// fails with ErrMargin if the node cannot be stopped safely.
-	StartMaintenance = changes[MaintenanceRequest, Maintenance]("POST /v1/maintenance", metadata.EventMember, "start maintenance", "node", "for", dryRunParam)
+	// StartMaintenance starts the maintenance of a node, or sets a new end. Unless it is a dry run or
+	// allows downtime, it fails with ErrMargin if the node cannot be stopped safely.
+	StartMaintenance = changes[MaintenanceRequest, Maintenance]("POST /v1/maintenance", metadata.EventMember, "start maintenance", "node", "for", "allow_downtime", dryRunParam)
 
 	// EndMaintenance ends the maintenance of a node. It also succeeds if there is none.
 	EndMaintenance = changes[layout.NodeID, None]("DELETE /v1/maintenance", metadata.EventMember, "end maintenance", "node").parameter("node,required")

@@ -13,7 +13,7 @@ import (
 func clusterOn(scheme layout.Scheme, voters int, where ...string) Status {
 	g := layout.Group{Purpose: layout.Purpose{Scheme: scheme}}
 	v := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
-	s := Status{Survives: "node", Leader: &NodeRef{}}
+	s := Status{Survives: "node", Leader: &NodeRef{}, Nodes: NodeCounts{Total: len(where), Up: len(where)}}
 	var nodes []Node
 	for i, fs := range where {
 		n := Node{ID: layout.NodeID{byte(i + 1)}, Name: fmt.Sprint("n", i+1), Alive: true}
@@ -46,14 +46,14 @@ func TestSharedHardwareCountsOnce(t *testing.T) {
 	}{
 		{"clones", 5, "a/1/1 b/1/1 c/1/1 d/1/1 e/1/1 f/1/1", 6, "node", "2 drives or 2 nodes.", ""},
 		{"nodes of 0.4", 5, "a/1/1 b/1/1    ", 6, "node", "2 drives or 2 nodes.", ""},
-		{"containers", 5, "a/1/1 a/1/1 a/1/1 a/1/1 a/1/1 a/1/1", 1, "nothing", "none. A drive failure will lose data." + separate + "2 drives or 2 nodes.",
+		{"containers", 5, "a/1/1 a/1/1 a/1/1 a/1/1 a/1/1 a/1/1", 1, "nothing", "2 nodes, but not the disk that they share.",
 			"6 drives are on one file system: n1:/data, n2:/data, n3:/data, n4:/data, n5:/data, n6:/data|6 nodes run on one host: n1 n2 n3 n4 n5 n6"},
 		{"containers with their own disks", 5, "a/1/1 a/2/1 a/3/1 a/4/1 a/5/1 a/6/1", 6, "node", "2 drives or 2 nodes. Some nodes share a host, and the loss of that host can lose data.",
 			"6 nodes run on one host: n1 n2 n3 n4 n5 n6"},
 		{"two partitions", 5, "a/1/1 b/1/1 c/1/1 d/1/1 e/1/1 e/1/2", 6, "node", "1 drive or 2 nodes. Some nodes share a host, so only 1 host can fail." + separate + "2 drives or 2 nodes.",
 			"2 drives are on one disk: n5:/data, n6:/data|2 nodes run on one host: n5 n6"},
 		{"two of three voters", 3, "a/1/1 a/1/1 c/1/1 d/1/1 e/1/1 f/1/1", 5, "node",
-			"none. A failure of the drive that holds the registry will lose data." + separate + "1 drive or 1 node.",
+			"1 node, but not a disk that several nodes share. The registry is the limit; the chunks alone tolerate 1 drive failure.",
 			"2 drives are on one file system: n1:/data, n2:/data|2 nodes run on one host: n1 n2"},
 	} {
 		s := clusterOn(layout.Scheme{Data: 4, Parity: 2}, tc.voters, strings.Split(tc.where, " ")...)

@@ -24,6 +24,9 @@ type StopVerdict struct {
 	Majority int      `json:"majority"`                 // of voters, that the registry needs
 	Problems []string `json:"problems" nullable:"true"` // for people; none: the nodes may be stopped
 
+	// Unchecked says that it is not known yet whether all data would stay readable. That is one of the Problems.
+	Unchecked bool `json:"unchecked,omitempty"`
+
 	// SharedHardware says that drives share a disk or nodes share a host, which Margin does not take into account.
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }

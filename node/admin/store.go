@@ -152,6 +152,9 @@ type StorePlan struct {
 	// node has begun to verify it; see Store.Unfence.
 	Unfences bool `json:"unfences,omitempty"`
 
+	// Unchecked says that the Problem is only that the change is not known to be safe yet.
+	Unchecked bool `json:"unchecked,omitempty"`
+
 	// SharedHardware says that drives share a disk or nodes share a host, which Margin does not take into account.
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }

@@ -126,10 +126,26 @@ func (s *Status) registryOnOneDrive() bool {
 // FaultTolerance is the text that follows the label "Fault tolerance:".
 func (s *Status) FaultTolerance() string {
 	text := s.describeTolerance()
-	if t := s.Tolerance; t != nil && t.IfSeparate != nil {
+	if t := s.Tolerance; t != nil && t.IfSeparate != nil && !s.onlySharedDiskIsFatal() {
 		text += " With separate disks, it would be " + t.IfSeparate.describe("")
 	}
 	return text
+}
+
+// onlySharedDiskIsFatal reports whether a node can fail, but not a disk that several nodes share.
+func (s *Status) onlySharedDiskIsFatal() bool {
+	t := s.Tolerance
+	return t != nil && t.Drives == 0 && t.Nodes > 0 && s.Sharing != nil && len(s.Sharing.Disks) > 0
+}
+
+func (s *Status) sharedDisk() string {
+	switch {
+	case len(s.Sharing.Disks) > 1 || len(s.Sharing.nodesOnDisks()) < s.Nodes.Up:
+		return "a disk that several nodes share"
+	case s.Tolerance.Nodes == 1:
+		return "the disk that the nodes share"
+	}
+	return "the disk that they share"
 }
 
 func (s *Status) describeTolerance() string {
@@ -141,6 +157,7 @@ func (s *Status) describeTolerance() string {
 		return "none. The cluster is still forming."
 	case s.unreadable():
 		return "none. Some data cannot be read now."
+	case s.onlySharedDiskIsFatal():
 	case s.Survives == layout.LevelNone.String() || t != nil && t.DataDrives == 0:
 		return "none. A drive failure will lose data."
 	case s.registryOnOneDrive() || t != nil && t.Drives == 0:
@@ -150,6 +167,8 @@ func (s *Status) describeTolerance() string {
 	}
 	text := []string{t.describe(s.Survives)}
 	switch {
+	case s.onlySharedDiskIsFatal():
+		text[0] = count(t.Nodes, "node") + ", but not " + s.sharedDisk() + "."
 	case t.Hosts == nil:
 	case *t.Hosts == 0:
 		text = append(text, "Some nodes share a host, and the loss of that host can lose data.")

@@ -56,8 +56,14 @@ func TestOnlyOneOfThreeNodesEntersMaintenance(t *testing.T) {
 	if err := mayStop(c, other); err == nil || !strings.Contains(err.Error(), "in maintenance") {
 		t.Errorf("ok-to-stop of another node: %v", err)
 	}
-	_, err := admin.EndMaintenance.Call(t.Context(), c.Admin(1), ids[winner])
-	c.Must(err)
+	forced, err := announce(c, 1, admin.MaintenanceRequest{Node: other, For: time.Hour, AllowDowntime: true})
+	if err != nil || !forced.Done || len(forced.Stop.Problems) == 0 {
+		t.Errorf("with the override: %+v, %v", forced, err)
+	}
+	for _, id := range []layout.NodeID{ids[winner], other} {
+		_, err := admin.EndMaintenance.Call(t.Context(), c.Admin(1), id)
+		c.Must(err)
+	}
 	c.Await("another node may stop", func() error { return mayStop(c, other) })
 	c.Eventually("the events say who did it", func() bool {
 		events, err := c.Admin(1).Events(t.Context(), admin.MaxEventLimit)

@@ -9,18 +9,6 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// prefetchRequest asks a node to load chunks from one of its drives into the page cache. A healer, the worker that
-// rebuilds a drive's missing chunks, sends this request for the chunks that it is about to read from other drives.
-type prefetchRequest struct {
-	Store  layout.StoreID  `json:"store"`
-	Chunks []prefetchChunk `json:"chunks"`
-}
-
-type prefetchChunk struct {
-	Attempt layout.AttemptID `json:"attempt"`
-	Index   uint8            `json:"index"`
-}
-
 // prefetch asks a drive of this or another node to read the given chunks into the page cache. It waits until the
 // drive has been given the request, but not until the data has been read.
 func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
@@ -36,25 +24,17 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 		}
 		return ctx.Err()
 	}
-	request := prefetchRequest{Store: store}
-	for _, id := range ids {
-		request.Chunks = append(request.Chunks, prefetchChunk{id.Attempt, id.Index})
-	}
-	_, err := calls.Ask[struct{}](ctx, w.cfg.Calls, w.cfg.View.Current().Stores[store].Node, calls.Prefetch, request)
+	_, err := calls.Ask[struct{}](ctx, w.cfg.Calls, w.cfg.View.Current().Stores[store].Node, calls.Prefetch, newChunkList(store, ids))
 	return err
 }
 
 // HandlePrefetch serves calls.Prefetch. The request is only a hint, so it succeeds even if the drive is not open.
-func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request prefetchRequest) (struct{}, error) {
+func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request chunkList) (struct{}, error) {
 	if len(request.Chunks) > repair.MaxPrefetchChunks {
 		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)
 	}
 	if d, ours := w.cfg.Drives.Get(request.Store); ours {
-		ids := make([]layout.ChunkID, len(request.Chunks))
-		for i, c := range request.Chunks {
-			ids[i] = layout.ChunkID{Attempt: c.Attempt, Index: c.Index}
-		}
-		d.Prefetch(ctx, ids)
+		d.Prefetch(ctx, request.ids())
 	}
 	return struct{}{}, nil
 }

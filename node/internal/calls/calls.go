@@ -26,6 +26,7 @@ const (
 	Drop          = "chunks/drop"       // deletes chunks that are garbage
 	Suspect       = "chunks/suspect"    // reports a chunk that could not be read
 	Prefetch      = "chunks/prefetch"   // asks a drive to read chunks ahead of their use
+	Locate        = "chunks/locate"     // asks a drive which of some chunks it has
 	Lost          = "parts/lost"        // lists the uploads in which the node has found lost parts
 	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks

@@ -1,6 +1,7 @@
 package census
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"math/rand/v2"
@@ -81,16 +82,15 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 
 // conclusions returns everything that the census and the safety checks of package plan compute from tallies.
 func conclusions(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
-	left := plan.ViewWithout(t, nodes, []layout.StoreID{{2}, {3}})
+	left := plan.ViewWithout(t.Groups, nodes, []layout.StoreID{{2}, {3}})
 	census := layout.Census{}
 	for _, tally := range tallies {
 		census.Add(tally)
 	}
-	fewest, thin := plan.ThinParts(left, tallies, 2, 1)
 	scan := backlogScan{view: left, own: map[layout.StoreID]chunkIndex{{4}: countedDrive{}}, leaving: map[layout.StoreID]bool{{5}: true}}
 	work := scan.estimate(tallies)
 	work.narrow = Progress{} // it goes by the average size of a tally's parts
-	return []any{census.BySpare(left), fewest, thin, plan.SlotBytes(tallies, t.Groups), work}
+	return []any{census.BySpare(left), plan.SlotBytes(tallies, t.Groups), work}
 }
 
 func TestCountsFromTheIndexEqualAScan(t *testing.T) {
@@ -137,7 +137,7 @@ func TestCountsFromTheIndexEqualAScan(t *testing.T) {
 }
 
 // PartTallies subtracts only a limited number of the deleted parts in the garbage queue, and counts the rest as
-// live. With a long queue, the check before stopping a node may therefore refuse because of a part that was
+// live. With a long queue, the tallies alone may therefore not prove that a stop is safe, because of a part that was
 // already deleted. This errs on the safe side, and ends once the queue is shorter.
 func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	t.Parallel()
@@ -148,11 +148,18 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	r.must(err)
 	r.deleteOldest(4097)
 	topology, _ := r.LocalTopology()
-	left := plan.ViewWithout(topology, r.nodes, []layout.StoreID{{2}, {3}})
+	expired, cancel := context.WithCancel(ctx) // leaves no time to examine parts
+	cancel()
 	problems := func(count plan.PartCounter) int {
-		var v admin.StopVerdict
-		r.must(plan.EvaluateParts(ctx, left, count, &v))
-		return len(v.Problems)
+		s, loss := r.safety(ctx, count), plan.Loss{Drives: []layout.StoreID{{2}, {3}}}
+		if examined, err := s.Without(ctx, loss); !examined.AllReadable || err != nil {
+			t.Errorf("with time to examine the parts: %+v, %v", examined, err)
+		}
+		outlook, err := s.Without(expired, loss)
+		if r.must(err); outlook.Unchecked {
+			return 1
+		}
+		return 0
 	}
 	got := map[string]int{
 		"stop": problems(r.PartTallies),

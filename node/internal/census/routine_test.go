@@ -181,12 +181,19 @@ func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
 	return rows
 }
 
+func (r *routineRegistry) safety(ctx context.Context, count plan.PartCounter) plan.Safety {
+	topology, _ := r.LocalTopology()
+	tallies, err := count(ctx)
+	r.must(err)
+	return plan.Safety{Groups: topology.Groups, Nodes: r.nodes, Tallies: tallies, Parts: r}
+}
+
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
-	view, drive := plan.ViewWithout(topology, r.nodes, nil), layout.StoreID{1}
+	view, drive := plan.ViewWithout(topology.Groups, r.nodes, nil), layout.StoreID{1}
 	change := func(state metadata.DutyState) func() error {
 		return func() error {
-			_, _, err := plan.EvaluateDriveChange(ctx, plan.CounterFor(r, topology, drive, state), topology, r.nodes, admin.StoreDecision{Store: drive}, state)
+			_, _, err := plan.EvaluateDriveChange(ctx, r.safety(ctx, plan.CounterFor(r, topology, drive, state)), topology, admin.StoreDecision{Store: drive}, state)
 			return err
 		}
 	}
@@ -203,7 +210,10 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			_, err := plan.CountSlotFootprints(ctx, r.PartTallies, topology)
 			return err
 		},
-		"check before a stop":      func() error { return plan.EvaluateParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
+		"check before a stop": func() error {
+			_, err := r.safety(ctx, r.PartTallies).Without(ctx, plan.Loss{Drives: []layout.StoreID{drive}})
+			return err
+		},
 		"check before a drain":     change(metadata.DutyDraining),
 		"check before marking out": change(metadata.DutyOut),
 		"check before a scheme change": func() error {

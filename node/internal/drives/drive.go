@@ -65,6 +65,9 @@ type Workers struct {
 // Workers returns the background workers of the drive. It returns nil until NewManager has created them.
 func (d *Drive) Workers() *Workers { return d.workers.Load() }
 
+// Present reports whether the drive was neither missing nor hung at its last check.
+func (d *Drive) Present() bool { return d.absence() == nil }
+
 // FreedCounts counts the chunks and bytes that were deleted from a drive since the drive was opened.
 type FreedCounts struct{ chunks, bytes atomic.Int64 }
 

@@ -50,8 +50,8 @@ func (p *Planner) tryMaintenance(ctx context.Context, q admin.MaintenanceRequest
 	if m.Stop, err = p.checkStop(ctx, t, []layout.NodeID{q.Node}, now); err != nil || q.DryRun {
 		return m, err
 	}
-	if len(m.Stop.Problems) > 0 {
-		return m, fmt.Errorf("%w: %s", admin.ErrMargin, strings.Join(m.Stop.Problems, "; "))
+	if len(m.Stop.Problems) > 0 && !q.AllowDowntime {
+		return m, fmt.Errorf("%w: %s; to accept that, add --override allow-downtime", admin.ErrMargin, strings.Join(m.Stop.Problems, "; "))
 	}
 	err = p.Registry.SetMaintenance(ctx, metadata.Maintenance{Node: q.Node, Now: now, Others: t.NodesInMaintenance(now), Until: m.Until})
 	m.Done = err == nil

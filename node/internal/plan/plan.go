@@ -5,6 +5,7 @@ package plan
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -28,6 +29,35 @@ type Planner struct {
 	// Speed is how fast each of so many nodes rebuilds and copies chunks.
 	Speed func(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed
 
-	// Unresponsive tests the given drives, and returns those that do not respond.
+	// Unresponsive tests the given drives, and returns those that fail or do not respond.
 	Unresponsive func(context.Context, []layout.StoreID) []layout.StoreID
+	Locate       Locator
+}
+
+// searchTimeout limits how long a check looks for a part that would be unreadable.
+const searchTimeout = 5 * time.Second
+
+// safety returns the present state of the cluster.
+func (p *Planner) safety(ctx context.Context, t metadata.Topology, nodes []admin.Node, count PartCounter) (Safety, error) {
+	tallies, err := count(ctx)
+	return Safety{
+		Groups: t.Groups, Nodes: nodes, Tallies: tallies, ForgetsOrigins: !p.Registry.Knows(metadata.Version9),
+		Parts: p.Registry, Locate: p.Locate,
+	}, err
+}
+
+// testDrives tests the online drives that would remain, and returns those that cannot be relied on.
+func (p *Planner) testDrives(ctx context.Context, s Safety, gone []layout.StoreID) []layout.StoreID {
+	var stalled, untested []layout.StoreID
+	view := p.View()
+	for id, d := range s.drives() {
+		switch {
+		case d.offline() || d.Slots+d.Leaving == 0 || slices.Contains(gone, id):
+		case view.Stores[id].Pace == layout.PaceStalled:
+			stalled = append(stalled, id)
+		default:
+			untested = append(untested, id)
+		}
+	}
+	return append(stalled, p.Unresponsive(ctx, untested)...)
 }

@@ -44,7 +44,7 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state
 	if at < 0 {
 		return r, fmt.Errorf("%w: node %s", admin.ErrNotFound, added.Node.ID)
 	}
-	fresh := admin.Store{ID: added.ID, State: admin.StoreUp, Duty: "in", CapacityBytes: added.CapacityBytes, FreeBytes: added.FreeBytes}
+	fresh := admin.Store{ID: added.ID, State: admin.StoreUp, Duty: "in", CapacityBytes: added.CapacityBytes, FreeBytes: added.FreeBytes, Volume: added.Volume}
 	if fresh.ID.IsZero() {
 		fresh.ID = layout.NewStoreID()
 	}
@@ -58,10 +58,11 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state
 		}
 	}
 	nodes[at].Stores = append(stores, fresh)
-	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
-	if was == metadata.DutyDead { // a new drive can only help
-		r.Problem = ""
+	if assumed == metadata.DutyDraining { // the schedule needs the successor
+		others := slices.DeleteFunc(slices.Clone(t.Duties), func(d metadata.Duty) bool { return d.Store == old })
+		t.Duties = append(others, metadata.Duty{Store: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
 	}
+	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
 	return r, err
 }
 

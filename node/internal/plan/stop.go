@@ -39,68 +39,85 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	if err != nil {
 		return v, err
 	}
-	left := without(AsReported(p.View(), nodes), stop)
-	silent := p.removeSilentDrives(ctx, left)
-	faulty := removeFaultyRegistries(members.Members, nodes)
-	v = evaluateStop(left, members.Members, stop)
-	v.SharedHardware = admin.SharingOf(nodes) != nil
-	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
-		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
+	s, err := p.safety(ctx, topology, nodes, p.Registry.PartTallies)
+	if err != nil {
+		return v, err
 	}
-	err = EvaluateParts(ctx, left, p.Registry.PartTallies, &v)
-	v.Problems = append(v.Problems, unhealed(left, nodes)...)
-	if v.Voters < v.Majority && len(faulty) > 0 {
-		v.Problems = append(v.Problems, "the registry cannot be written to disk on: "+strings.Join(faulty, ", "))
-	}
-	if len(v.Problems) > 0 && len(silent) > 0 {
-		v.Problems = append(v.Problems, "these drives do not respond; try again if they are spinning up: "+strings.Join(silent, ", "))
-	}
+	s.Unresponsive = p.testDrives(ctx, s, drivesOf(nodes, stop))
+	v, err = evaluateStop(ctx, s, AsReported(p.View(), nodes), members.Members, stop)
 	if len(v.Problems) > 0 && len(others) > 0 {
 		v.Problems = append(v.Problems, "nodes in maintenance count as stopped until it ends: "+strings.Join(others, ", "))
 	}
 	return v, err
 }
 
-// removeSilentDrives marks the drives in left as down that are stalled or do not respond to a write, and returns
-// their names.
-func (p *Planner) removeSilentDrives(ctx context.Context, left *layout.View) (names []string) {
-	var stalled, untested []layout.StoreID
-	for id, s := range left.Stores {
-		if s.Alive && s.Pace == layout.PaceStalled {
-			stalled = append(stalled, id)
-		} else if s.Writable {
-			untested = append(untested, id)
-		}
-	}
-	for _, id := range append(stalled, p.Unresponsive(ctx, untested)...) {
-		node := left.Stores[id].Node
-		left.Stores[id] = layout.StoreState{ID: id, Node: node}
-		names = append(names, fmt.Sprintf("%s on %s", id, left.Nodes[node].Name))
-	}
-	slices.Sort(names)
-	return names
-}
-
-// removeFaultyRegistries marks the members as down that run but cannot store log entries, and returns their names.
-func removeFaultyRegistries(members []admin.Member, nodes []admin.Node) (names []string) {
-	for i, m := range members {
-		if slices.ContainsFunc(nodes, func(n admin.Node) bool {
-			return n.ID == m.ID && (n.RegistryStalled || n.Fault != "" || n.Room == "none")
-		}) {
-			members[i].Alive = false
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
-
 func isMember(t metadata.Topology, id layout.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == id })
 }
 
-// evaluateStop reports what would remain of a cluster without the nodes in stop.
-func evaluateStop(left *layout.View, members []admin.Member, stop []layout.NodeID) admin.StopVerdict {
+func drivesOf(nodes []admin.Node, ids []layout.NodeID) (drives []layout.StoreID) {
+	for _, n := range nodes {
+		for _, s := range n.Stores {
+			if slices.Contains(ids, n.ID) {
+				drives = append(drives, s.ID)
+			}
+		}
+	}
+	return drives
+}
+
+// evaluateStop reports what the stop of some nodes would make worse. view says which drives accept writes.
+func evaluateStop(ctx context.Context, s Safety, view *layout.View, members []admin.Member, stop []layout.NodeID) (admin.StopVerdict, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	loss := Loss{Drives: drivesOf(s.Nodes, stop)}
+	outlook, err := s.Without(ctx, loss)
+	v := evaluateRegistry(members, s.Nodes, stop)
+	v.Margin, v.Unchecked, v.SharedHardware = outlook.Spare, outlook.Unchecked, admin.SharingOf(s.Nodes) != nil
+	if outlook.Problem != "" {
+		v.Problems = append(v.Problems, outlook.Problem)
+	}
+	if refusal(view) == nil {
+		if err := refusal(without(view, slices.Concat(loss.Drives, s.Unresponsive))); err != nil {
+			v.Problems = append(v.Problems, "uploads would be refused: "+err.Error())
+		} else if len(v.Problems) == 0 && newPartsNeed(view, loss) {
+			v.Problems = append(v.Problems, "an upload before the stop could put too many of its chunks on the drives that stop")
+		}
+	}
+	if len(v.Problems) > 0 && len(s.Unresponsive) > 0 {
+		names, drives := map[string]bool{}, s.drives()
+		for _, id := range s.Unresponsive {
+			names[drives[id].name] = true
+		}
+		v.Problems = append(v.Problems, "these drives do not respond; try again if they are spinning up: "+listDrives(names))
+	}
+	return v, err
+}
+
+// refusal returns why uploads are refused, or nil.
+func refusal(v *layout.View) error {
+	_, err := layout.Place(v, layout.AttemptID{}, -1)
+	return err
+}
+
+// newPartsNeed reports whether a part that is written now could have more chunks on the drives than it can lose.
+func newPartsNeed(v *layout.View, loss Loss) bool {
+	return slices.ContainsFunc(v.Groups, func(g layout.Group) bool {
+		lost := 0
+		for _, id := range g.Slots {
+			if loss.has(id) && v.Writable(id) {
+				lost++
+			}
+		}
+		return !g.Old && lost > int(g.Scheme.Parity)
+	})
+}
+
+// evaluateRegistry returns the part of the verdict that concerns the registry.
+func evaluateRegistry(members []admin.Member, nodes []admin.Node, stop []layout.NodeID) admin.StopVerdict {
 	v := admin.StopVerdict{Problems: []string{}}
+	aloneNow := leavesOneCopy(members, nil)
+	members, faults := withoutFaulty(members, nodes)
 	voters := 0
 	for _, m := range members {
 		if m.Role != admin.RoleNonvoter {
@@ -112,16 +129,31 @@ func evaluateStop(left *layout.View, members []admin.Member, stop []layout.NodeI
 	}
 	if v.Majority = voters/2 + 1; v.Voters < v.Majority {
 		v.Problems = append(v.Problems, fmt.Sprintf("the registry needs %d voters, and %d would be left", v.Majority, v.Voters))
+		v.Problems = append(v.Problems, faults...)
 	}
-	var unreadable int
-	v.Margin, unreadable = faultTolerance(left)
-	if unreadable > 0 {
-		v.Problems = append(v.Problems, fmt.Sprintf("data in %d of %d placement groups would be unreadable", unreadable, admin.CountGroups(left).Total))
-	}
-	if _, err := layout.Place(left, layout.AttemptID{}, -1); err != nil {
-		v.Problems = append(v.Problems, "uploads would be refused: "+err.Error())
+	mirrored := slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" })
+	if leavesOneCopy(members, stop) && !aloneNow && !mirrored {
+		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
 	}
 	return v
+}
+
+// withoutFaulty returns a copy of members in which those that run but may not store log entries are down.
+func withoutFaulty(members []admin.Member, nodes []admin.Node) (_ []admin.Member, faults []string) {
+	members = slices.Clone(members)
+	for _, n := range nodes {
+		i := slices.IndexFunc(members, func(m admin.Member) bool { return m.ID == n.ID })
+		switch {
+		case i < 0 || !n.Alive:
+		case n.RegistryStalled || n.Fault != "" || n.Room == "none":
+			members[i].Alive = false
+			faults = append(faults, "the registry cannot be written to disk on: "+n.Name)
+		case n.AppliedIndex == nil:
+			members[i].Alive = false
+			faults = append(faults, fmt.Sprintf("node %s is not responding", n.Name))
+		}
+	}
+	return members, faults
 }
 
 // leavesOneCopy reports whether the only voter would be left, without any other member there is.
@@ -138,28 +170,12 @@ func leavesOneCopy(members []admin.Member, stop []layout.NodeID) bool {
 	return voters == 1 && left == 1 && len(members) > 1
 }
 
-// without is a view in which some nodes are down.
-func without(view *layout.View, stop []layout.NodeID) *layout.View {
+// without is a view in which some drives are down.
+func without(view *layout.View, drives []layout.StoreID) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
-	for id, s := range left.Stores {
-		if slices.Contains(stop, s.Node) {
-			left.Stores[id] = layout.StoreState{ID: id, Node: s.Node}
-		}
+	for _, id := range drives {
+		left.Stores[id] = layout.StoreState{ID: id, Node: view.Stores[id].Node}
 	}
 	return &left
-}
-
-// EvaluateParts updates a verdict with the parts that have less redundancy than their groups.
-func EvaluateParts(ctx context.Context, left *layout.View, count PartCounter, v *admin.StopVerdict) error {
-	tallies, err := count(ctx)
-	if err != nil {
-		return err
-	}
-	var unreadable int64
-	v.Margin, unreadable = ThinParts(left, tallies, v.Margin, 0)
-	if unreadable > 0 {
-		v.Problems = append(v.Problems, fmt.Sprintf("%d parts would be unreadable because some of their chunks are not healed yet", unreadable))
-	}
-	return nil
 }

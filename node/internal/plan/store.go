@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -30,9 +29,6 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if err != nil {
 		return plan, err
 	}
-	if state == metadata.DutyIn {
-		plan.Problem = ""
-	}
 	if d.DryRun {
 		return plan, nil
 	}
@@ -50,7 +46,14 @@ var driveStates = map[string]metadata.DutyState{
 
 // planStore says what follows if a store gives up its slots, and others with it.
 func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
-	plan, fleet, err := EvaluateDriveChange(ctx, CounterFor(p.Registry, t, d.Store, state), t, nodes, d, state)
+	s, err := p.safety(ctx, t, nodes, CounterFor(p.Registry, t, d.Store, state))
+	if err != nil {
+		return admin.StorePlan{}, err
+	}
+	if state == metadata.DutyOut || state == metadata.DutyDead {
+		s.Unresponsive = p.testDrives(ctx, s, append([]layout.StoreID{d.Store}, d.Besides...))
+	}
+	plan, fleet, err := EvaluateDriveChange(ctx, s, t, d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -79,60 +82,71 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, sta
 }
 
 // EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
-// change, for a forecast. Parts that lack a chunk do not block the change for a draining drive, which still serves
-// reads. They block it for a drive that is down only if they need that drive.
-func EvaluateDriveChange(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
-	tallies, err := count(ctx)
-	if err != nil {
-		return plan, nil, err
-	}
-	id := d.Store
-	gone := append([]layout.StoreID{id}, d.Besides...)
-	fleet = Fleet(t, nodes, tallies)
+// change, for a forecast.
+func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	gone := append([]layout.StoreID{d.Store}, d.Besides...)
+	fleet = Fleet(t, s.Nodes, s.Tallies)
 	t.Groups = NeededGroups(t, gone...)
-	now, left := ViewWithout(t, nodes, nil), ViewWithout(t, nodes, gone)
-	slots, gives := CountSlots(t)[id], now.Stores[id].Alive
-	plan.Margin, _ = faultTolerance(left)
-	drains, thin, least := state == metadata.DutyDraining, int64(0), 0
-	if gives {
-		least = 1
+	s.Groups = t.Groups
+
+	drives, drains := s.drives(), state == metadata.DutyDraining
+	offline := slices.DeleteFunc(slices.Clone(gone), func(id layout.StoreID) bool { return !drives[id].offline() })
+	loss := Loss{Drives: gone, Permanent: true}
+	if drains && drives[d.Store].offline() {
+		loss.Drives = offline // the others serve until their data has moved
 	}
-	plan.Margin, thin = ThinParts(left, tallies, plan.Margin, least)
-	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(tallies, t.Groups), drains)
-	missing := unhealed(left, nodes)
-	switch {
-	case slots.Held == 0 && (slots.Leaving == 0 || !gives): // nobody needs it
-	case !drains && len(missing) == 0 && allDown(nodes, gone) && rebuildable(left, tallies): // no fault tolerance is lost
-	case slots.Held > 0 && stores < widest(t.Groups):
+	outlook, err := s.Without(ctx, loss)
+	plan.Margin = outlook.Spare
+	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(s.Tallies, t.Groups), drains)
+	slots := CountSlots(t)[d.Store]
+	switch copied := drains && !drives[d.Store].offline(); {
+	case state == metadata.DutyIn || slots.Held+slots.Leaving == 0 || t.Duty(d.Store).State == metadata.DutyDead: // nothing is given up
+	case outlook.Problem != "" && !copied:
+		plan.Problem, plan.Unchecked = adviseOnLoss(outlook, drives[d.Store], t.Scheme()), outlook.Unchecked
+	case !drains && len(offline) == len(gone): // no fault tolerance is lost
+	case homeless+narrow > 0 && stores < widest(t.Groups):
 		plan.Problem = fmt.Sprintf("a placement group needs %d drives, and %d would be left", widest(t.Groups), stores)
 		if stores >= t.Scheme().Total() {
 			plan.Problem += "; the group uses a previous scheme and is retired once it is empty and gc_grace has passed"
 		}
-	case plan.Margin < 0 && !drains && t.Scheme() == layout.SingleCopy:
-		plan.Problem = "scheme 1+0 keeps no other copy, so the objects on this drive would be lost; if the drive works, drain it instead"
 	case narrow > 0:
-		plan.Problem = fmt.Sprintf("%d placement groups would lose fault tolerance: the remaining drives are on too few nodes or in too few zones", narrow)
+		plan.Problem = fmt.Sprintf("%d placement groups would lose fault tolerance: the remaining drives are on too few disks or nodes, or in too few zones", narrow)
 	case homeless > 0:
 		plan.Problem = fmt.Sprintf("%d bytes must move and %d are free; no drive has enough free space for %d of the slots", plan.Bytes, plan.Room, homeless)
-	case endangers(now, left, drains):
-		plan.Problem = "a placement group would have no redundancy until it is rebuilt"
-	case thin > 0 && !drains:
-		plan.Problem = fmt.Sprintf("%d parts would have no redundancy until they are rebuilt, because some of their chunks are not healed yet", thin)
-	case len(missing) > 0 && gives && !drains:
-		plan.Problem = strings.Join(missing, "; ")
+	case !drains:
+		plan.Problem, plan.Unchecked = s.checkRedundancy(loss)
 	}
-	return plan, fleet, nil
+	return plan, fleet, err
 }
 
-// ViewWithout has the stores alive that are up, but for some.
-func ViewWithout(t metadata.Topology, nodes []admin.Node, gone []layout.StoreID) *layout.View {
-	v := &layout.View{Groups: t.Groups, Stores: map[layout.StoreID]layout.StoreState{}}
-	for _, node := range nodes {
-		for _, s := range node.Stores {
-			v.Stores[s.ID] = layout.StoreState{ID: s.ID, Alive: s.State == admin.StoreUp && s.Duty != "dead" && !slices.Contains(gone, s.ID)}
-		}
+// adviseOnLoss adds what the operator can do to the problem of giving up a drive.
+func adviseOnLoss(o Outlook, d drive, scheme layout.Scheme) string {
+	switch {
+	case o.Unchecked:
+		return o.Problem
+	case scheme == layout.SingleCopy:
+		return "scheme 1+0 keeps no other copy, so the objects on this drive would be lost; if the drive works, drain it instead"
+	case d.offline():
+		return "without this drive, " + o.Problem + "; bring a drive back first, if you can"
 	}
-	return v
+	return "without this drive, " + o.Problem + "; drain it instead"
+}
+
+// checkRedundancy returns a problem unless all that is on the drives survives another failure without them (safety
+// rule 9).
+func (s Safety) checkRedundancy(loss Loss) (problem string, unchecked bool) {
+	online := s.leastSpare(ViewWithout(s.Groups, s.Nodes, loss.Drives), loss.affects)
+	switch {
+	case online.groups < 1:
+		return "a placement group would have no redundancy until it is rebuilt", false
+	case online.parts < 1:
+		return "some parts would have no redundancy until they are rebuilt, because some of their chunks are not healed yet", false
+	case s.leastSpare(s.proven(loss), loss.affects).least() < 1:
+		return notChecked + `some parts may be left without redundancy, because other drives may lack chunks; see "partctl health"`, true
+	}
+	return "", false
 }
 
 // widest is how many stores the group with the most has.
@@ -154,7 +168,7 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 		takers[c.Node] = true
 	}
 	for _, id := range gone {
-		f.Departures[id] = layout.Departure{Lost: !drains, Since: cmp.Or(f.Departures[id].Since, math.MaxUint64)}
+		f.Departures[id] = layout.Departure{Lost: !drains, Since: cmp.Or(f.Departures[id].Since, math.MaxUint64), Successor: f.Departures[id].Successor}
 		delete(f.Pending, id)
 	}
 	for _, g := range groups {

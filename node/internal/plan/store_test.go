@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -45,109 +44,44 @@ func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 	}
 }
 
-// The evaluation of a drive state change takes missing chunks into account, as the evaluation of a node stop does.
-func TestEvaluateDriveChangeCountsMissingChunks(t *testing.T) {
-	const all, size = 1<<6 - 1, 1 << 20
-	leave := func(g *layout.Group, slot int) { // the last store had it before
-		g.Moves = make([]layout.Move, len(g.Slots))
-		g.Moves[slot].Former = layout.StoreID{1, 6}
-	}
-	failed := func(state admin.StoreState, down ...int) func([]admin.Node, *stopRecords, *layout.Group) { // store 1, and others
-		return func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) {
-			nodes[1].Stores[0].State = state
-			for _, i := range down {
-				nodes[i].Stores[0].State = admin.StoreDown
-			}
-		}
-	}
+func TestEvaluateDriveChange(t *testing.T) {
+	const drain, out, replace = metadata.DutyDraining, metadata.DutyOut, metadata.DutyDead
 	for _, tc := range []struct {
 		name      string
-		durable   uint32 // chunks of the one part, in slot i of store i
-		store     byte   // of seven, with a slot each but for the last
-		state     metadata.DutyState
-		change    func([]admin.Node, *stopRecords, *layout.Group)
+		state     []change
+		to        metadata.DutyState // of drive 1
 		tolerance int
-		bytes     int64
 		problem   string
 	}{
-		{"all there", all, 1, metadata.DutyOut, nil, 1, size / 4, ""},
-		{"one waits", all &^ 1, 1, metadata.DutyOut, nil, 0, size / 4, "1 parts would have no redundancy"},
-		{"one waits, and the store drains", all &^ 1, 1, metadata.DutyDraining, nil, 0, size / 4, ""},
-		{"one waits, and the store is down", all &^ 1, 1, metadata.DutyDead, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Stores[0].State = admin.StoreDown }, 0, size / 4, ""},
-		{"three wait, and the store is down", all &^ 0b11100, 1, metadata.DutyDead, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Stores[0].State = admin.StoreDown }, -2, size / 4, "1 parts"},
-		{"it and another are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 5), 0, size / 4, ""},
-		{"it and two others are down", all, 1, metadata.DutyDead, failed(admin.StoreDown, 4, 5), -1, size / 4, "4 would be left"},
-		{"it and another are down, and a slot moves", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
-			failed(admin.StoreDown, 5)(nodes, r, g)
-			leave(g, 2)
-		}, -1, size / 4, ""},
-		{"it and another are down, and a slot moves from a third", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
-			failed(admin.StoreDown, 5, 6)(nodes, r, g)
-			leave(g, 2)
-		}, -1, size / 4, "4 would be left"},
-		{"it is fenced, and another is down", all, 1, metadata.DutyDead, failed(admin.StoreFenced, 5), 0, size / 4, "5 would be left"},
-		{"it and another are down, and a node misses chunks", all, 1, metadata.DutyDead, func(nodes []admin.Node, r *stopRecords, g *layout.Group) {
-			failed(admin.StoreDown, 5)(nodes, r, g)
-			nodes[2].Heal = &admin.Heal{Left: 3}
-		}, 0, size / 4, "5 would be left"},
-		{"one waits, of the store", all &^ 2, 1, metadata.DutyOut, nil, 1, size / 4, ""},
-		{"one waits, and the store holds nothing", all &^ 1, 6, metadata.DutyOut, nil, 1, 0, ""},
-		{"one waits, of garbage", all &^ 1, 1, metadata.DutyOut, func(_ []admin.Node, r *stopRecords, _ *layout.Group) {
-			r.garbage = []metadata.Garbage{{Upload: r.parts[0].Upload}}
-		}, 1, 0, ""},
-		{"a node misses chunks", all, 1, metadata.DutyOut, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[2].Heal = &admin.Heal{Left: 3} }, 1, size / 4, "3 chunks on node"},
-		{"the store's node misses chunks", all, 1, metadata.DutyOut, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[1].Heal = &admin.Heal{Left: 3} }, 1, size / 4, ""},
-		{"another store is down", all, 1, metadata.DutyOut, func(nodes []admin.Node, _ *stopRecords, _ *layout.Group) { nodes[5].Stores[0].State = admin.StoreDown }, 0, size / 4, "5 would be left"},
-		{"one waits, and another is with the store still", all &^ 1, 6, metadata.DutyOut, func(_ []admin.Node, _ *stopRecords, g *layout.Group) { leave(g, 2) }, 0, 0, "1 parts would have no redundancy"},
-		{"one waits, and another was with the store, which is gone", all &^ 1, 6, metadata.DutyOut, func(nodes []admin.Node, _ *stopRecords, g *layout.Group) {
-			leave(g, 2)
-			nodes[6].Stores[0].State = admin.StoreDown
-		}, 0, 0, ""},
+		{"all there", nil, out, 1, ""},
+		{"a chunk is skipped", []change{skipped(0)}, out, 0, "parts would have no redundancy"},
+		{"a chunk is skipped", []change{skipped(0)}, drain, 0, ""},
+		{"its own chunk is skipped", []change{skipped(1)}, out, 1, ""},
+		{"a chunk is skipped, and its slot is leaving", []change{skipped(0), moving(1, 6)}, out, 0, "parts would have no redundancy"},
+		{"a node cannot heal", []change{healingBlocked(2)}, out, 0, notChecked},
+		{"its node cannot heal", []change{healingBlocked(1)}, out, 1, ""},
+		{"another is down", []change{down(5)}, out, 0, "group would have no redundancy"},
+		{"two others are down", []change{down(4, 5)}, out, -1, "drain it instead"},
+		{"two others are down, and one drive is free", []change{down(4, 5, 7)}, drain, -1, ""},
+		{"no drive is free", []change{down(6, 7)}, drain, 1, "5 would be left"},
+		{"fenced, and another is down", []change{fenced(1), down(5)}, replace, 0, "no redundancy"},
+		{"down, and a chunk is skipped", []change{down(1), skipped(0)}, replace, 0, ""},
+		{"down, and two are skipped", []change{down(1), skipped(0), skipped(2)}, replace, -1, "unreadable"},
+		{"down with another, and no drive is free", []change{down(1, 5, 6, 7)}, replace, 0, ""},
+		{"down with another, and a slot moves", []change{down(1, 5), moving(2, 6)}, replace, 0, ""},
+		{"down with another, and a third is dead but online", []change{down(1, 5), dead(4)}, replace, 0, notChecked},
+		{"down with two others", []change{down(1, 4, 5)}, replace, -1, "unreadable"},
+		{"down with two others", []change{down(1, 4, 5)}, drain, -1, "unreadable"},
+		{"down with two others", []change{down(1, 4, 5)}, metadata.DutyIn, -1, ""},
+		{"down with three others", []change{down(1, 3, 4, 5)}, replace, -2, "unreadable"},
+		{"marked out, and not rebuilt", []change{down(1, 4, 5), moving(1, 6)}, replace, -1, "unreadable"},
+		{"marked out, and rebuilt", []change{down(1, 4, 5), moving(1, 6), stores(6, 1, Present)}, replace, 0, ""},
+		{"rebuilt, and three others are down", []change{down(1, 3, 4, 5), moving(1, 6), stores(6, 1, Present)}, replace, -2, ""},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			scheme := layout.Scheme{Data: 4, Parity: 2}
-			topology := metadata.Topology{Groups: []layout.Group{{Purpose: layout.Purpose{Scheme: scheme}}}}
-			part := layout.Layout{Scheme: scheme, Size: size, Durable: tc.durable}
-			var nodes []admin.Node
-			for i := range byte(7) {
-				id := layout.StoreID{1, i}
-				nodes = append(nodes, admin.Node{ID: layout.NodeID{1, i}, Stores: []admin.Store{{ID: id, State: admin.StoreUp, Duty: "in", FreeBytes: size}}})
-				if i < 6 {
-					topology.Groups[0].Slots, part.Slots = append(topology.Groups[0].Slots, id), append(part.Slots, i)
-				}
-			}
-			records := stopRecords{parts: []metadata.OwnedPart{{Upload: layout.NewUploadID(), Part: metadata.Part{Layout: part}}}}
-			if tc.change != nil {
-				tc.change(nodes, &records, &topology.Groups[0])
-			}
-			plan, _, err := EvaluateDriveChange(t.Context(), records.tallies, topology, nodes, admin.StoreDecision{Store: layout.StoreID{1, tc.store}}, tc.state)
-			if err != nil || plan.Margin != tc.tolerance || plan.Bytes != tc.bytes || (plan.Problem == "") != (tc.problem == "") || !strings.Contains(plan.Problem, tc.problem) {
-				t.Errorf("%+v, %v, want margin %d, %d bytes and problem %q", plan, err, tc.tolerance, tc.bytes, tc.problem)
-			}
-		})
-	}
-}
-
-// One parity chunk is no reason to refuse a drain, as long as the group is whole.
-func TestAWholeGroupOfOneParityIsDrained(t *testing.T) {
-	group := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 2, Parity: 1}}, Slots: []layout.StoreID{{1}, {2}, {3}}}
-	for _, tc := range []struct {
-		state   metadata.DutyState
-		second  admin.StoreState
-		refused bool
-	}{
-		{metadata.DutyDraining, admin.StoreUp, false},
-		{metadata.DutyDraining, admin.StoreDown, true},
-		{metadata.DutyOut, admin.StoreUp, true},
-	} {
-		var nodes []admin.Node
-		for i := range byte(5) {
-			nodes = append(nodes, admin.Node{ID: layout.NodeID{i + 1}, Stores: []admin.Store{{ID: layout.StoreID{i + 1}, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 20}}})
-		}
-		nodes[1].Stores[0].State = tc.second
-		plan, _, err := EvaluateDriveChange(t.Context(), stopRecords{}.tallies, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.state)
-		if err != nil || (plan.Problem != "") != tc.refused {
-			t.Errorf("%+v: %+v, %v", tc, plan, err)
+		b := newBench(tc.state...)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, tc.to)
+		if err != nil || plan.Margin != tc.tolerance || plan.Bytes != int64(plan.Slots)*benchPartSize/4 || !hasProblem(plan.Problem, tc.problem) {
+			t.Errorf("%s, to %s: %+v, %v; want margin %d and problem %q", tc.name, tc.to, plan, err, tc.tolerance, tc.problem)
 		}
 	}
 }

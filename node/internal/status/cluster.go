@@ -3,7 +3,6 @@ package status
 import (
 	"context"
 	"encoding/hex"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -44,6 +43,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	}
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
+	cl.confirmUnreadable(ctx, &s, view, nodes)
 	s.Digest, s.Audit, s.Room = cl.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
 	if !reg.Leader.IsZero() {
 		leader := cl.open.View.Ref(reg.Leader)
@@ -150,7 +150,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
 	s.Stores.CountSpaceOnce(nodes)
-	s.CountToleranceOn(withoutIncomplete(cl.forTolerance(view), nodes), nodes)
+	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
 	s.ClocksDiffer = cl.open.Clock.Undecided()
@@ -159,43 +159,11 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 }
 
 // forTolerance returns the view of the cluster from which fault tolerance is computed.
-//
-// While a slot moves to a new drive, some of its chunks may exist only on the drive that first held the slot. From
-// cluster version 9 on, the registry remembers that drive, so the computation notices if the drive is lost, and
-// the view is returned unchanged. Before version 9, the registry forgets the drive once it is marked dead, so a
-// moving slot may have lost chunks although the view does not show it. forTolerance then returns a copy in which
-// every moving slot is empty, and therefore counts as lost.
 func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	if cl.open.Registry.Knows(metadata.Version9) {
 		return view
 	}
-	strict := *view
-	strict.Groups = slices.Clone(view.Groups)
-	for i, g := range view.Groups {
-		strict.Groups[i].Slots = slices.Clone(g.Slots)
-		for slot := range uint8(len(g.Moves)) {
-			if g.Unsettled(slot) {
-				strict.Groups[i].Slots[slot] = layout.StoreID{}
-			}
-		}
-	}
-	return &strict
-}
-
-// withoutIncomplete returns a copy of view without the drives that are missing chunks which the cluster needs. The
-// reported fault tolerance is that of the part with the least redundancy. For a part whose chunk is missing from a
-// drive, that drive is equivalent to a failed drive, so it must not count toward fault tolerance.
-func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
-	left := *view
-	left.Stores = maps.Clone(view.Stores)
-	for _, node := range nodes {
-		for _, s := range node.Stores {
-			if s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 {
-				delete(left.Stores, s.ID)
-			}
-		}
-	}
-	return &left
+	return plan.WithoutMovingSlots(view)
 }
 
 // holdsSecondCopy reports whether the leader, if it is the only voter, relies on this node to store a second copy

@@ -1,0 +1,281 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/repair"
+)
+
+// Presence says whether a drive has a chunk. Nodes exchange the values, so they must not change.
+type Presence uint8
+
+// The values of Presence.
+const (
+	Absent  Presence = iota
+	Unknown          // the chunk may be damaged, or the drive did not say
+	Present
+)
+
+// MaxLocated is the most chunks that a Locator is asked for at a time.
+const MaxLocated = 2048
+
+// Locator returns the presence of each chunk on a drive.
+type Locator func(context.Context, layout.StoreID, []layout.ChunkID) ([]Presence, error)
+
+// PartLister lists the registry's part records.
+type PartLister interface {
+	repair.GarbageLister
+	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
+}
+
+// partSearch looks for parts that a loss would make unreadable. Where the registry does not say which drive has a
+// chunk, it asks the drives.
+type partSearch struct {
+	Safety
+	loss       Loss
+	drives     map[layout.StoreID]drive
+	now, left  *layout.View // the proven drives before and after the loss
+	mayBeWorse bool         // according to the tallies
+
+	complete   bool // every part was examined
+	unreadable int64
+	undecided  int64
+
+	// These describe only the parts that depend on the lost drives.
+	lost        int64
+	offline     map[string]bool // other drives that the lost parts need
+	unhealed    bool            // a lost part lacks a chunk on a drive that is online
+	unconfirmed map[string]bool // drives that may or may not keep a part readable
+}
+
+// run stops as soon as the answer is known, or ctx ends.
+func (s *partSearch) run(ctx context.Context) error {
+	s.offline, s.unconfirmed = map[string]bool{}, map[string]bool{}
+	discards := repair.NewDiscardFilter(s.Parts)
+	for after := (*metadata.OwnedPart)(nil); !s.finished() && ctx.Err() == nil; {
+		page, err := s.Parts.AllParts(after, MaxLocated)
+		if err != nil {
+			return err
+		}
+		if s.complete = len(page) < MaxLocated; !s.complete {
+			after = new(page[len(page)-1])
+		}
+		doubtful, err := discards.Live(slices.DeleteFunc(page, s.provenReadable))
+		if err != nil {
+			return err
+		}
+		located := s.locate(ctx, doubtful)
+		for _, p := range doubtful {
+			s.examine(p.Layout, located)
+		}
+	}
+	return nil
+}
+
+func (s *partSearch) finished() bool {
+	return s.complete || s.lost > 0 || !s.mayBeWorse && s.unreadable > 0
+}
+
+// provenReadable is also true for a part in a group that is newer than the question.
+func (s *partSearch) provenReadable(p metadata.OwnedPart) bool {
+	g, known := s.left.GroupOf(p.Layout)
+	return !known || s.left.PartSpare(g, p.Layout) >= 0
+}
+
+// holders returns the drives on which a read looks for chunk i.
+func (s *partSearch) holders(l layout.Layout, i int) []layout.StoreID {
+	g, slot := s.Groups[layout.Resolve(s.Groups, l)], l.Slots[i]
+	if g.Slots[slot].IsZero() {
+		return nil
+	}
+	return append(g.Formers(slot), g.Slots[slot])
+}
+
+// recorded reports whether the registry proves that chunk i exists, and whether it is on a drive that remains.
+func (s *partSearch) recorded(l layout.Layout, i int) (proven, remains bool) {
+	g, _ := s.left.GroupOf(l)
+	if s.left.ReachesChunk(g, l, i) {
+		return true, true
+	}
+	return s.now.ReachesChunk(g, l, i) && !g.Unsettled(l.Slots[i]), false
+}
+
+// locations are the responses of the drives. A drive that was not asked, or did not respond, has no entry.
+type locations map[layout.StoreID]map[layout.ChunkID]Presence
+
+func (s *partSearch) locate(ctx context.Context, parts []metadata.OwnedPart) locations {
+	wanted := map[layout.StoreID][]layout.ChunkID{}
+	for _, p := range parts {
+		for i := range p.Layout.Slots {
+			if proven, _ := s.recorded(p.Layout, i); proven {
+				continue
+			}
+			for _, id := range s.holders(p.Layout, i) {
+				if d := s.drives[id]; !d.offline() && !d.unreliable(s.loss) {
+					wanted[id] = append(wanted[id], p.Layout.Chunk(i))
+				}
+			}
+		}
+	}
+	ids, located := slices.Collect(maps.Keys(wanted)), locations{}
+	responses := fanout.Map(ids, func(id layout.StoreID) map[layout.ChunkID]Presence { return s.ask(ctx, id, wanted[id]) })
+	for i, id := range ids {
+		located[id] = responses[i]
+	}
+	return located
+}
+
+// ask leaves out the chunks for which the drive gave no response.
+func (s *partSearch) ask(ctx context.Context, id layout.StoreID, chunks []layout.ChunkID) map[layout.ChunkID]Presence {
+	found := make(map[layout.ChunkID]Presence, len(chunks))
+	for batch := range slices.Chunk(chunks, MaxLocated) {
+		response, err := s.Locate(ctx, id, batch)
+		if err != nil || len(response) != len(batch) {
+			break
+		}
+		for i, chunk := range batch {
+			found[chunk] = response[i]
+		}
+	}
+	return found
+}
+
+func (s *partSearch) presence(id layout.StoreID, chunk layout.ChunkID, located locations) Presence {
+	if p, responded := located[id][chunk]; responded {
+		return p
+	}
+	if s.drives[id].offline() && !s.loss.has(id) {
+		return Absent
+	}
+	return Unknown
+}
+
+// chunkCount sorts the chunks of one part.
+type chunkCount struct {
+	left    int // on a drive that remains
+	unknown int // perhaps on a drive that remains
+	gone    int // not known to remain, and perhaps on a lost drive
+
+	offline, unconfirmed []string // names of drives
+	unhealed             bool
+}
+
+func (s *partSearch) count(l layout.Layout, located locations) (c chunkCount) {
+	for i := range l.Slots {
+		switch proven, remains := s.recorded(l, i); {
+		case remains:
+			c.left++
+		case proven:
+			c.gone++
+		default:
+			s.countLocated(&c, l.Chunk(i), s.holders(l, i), located)
+		}
+	}
+	return c
+}
+
+func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders []layout.StoreID, located locations) {
+	var offline, unconfirmed []string
+	gone := false
+	for _, id := range holders {
+		switch d, p := s.drives[id], s.presence(id, chunk, located); {
+		case s.loss.has(id):
+			gone = gone || p != Absent
+		case p == Present:
+			c.left++
+			return
+		case p != Absent:
+			unconfirmed = append(unconfirmed, d.name)
+		case d.offline() && d.Duty != "dead":
+			offline = append(offline, d.name)
+		}
+	}
+	if len(unconfirmed) > 0 {
+		c.unknown++
+	}
+	if gone {
+		c.gone++
+	}
+	c.unhealed = c.unhealed || !gone && len(holders) > 0 && len(offline)+len(unconfirmed) == 0
+	c.offline, c.unconfirmed = append(c.offline, offline...), append(c.unconfirmed, unconfirmed...)
+}
+
+func (s *partSearch) examine(l layout.Layout, located locations) {
+	c, needed := s.count(l, located), int(l.Scheme.Data)
+	// A stop takes nothing from a part that cannot be read now. A permanent loss may take its way back.
+	depends := c.gone > 0 && (s.loss.Permanent || c.left+c.unknown+c.gone >= needed)
+	switch {
+	case c.left >= needed:
+	case c.left+c.unknown >= needed:
+		s.undecided++
+		if depends {
+			addAll(s.unconfirmed, c.unconfirmed)
+		}
+	default:
+		s.unreadable++
+		if depends {
+			s.lost++
+			s.unhealed = s.unhealed || c.unhealed
+			addAll(s.offline, c.offline)
+		}
+	}
+}
+
+func addAll(set map[string]bool, names []string) {
+	for _, name := range names {
+		set[name] = true
+	}
+}
+
+// notChecked begins a problem that is a lack of knowledge.
+const notChecked = "not checked yet: "
+
+func (s *partSearch) outlook() Outlook {
+	o := Outlook{Unreadable: s.unreadable, AllReadable: s.complete && s.unreadable+s.undecided == 0}
+	switch {
+	case s.lost > 0:
+		o.Problem = s.describeLost()
+	case len(s.unconfirmed) > 0:
+		o.Unchecked = true
+		o.Problem = notChecked + "some parts would depend on chunks that cannot be confirmed on " + listDrives(s.unconfirmed) + `; see "partctl health"`
+	case !s.complete && s.mayBeWorse:
+		o.Unchecked = true
+		o.Problem = notChecked + `chunks are being moved, healed or checked, and there are too many parts to examine each; try again after "partctl wait --for clean"`
+	}
+	return o
+}
+
+func (s *partSearch) describeLost() string {
+	text := fmt.Sprintf("%d parts would be unreadable", s.lost)
+	if s.lost == 1 {
+		text = "1 part would be unreadable"
+	}
+	if !s.complete {
+		text = "at least " + text
+	}
+	if s.unhealed {
+		text += "; some chunks are not healed yet"
+	}
+	if len(s.offline) > 0 {
+		text += "; also offline: " + listDrives(s.offline)
+	}
+	return text
+}
+
+// maxListedDrives limits how many drives a problem names.
+const maxListedDrives = 6
+
+func listDrives(set map[string]bool) string {
+	names := slices.Sorted(maps.Keys(set))
+	if more := len(names) - maxListedDrives; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListedDrives], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,216 @@
+// Package verdicts asks real nodes in random states whether a node or a drive may go, takes it away, and reads
+// everything.
+package verdicts
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/node/admin"
+)
+
+var (
+	seeds = flag.Uint64("seeds", 4, "number of clusters, with consecutive seeds")
+	steps = flag.Int("steps", 5, "number of faults and verdicts in each cluster")
+)
+
+var shapes = []shape{
+	{1, 5, layout.Scheme{Data: 2, Parity: 1}},
+	{3, 2, layout.Scheme{Data: 4, Parity: 2}},
+	{4, 1, layout.Scheme{Data: 2, Parity: 1}},
+	{4, 2, layout.Scheme{Data: 4, Parity: 2}},
+	{6, 1, layout.Scheme{Data: 4, Parity: 2}},
+}
+
+func TestEveryVerdictIsTried(t *testing.T) {
+	first := testrand.Seed(t)
+	for i := range *seeds {
+		seed := first + i
+		shape := shapes[seed%uint64(len(shapes))]
+		t.Run(fmt.Sprintf("seed-%d-%dx%d", seed, shape.nodes, shape.drives), func(t *testing.T) {
+			t.Parallel()
+			s := startSite(t, shape, seed)
+			if n := 2 + s.rnd.IntN(30); s.upload(n) != n {
+				t.Fatal("an upload to the healthy cluster failed")
+			}
+			for range *steps {
+				s.disturb()
+				s.upload(2)
+				s.settle()
+				if d := s.anyDrive(); s.Nodes > 1 && s.rnd.IntN(2) == 0 {
+					s.tryStop(d.node)
+				} else {
+					s.tryGivingUp(d)
+				}
+			}
+		})
+	}
+}
+
+// A drive with a loose cable is marked out, and a second drive fails before the first is rebuilt.
+func TestADriveThatIsMarkedOutIsStillProtected(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, shapes[0], 1)
+	s.upload(60)
+	loose := s.drives[0]
+	s.pull(loose)
+	s.decide(loose, "out", false)
+	s.Eventually("its slots are reassigned", func() bool { return s.state(loose).Slots == 0 })
+	s.pull(s.drives[1])
+	if s.unreadable() == 0 {
+		t.Fatal("no object needs the drive")
+	}
+	s.tryGivingUp(loose)
+	_, err := admin.ReplaceDrive.Call(t.Context(), s.admin(), admin.DriveReplacement{Store: loose.id, Path: t.TempDir(), AllowUnmounted: true})
+	if err == nil || !strings.Contains(err.Error(), unreadableText) {
+		t.Errorf("the replacement returns %v", err)
+	}
+}
+
+// anyDrive returns a drive of a running node.
+func (s *site) anyDrive() drive {
+	for {
+		if d := s.drives[s.rnd.IntN(len(s.drives))]; s.Running(d.node) {
+			return d
+		}
+	}
+}
+
+// disturb makes one random change.
+func (s *site) disturb() {
+	d := s.anyDrive()
+	kinds := []string{"cable", "cable", "rebuild", "draining", "out", "add", "fence", "full", "power"}
+	kind := kinds[s.rnd.IntN(len(kinds))]
+	s.T.Logf("%s: %s", kind, d.dir)
+	switch pulled := s.pulled.covers(d.dir); {
+	case kind == "power":
+		s.switchNode(d.node)
+	case kind == "add":
+		dir := fmt.Sprint(s.Dir(d.node), "-added", len(s.drives))
+		s.Must(os.Mkdir(dir, 0o700))
+		added, err := admin.AddDrive.Call(s.T.Context(), s.admin(), admin.DriveAddition{Node: s.describe(d.node).ID, Path: dir, AllowUnmounted: true})
+		s.Must(err)
+		s.drives = append(s.drives, drive{added.ID, d.node, dir})
+		s.repairBriefly()
+	case kind == "draining" || kind == "out":
+		s.decide(d, kind, false)
+		s.repairBriefly()
+	case pulled:
+		s.putBack(d)
+	case kind == "cable":
+		s.pull(d)
+	case kind == "rebuild":
+		s.pull(d)
+		s.decide(d, "out", false)
+		s.repairBriefly()
+	case kind == "fence":
+		s.syncFails.Store(d.dir, true)
+		s.upload(4)
+		s.syncFails.Delete(d.dir)
+	case kind == "full":
+		s.full.Store(d.dir, true)
+		s.Eventually("the drive is full", func() bool { got := s.state(d); return got.Full || got.State != admin.StoreUp })
+	}
+}
+
+// switchNode starts the node that is stopped, or else stops node i.
+func (s *site) switchNode(i int) {
+	defer s.settle()
+	for stopped := 1; stopped <= s.Nodes; stopped++ {
+		if !s.Running(stopped) {
+			s.Must(s.Start(stopped))
+			return
+		}
+	}
+	if s.Nodes > 1 {
+		s.Must(s.Stop(i))
+	}
+}
+
+const unreadableText = "would be unreadable"
+
+// verdict is what the cluster says about the data.
+type verdict struct {
+	problems string
+	margin   int
+}
+
+func (v verdict) claimsUnreadable() bool {
+	return v.margin < 0 || strings.Contains(v.problems, unreadableText)
+}
+
+// claimsReadable is also true for a refusal that has other reasons.
+func (v verdict) claimsReadable() bool {
+	return !strings.Contains(v.problems, unreadableText) && !strings.Contains(v.problems, "not checked yet")
+}
+
+// try compares a verdict with a trial, which returns how many objects are unreadable with and without the node or drive.
+func (s *site) try(what string, ask func() verdict, trial func() (with, without int)) {
+	v := ask()
+	with, without := trial()
+	s.T.Logf("%s: %+v; unreadable with it: %d, without it: %d", what, v, with, without)
+	if v.claimsReadable() && without > with {
+		s.T.Fatalf("%s: the verdict missed %d objects\n%s", what, without-with, s.Describe())
+	}
+	// A chunk that was being healed when healing was paused can arrive after the verdict, which must then change.
+	if v.claimsUnreadable() && without == 0 && ask().claimsUnreadable() {
+		s.T.Fatalf("%s: the verdict says unreadable, but everything can be read\n%s", what, s.Describe())
+	}
+}
+
+func (s *site) tryStop(i int) {
+	var got admin.StopVerdict
+	ask := func() verdict {
+		s.Await("a verdict", func() (err error) {
+			got, err = s.admin().JudgeStop(s.T.Context(), []layout.NodeID{s.describe(i).ID})
+			return err
+		})
+		return verdict{strings.Join(got.Problems, "; "), got.Margin}
+	}
+	acceptsUploads := s.upload(1) == 1
+	s.try(fmt.Sprint("stop node", i), ask, func() (with, without int) {
+		with = s.unreadable()
+		if got.Voters < got.Majority { // nothing could be read without a quorum, so only the drives go
+			for _, d := range s.drives {
+				if d.node == i && !s.pulled.covers(d.dir) {
+					s.pull(d)
+					defer s.putBack(d)
+				}
+			}
+			return with, s.unreadable()
+		}
+		s.Must(s.Stop(i))
+		s.settle()
+		without = s.unreadable()
+		if acceptsUploads && len(got.Problems) == 0 && s.upload(1) == 0 {
+			s.T.Errorf("node %d was safe to stop, but an upload fails without it\n%s", i, s.Describe())
+		}
+		s.Must(s.Start(i))
+		s.settle()
+		return with, without
+	})
+}
+
+func (s *site) tryGivingUp(d drive) {
+	ask := func() verdict {
+		plan := s.decide(d, "dead", true)
+		return verdict{plan.Problem, plan.Margin}
+	}
+	s.try("give up "+d.dir, ask, func() (with, without int) {
+		if s.pulled.covers(d.dir) {
+			without = s.unreadable()
+			s.putBack(d)
+			defer s.pull(d)
+			return s.unreadable(), without
+		}
+		with = s.unreadable()
+		s.pull(d)
+		defer s.putBack(d)
+		return with, s.unreadable()
+	})
+}
