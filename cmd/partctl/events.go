@@ -23,8 +23,8 @@ func newEvents(e *env) *cobra.Command {
 		Long: `List recent events, oldest first: changes made by operators, drive failures,
 data moves, healing, and health findings. The registry keeps the last 1,000.
 
-On a terminal, each event is a sentence. Piped output is a table with the kind,
-the IDs and the recorded reason.
+On a terminal, each event is a sentence. With --wide or in a pipe, the output is
+a table with the kind, the IDs and the recorded reason.
 
 Times are in UTC. A time marked with ~ is an estimate, because the event was
 recorded before the cluster reached version 7.`,
@@ -103,10 +103,10 @@ func printSentences(w io.Writer, events []admin.Event) {
 }
 
 func (e *env) printEvents(ctx context.Context, c *admin.Client, l admin.EventList) error {
-	if e.screen() != nil {
+	if w := e.tableOut(); isNarrow(w) && e.output != formJSON {
 		list, _ := c.AllNodes(ctx) // without them, drives are shown by ID
 		admin.DescribeEvents(l.Events, list.Nodes)
-		printSentences(e.out, l.Events)
+		printSentences(w, l.Events)
 		return nil
 	}
 	return e.print(l, func(w io.Writer) {

@@ -50,7 +50,7 @@ func printOverview(w io.Writer, o admin.Overview) {
 	t.AppendRow(row("space", fmt.Sprintf("%s of %s free", size(o.Space.FreeBytes), size(o.Space.CapacityBytes))))
 	t.AppendRow(row("forecast", o.Space.Forecast()))
 	if o.Status.Usable != nil {
-		t.AppendRow(row("usable", usableSpace(o.Status.Usable)))
+		t.AppendRow(row("usable", usableSpace(o.Status)))
 	}
 	if limits := o.Status.CanRebuild(); limits != "" {
 		t.AppendRow(row("can rebuild", limits))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -28,12 +27,8 @@ func currentWork(ctx context.Context, c *admin.Client) string {
 // rebuildLines says how far each receiving drive is. It leaves out the time, which is that of all drives together.
 func rebuildLines(drives []admin.Rebuild) (lines []string) {
 	for _, d := range drives {
-		name := d.Store.String()
-		if d.Dir != "" {
-			name = d.Node.Name + ":" + d.Dir
-		}
 		d.SecondsLeft = 0
-		lines = append(lines, "  to "+terminal.Word(name)+": "+d.Progress())
+		lines = append(lines, "  to "+driveName(d.Node.Name, d.Dir, d.Store)+": "+d.Progress())
 	}
 	return lines
 }

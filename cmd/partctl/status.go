@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
@@ -59,7 +58,10 @@ func printStatus(w io.Writer, s admin.Status) {
 	}
 	printField(w, "fault tolerance", s.FaultTolerance())
 	if s.Usable != nil {
-		printField(w, "usable", usableSpace(s.Usable))
+		printField(w, "usable", usableSpace(s))
+	}
+	if s.Freeing.Bytes > 0 {
+		printField(w, "", s.Freeing.String())
 	}
 	printField(w, "can rebuild", s.CanRebuild())
 	printActivity(w, s)
@@ -143,20 +145,24 @@ func printField(w io.Writer, label string, lines ...string) {
 	}
 }
 
-// printWrapped prints a prefix and a line, which continues with a deeper indent where it exceeds screenWidth.
+// printWrapped prints a prefix and a line. On a terminal, a long line continues with a deeper indent.
 func printWrapped(w io.Writer, prefix, line string) {
-	const screenWidth, hanging = 100, 2
 	words := strings.TrimLeft(line, " ")
 	prefix += line[:len(line)-len(words)]
-	indent := len(prefix) + hanging
-	for part := range strings.SplitSeq(text.WrapSoft(terminal.Line(words), screenWidth-indent), "\n") {
-		fmt.Fprintln(w, prefix+strings.TrimRight(part, " "))
-		prefix = strings.Repeat(" ", indent)
+	words = terminal.Line(words)
+	if isNarrow(w) {
+		indent := strings.Repeat(" ", len(prefix)) + columnGap
+		words = strings.ReplaceAll(wrapCell(words, tableWidth-len(indent)), "\n", "\n"+indent)
 	}
+	fmt.Fprintln(w, prefix+words)
 }
 
-func usableSpace(u *admin.Usable) string {
-	return fmt.Sprintf("%s of %s free for objects", size(u.FreeBytes), size(u.CapacityBytes))
+func usableSpace(s admin.Status) string {
+	text := fmt.Sprintf("%s of %s free for objects", size(s.Usable.FreeBytes), size(s.Usable.CapacityBytes))
+	if s.Leader == nil || len(s.Lost)+len(s.Fenced) > 0 {
+		text += ", on the drives that work now"
+	}
+	return text
 }
 
 func digest(d *admin.Digest) string {

@@ -117,6 +117,7 @@ func (e *env) wait(ctx context.Context, state string, timeout time.Duration, wor
 		}
 		if e.output != formJSON && !slices.Equal(waits, last) {
 			fmt.Fprintln(e.err, "Waiting for:", strings.Join(waits, "; "))
+			lastWork, workShown = "", time.Time{}
 		}
 		last = waits
 		if e.output != formJSON && err == nil && time.Since(workShown) >= workPoll {

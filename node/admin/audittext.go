@@ -61,6 +61,8 @@ func (c *recordedChange) sentence(names eventNames) string {
 			details = append(details, "safety checks overridden")
 		case p.value == "true":
 			details = append(details, name)
+		case p.name == "bytes_per_second":
+			details = append(details, names.readable(p.value+" bytes per second"))
 		case p.name == "store":
 			details = append(details, "drive "+names.of(p.value))
 		default:
@@ -83,6 +85,8 @@ func (c *recordedChange) action(names eventNames) string {
 		return "Marked drive " + names.of(c.take("store")) + " " + c.take("duty")
 	case "replace drive":
 		return "Replaced drive " + names.of(c.take("store")) + " with a new drive at " + c.take("path")
+	case "remove drive":
+		return "Started to remove drive " + names.of(c.take("store"))
 	case "add drive":
 		return "Added drive " + names.of(c.take("node")) + ":" + c.take("path")
 	case "change healing":

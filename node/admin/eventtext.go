@@ -111,14 +111,15 @@ func (n eventNames) driveSentence(e Event, drive string) string {
 	head, rest, hasRest := strings.Cut(reason, ": ")
 	switch {
 	case e.Kind == metadata.EventDuty:
-		rest = strings.Replace(rest, "replaced by drive "+drive, "replaced by a new drive at "+drive, 1)
+		rest = strings.Replace(rest, "replaced by drive "+drive, "replaced by a new drive at the same path", 1)
 		return "Drive " + drive + " was marked " + head + when(rest != "", ": "+rest)
 	case e.Kind == metadata.EventStoreMissing:
 		_, why, _ := strings.Cut(e.Reason, ": ")
-		return "Drive " + drive + " went offline: " + why
+		return "Drive " + drive + when(!strings.HasPrefix(why, "is "), " went offline:") + " " + why
 	case e.Kind == metadata.EventStoreFenced:
 		return "Drive " + drive + " was fenced, and takes no writes: " + e.Reason
 	case e.Kind == metadata.EventSlotsMove && hasRest:
+		rest = strings.Replace(rest, " "+drive+" (", " the new drive at that path (", 1)
 		return "Started to move data off " + drive + " (" + head + "): " + rest
 	case e.Kind == metadata.EventSlotsWait:
 		return "Data cannot move off " + drive + " (" + head + "): " + rest

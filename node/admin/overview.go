@@ -198,7 +198,7 @@ func (n Node) brief(finding string) NodeBrief {
 	trouble := cmp.Or(
 		when(n.AppliedIndex == nil, "not responding"),
 		finding,
-		when(len(n.Refused) > 0 || has(func(s Store) bool { return s.State == StoreDown && !s.Retired() }), ReasonStoreDown),
+		when(len(n.Refused) > 0 || has(func(s Store) bool { return s.State == StoreDown && s.Duty != "dead" && !s.Retired() }), ReasonStoreDown),
 		when(has(func(s Store) bool { return s.Full }), ReasonDrivesFull),
 	)
 	b := NodeBrief{Name: n.Name, State: "up", Leads: n.Role == RoleLeader}

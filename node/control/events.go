@@ -77,6 +77,11 @@ func (c *Controller) announceDeparture(t metadata.Topology, store layout.StoreID
 // announceWaiting returns an announcement for a drive whose slots must move but cannot, because no other drive is
 // eligible or has enough free space. It returns nil if all such drives have already been announced.
 func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announcement {
+	for _, taker := range s.fleet.Takers { // a drive that was just added takes the slots as soon as gossip shows it
+		if r, refuses := c.unwritable[taker.Store]; refuses && !r.full && c.since(r.since) < askInterval {
+			return nil
+		}
+	}
 	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
 	for _, w := range s.Waiting {
 		count[w.From]++

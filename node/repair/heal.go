@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"sync/atomic"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -159,7 +160,9 @@ type beginFunc func(label []byte) (erasure.BlockWriter, error)
 // bytes count against the bandwidth limit for each byte written.
 func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc, moved int64, fill func(beginFunc) error) error {
 	var w chunkstore.Writer
+	counted := countingWriter{total: &h.received}
 	defer func() {
+		h.received.Add(-counted.uncommitted)
 		if w != nil {
 			w.Abort() // has no effect after Commit
 		}
@@ -170,7 +173,8 @@ func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, sta
 			return nil, err
 		}
 		w = begun
-		return t.paced(ctx, w, moved), nil
+		counted.next = t.paced(ctx, w, moved)
+		return &counted, nil
 	})
 	if err != nil {
 		return err
@@ -178,7 +182,24 @@ func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, sta
 	if err := w.Commit(); err != nil {
 		return err
 	}
+	counted.uncommitted = 0
 	h.written.Add(l.Scheme.ChunkSize(l.Size))
+	return nil
+}
+
+// countingWriter adds the blocks of one chunk to a total as they are written.
+type countingWriter struct {
+	next        erasure.BlockWriter
+	total       *atomic.Int64
+	uncommitted int64
+}
+
+func (w *countingWriter) WriteBlock(block []byte) error {
+	if err := w.next.WriteBlock(block); err != nil {
+		return err
+	}
+	w.uncommitted += int64(len(block))
+	w.total.Add(int64(len(block)))
 	return nil
 }
 

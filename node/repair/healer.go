@@ -133,6 +133,7 @@ type Healer struct {
 
 	restoring stopwatch
 	written   atomic.Int64 // bytes of the chunks that were rebuilt or copied
+	received  atomic.Int64 // the same, plus the blocks of the chunks in progress
 	healing   atomic.Int32 // positive while a pass is healing chunks
 	turns     atomic.Int32 // turns in progress; see concurrency.go
 	readBack  readBack
@@ -184,6 +185,9 @@ func (h *Healer) Last() (last, sum Healed) {
 
 // Written returns the bytes of all chunks that were rebuilt or copied.
 func (h *Healer) Written() int64 { return h.written.Load() }
+
+// Received is Written plus what has arrived of the chunks in progress. It falls if such a chunk fails.
+func (h *Healer) Received() int64 { return h.received.Load() }
 
 // Run performs healing passes, and heals skipped chunks, until ctx is done.
 func (h *Healer) Run(ctx context.Context) error {

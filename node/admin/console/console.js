@@ -223,7 +223,7 @@ function show(overview) {
   say(...verdict(status), summary);
   fill('tolerance', overview.fault_tolerance && `Fault tolerance: ${overview.fault_tolerance}`);
   const {traffic} = status;
-  fill('traffic', traffic && `Traffic: ${number(traffic.requests)} requests/s, ${size(traffic.bytes_in)}/s in, ${size(traffic.bytes_out)}/s out`);
+  fill('traffic', traffic && `Traffic now: ${number(traffic.requests)} requests/s, ${size(traffic.bytes_in)}/s in, ${size(traffic.bytes_out)}/s out`);
   fill('findings', status.causes && el('ul', status.causes.map((one, i) => cause(one, time, i === 0))));
   for (const [id, card] of Object.entries({parts, space, work, nodes, answers, events})) fill(id, card(overview));
   fill('endpoint', overview.s3_url && ['S3 endpoint: ', el('code', overview.s3_url)]);

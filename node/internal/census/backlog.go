@@ -69,16 +69,20 @@ type backlogCounter struct {
 	at      time.Time // when `last` was computed, or when Counter.Run last confirmed that it is still valid
 	written int64     // total bytes that healing had written on this node when `last` was computed
 
-	scan        backlogScan              // for the census in progress
-	scanWritten map[layout.StoreID]int64 // what each healer had written when that census began
+	scan        backlogScan                    // for the census in progress
+	scanWritten map[layout.StoreID]healerBytes // what each healer had written when that census began
 }
+
+// healerBytes are the totals of one healer. They differ by the chunks in progress, which a census finds missing.
+type healerBytes struct{ committed, received int64 }
 
 func (c *backlogCounter) begin() {
 	c.scan = backlogScan{view: c.cfg.View.Current(), own: map[layout.StoreID]chunkIndex{}, leaving: map[layout.StoreID]bool{}}
-	c.scanWritten = map[layout.StoreID]int64{}
+	c.scanWritten = map[layout.StoreID]healerBytes{}
 	for _, s := range c.cfg.Drives.List() {
 		c.scan.own[s.ID()] = s
-		c.scanWritten[s.ID()] = s.Workers().Healer.Written()
+		healer := s.Workers().Healer
+		c.scanWritten[s.ID()] = healerBytes{committed: healer.Written(), received: healer.Received()}
 	}
 	topology, _ := c.cfg.Registry.LocalTopology()
 	for _, drive := range topology.Duties {
@@ -173,13 +177,14 @@ func (s *backlogScan) missing(l layout.Layout) (drives []layout.StoreID) {
 func (c *backlogCounter) end(b backlog) backlog {
 	var written int64
 	for id, total := range c.scanWritten {
-		written += total
-		b.drives[id] = c.last.drives[id].next(b.drives[id].left, total, b.heal.Left > 0)
+		written += total.received
+		left := max(b.drives[id].left-(total.received-total.committed), 0)
+		b.drives[id] = c.last.drives[id].next(left, total.received, b.heal.Left > 0)
 	}
 	b.newestMove = newestMove(c.scan.view.Groups)
 	seconds := time.Since(c.at).Seconds()
 	if !c.at.IsZero() && (b.heal.Left+b.queued > 0 || admin.CountGroups(c.scan.view).Moving > 0) {
-		b.heal.advance(c.last.heal, written-c.written, seconds)
+		b.heal.advance(c.last.heal, max(written-c.written, 0), seconds)
 	}
 	if !c.at.IsZero() && b.scheme.Left > 0 {
 		b.scheme.advance(c.last.scheme, max(0, c.last.scheme.Left-b.scheme.Left), seconds)

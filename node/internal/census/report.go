@@ -39,13 +39,13 @@ func (ct *Counter) Report() *Report {
 	b := c.backlog
 	r := &Report{NewestMove: b.newestMove, Rate: b.heal.Rate, Narrow: b.narrow, Scheme: b.scheme}
 	for _, s := range ct.cfg.Drives.List() {
-		healer := s.Workers().Healer
 		counted := b.drives[s.ID()]
-		since := counted.receivedSince(healer.Written())
-		pass, _ := healer.Last()
 		if counted.active.IsZero() { // the drive was opened after the census
 			continue
 		}
+		healer := s.Workers().Healer
+		since := counted.receivedSince(healer.Received())
+		pass, _ := healer.Last()
 		r.Drives = append(r.Drives, DriveReport{
 			Store:   s.ID(),
 			Done:    counted.done + since,

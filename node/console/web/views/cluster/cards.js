@@ -30,8 +30,6 @@ export function headline({stored, status, space, nodes}) {
     stored ? stat('Data stored', size(stored.bytes + stored.noncurrent_bytes), el('p.hint', 'Before redundancy')) : unknown('Data stored'),
     stat('Usable capacity', size(usable.capacity_bytes), el('p.hint', `${size(usable.free_bytes)} free`)),
     stat('Nodes up', `${up(active)} of ${number(active.length)}`, el('p.hint', `${up(drives)} of ${count(drives.length, 'drive')} up`)),
-    status.traffic && stat('Requests', `${number(status.traffic.requests)}/s`,
-      el('p.hint', `${size(status.traffic.bytes_in)}/s in, ${size(status.traffic.bytes_out)}/s out`)),
     status.queue && stat('Queued requests', number(status.queue.waiting), el('p.hint', queueNote(status.queue))),
   ];
 }
@@ -56,7 +54,7 @@ export function capacity({space, status, stored, forecast, can_rebuild: canRebui
 }
 
 export const job = ({kind, what, done, left, paused, stalled}, progress) => el('div',
-  pair(el('strong', capital(what)), progress[kind]),
+  pair(el('strong', capital(what)), progress?.[kind]),
   meter(capital(what), done / (done + left) || 0, paused || stalled ? 'warn' : 'info'));
 
 export const work = overview => [
@@ -64,7 +62,7 @@ export const work = overview => [
   overview.work.map(one => job(one, overview.progress)),
 ];
 
-const event = ({time, age_seconds: age, text}) => el('li',
+const event = ({time, age_seconds: age, reason, text = reason}) => el('li',
   el('time.muted', {datetime: time, title: dateTime(time)}, `${duration(age)} ago`), ' ',
   el('p', shorten(text)));
 

@@ -33,6 +33,9 @@ function cause({summary, severity, since, detail, code, effects = [], risk, step
     el('p.hint', risk && `Impact: ${risk}. `, code && ['Code ', el('code', code), '. '], lasting));
 }
 
+// Behind a load balancer, a node of an earlier release may respond. It reports only findings.
+const asCause = reason => ({...reason, summary: reason.message, steps: [{text: reason.do, commands: reason.commands}]});
+
 export function healthCard() {
   const summary = el('div.verdict', {role: 'status'}), findings = el('div.findings'), jobs = el('div.stack.jobs');
   const element = el('section.card.flush', {'aria-label': 'Health'}, summary, findings, jobs);
@@ -45,7 +48,7 @@ export function healthCard() {
     patch(jobs, work.filter(({kind}) => kind !== 'scrub').map(one => job(one, progress)));
 
     // patch keeps the old copy buttons, so it is safe only while the commands are the same.
-    const causes = status.causes ?? [];
+    const causes = status.causes ?? status.reasons.map(asCause);
     const advice = JSON.stringify(causes.map(({code, steps, last_resort: last}) => [code, steps?.map(commands), commands(last)]));
     const list = causes.map(one => cause(one, time));
     if (advice === shownAdvice) return patch(findings, list);

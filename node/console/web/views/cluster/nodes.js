@@ -15,7 +15,7 @@ const driveTones = {down: 'bad', fenced: 'bad', full: 'warn', draining: 'info', 
 
 const rank = node => Object.keys(nodeTones).indexOf(node.state);
 const byName = new Intl.Collator('en', {numeric: true}).compare;
-const words = code => capital(code.replaceAll('_', ' '));
+const words = code => capital(code.replace(/^store_/, 'drive_').replaceAll('_', ' '));
 
 function drive(d) {
   const known = d.state !== 'down' && d.free_bytes >= 0;
@@ -32,7 +32,8 @@ function drives({drives: all}) {
     const n = all.filter(d => d.state === state).length;
     return n > 0 && [' ', badge(`${n} ${state}`, tone)];
   });
-  const separate = all.filter((d, i) => !d.space || all.findIndex(other => other.space === d.space) === i);
+  const alive = all.filter(d => d.state !== 'dead');
+  const separate = alive.filter((d, i) => !d.space || alive.findIndex(other => other.space === d.space) === i);
   const total = size(separate.reduce((sum, d) => sum + d.capacity_bytes, 0));
   return el('details', el('summary', `${count(all.length, 'drive')}, ${total}`, problems), all.map(drive));
 }
