@@ -1,14 +1,23 @@
 package main
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/node/admin"
 )
 
-func rebuildingCluster() *fakeCluster {
-	c := newFakeCluster()
+type clusterWithStatus struct {
+	*fakeCluster
+	status admin.Status
+}
+
+func (c *clusterWithStatus) Status(context.Context) (admin.Status, error) { return c.status, nil }
+
+func rebuildingCluster(t *testing.T) *clusterWithStatus {
+	c := &clusterWithStatus{fakeCluster: newFakeCluster()}
+	c.status, _ = c.fakeCluster.Status(t.Context())
 	c.status.Groups.Moving = 3
 	c.status.Traffic = &admin.Traffic{Load: admin.Load{Requests: 12, BytesIn: 1 << 20}, Nodes: c.status.Nodes.Up}
 	c.status.Work = []admin.Work{{Kind: "move", What: "rebuilding", Unit: "bytes", Done: 2 << 40, Left: 3 << 40, SecondsLeft: new(3 * 3600.0)}}
@@ -18,7 +27,7 @@ func rebuildingCluster() *fakeCluster {
 
 func TestCommandsShowWhatIsLeft(t *testing.T) {
 	for _, command := range []string{"status", "repair status", "wait --for clean --timeout 0"} {
-		_, out, errs := partctl(t, rebuildingCluster(), strings.Fields(command)...)
+		_, out, errs := partctl(t, rebuildingCluster(t), strings.Fields(command)...)
 		if all := out + errs; !strings.Contains(all, "rebuilding: 40 %, 3.0 TiB and 3 hours left") || strings.Contains(all, "\x1b") {
 			t.Errorf("%s:\n%s", command, all)
 		}
@@ -26,7 +35,7 @@ func TestCommandsShowWhatIsLeft(t *testing.T) {
 }
 
 func TestStatusFitsTheScreen(t *testing.T) {
-	c := rebuildingCluster()
+	c := rebuildingCluster(t)
 	c.status.Version = strings.Repeat("a long version ", 20)
 	c.status.Assess()
 	var screen strings.Builder
