@@ -19,6 +19,8 @@ const (
 	maxWaste, spareSlots = 1.25, 2
 	// capacityError is how far the free space in status may be off, as a share of what fits in all.
 	capacityError = 0.10
+	// usableShare is how much of the capacity must be in use when uploads are refused.
+	usableShare = 0.90
 	// timeError is how far the remaining time in status may be off.
 	timeError = 0.25
 	// The planner is greedy, and the forecast does not follow it move by move. On irregular fleets they
@@ -240,6 +242,18 @@ func (c *cluster) finishAsForecast(ctx context.Context) {
 func (c *cluster) checkCapacity(forecast, fitted float64) {
 	if math.Abs(forecast-fitted) > capacityError*max(fitted, c.stored/4) {
 		c.problem("status said that %.3g bytes fit, and %.3g did", forecast, fitted)
+	}
+}
+
+// checkFull checks that a cluster that refuses uploads has used the space that it could use if it were empty. It
+// compares bytes on drives, because the model never re-encodes the parts that an outage left with a narrower scheme.
+func (c *cluster) checkFull() {
+	used, usable := 0.0, float64(c.forecast().Capacity().Raw)
+	for _, d := range c.drives {
+		used += d.used
+	}
+	if used < usableShare*usable {
+		c.problem("the cluster is full with %.3g of %.3g bytes in use", used, usable)
 	}
 }
 

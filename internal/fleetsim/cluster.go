@@ -64,8 +64,8 @@ type cluster struct {
 
 	slots    [][]slot // by group
 	strays   []stray
-	attempts []layout.AttemptID // see sampleAttempts
-	stored   float64            // bytes of objects
+	attempts []sampleAttempt // see sampleAttempts
+	stored   float64         // bytes of objects
 
 	books
 }

@@ -86,9 +86,14 @@ func (c *cluster) destroy(d *drive) {
 	c.changed()
 }
 
+type sampleAttempt struct {
+	id    layout.AttemptID
+	start layout.GroupID
+}
+
 // sampleAttempts returns one attempt for each group that accepts parts, with which Place begins its
 // search at that group. Together they stand for all uploads.
-func (c *cluster) sampleAttempts() []layout.AttemptID {
+func (c *cluster) sampleAttempts() []sampleAttempt {
 	if c.attempts != nil {
 		return c.attempts
 	}
@@ -109,7 +114,7 @@ func (c *cluster) sampleAttempts() []layout.AttemptID {
 			break
 		} else if missing[p.Group.ID] {
 			delete(missing, p.Group.ID)
-			c.attempts = append(c.attempts, attempt)
+			c.attempts = append(c.attempts, sampleAttempt{id: attempt, start: p.Group.ID})
 		}
 	}
 	return c.attempts
@@ -118,6 +123,9 @@ func (c *cluster) sampleAttempts() []layout.AttemptID {
 // narrowSample bounds the uploads that are placed at a time if no group is whole, because Place then
 // looks at all groups for each.
 const narrowSample = 256
+
+// steeringStep is how much of a drive uploads fill before the nodes count the parts again.
+const steeringStep = 0.05
 
 // upload stores objects until so many bytes are stored or uploads are refused. It takes no time.
 func (c *cluster) upload(bytes float64) (stored float64) {
@@ -134,6 +142,7 @@ func (c *cluster) upload(bytes float64) (stored float64) {
 		amount := bytes - stored
 		for d, rate := range rates { // the uploads in flight when a drive fills up go a little further
 			amount = min(amount, (c.clientSpace(d)+float64(layout.HealReserve(d.capacity))/4)/rate)
+			amount = min(amount, steeringStep*float64(d.capacity)/rate)
 		}
 		for _, w := range perByte {
 			d, s := c.holder(w.slot), c.slot(w.slot)
@@ -155,19 +164,36 @@ type write struct {
 // place returns what one byte of uploads writes to each slot, or nothing if they are refused.
 func (c *cluster) place(view *layout.View) (writes []write) {
 	attempts := c.sampleAttempts()
+	steering, total := c.steering(), 0.0
 	for i := 0; i < len(attempts); i++ {
-		p, err := layout.Place(view, attempts[i], -1)
+		p, err := layout.Place(view, attempts[i].id, -1)
 		if err != nil {
 			return nil
 		}
 		if i == 0 && p.Scheme != p.Group.Scheme {
 			attempts = attempts[:min(len(attempts), narrowSample)]
 		}
+		weight := steering.Weight(attempts[i].start)
+		total += weight
 		for _, slot := range p.Slots {
-			writes = append(writes, write{slotID{p.Group.ID, slot}, 1 / float64(len(attempts)*int(p.Scheme.Data))})
+			writes = append(writes, write{slotID{p.Group.ID, slot}, weight / float64(p.Scheme.Data)})
 		}
 	}
+	for i := range writes {
+		writes[i].bytes /= total
+	}
 	return writes
+}
+
+func (c *cluster) steering() layout.Steering {
+	f := c.fleet()
+	var in []layout.Candidate
+	for _, d := range c.drives {
+		if _, departs := f.Departures[d.id]; !departs {
+			in = append(in, f.Places[d.id])
+		}
+	}
+	return layout.Steer(c.topology().Groups, f.Bytes, in)
 }
 
 // remove deletes a share of all objects. No drive may be offline.

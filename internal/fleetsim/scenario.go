@@ -134,6 +134,7 @@ func (c *cluster) fillUp(ctx context.Context) {
 	free, stored := float64(forecast.Remaining().Payload), 0.0
 	for c.err == nil {
 		more := c.upload(math.Inf(1))
+		c.now = c.now.Add(askDelay) // no cluster fills up between two of the leader's questions
 		c.changed()
 		c.runFor(ctx, forever)
 		if stored += more; more == 0 {
@@ -141,6 +142,7 @@ func (c *cluster) fillUp(ctx context.Context) {
 		}
 	}
 	c.checkCapacity(free, stored)
+	c.checkFull()
 	c.restart()
 }
 

@@ -113,11 +113,14 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 // startAt chooses where chooseGroup starts its search. It rehashes seed until the seed, modulo the number of
 // groups, is the index of a group that accepts new parts, and returns that seed. It gives up after 64 tries.
 // Without rehashing, all searches that start in a run of consecutive old groups (Group.Old) would choose the first
-// group after that run, which would then get too many parts.
+// group after that run, which would then get too many parts. It also rehashes if v.Steering rejects the group.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
+	if len(v.Groups) == 0 {
+		return seed
+	}
 	for range tries {
-		if len(v.Groups) == 0 || !v.Groups[seed%uint64(len(v.Groups))].Old {
+		if g := GroupID(seed % uint64(len(v.Groups))); !v.Groups[g].Old && v.Steering.accepts(g, seed) {
 			break
 		}
 		seed = mix(seed)

@@ -33,6 +33,8 @@ type Plan struct {
 	bytes       SlotBytes      // size of each slot; nil if free space is ignored
 	available   []int64        // bytes available for further slots, indexed by spaceAt[taker]; nil if free space is ignored
 	spaceAt     []int32        // by taker: the lowest-numbered taker on the same file system, which may be the taker itself
+	stored      []int64        // total size of the slots, indexed like available; see evenfill.go
+	fillLimit   float64        // the fill above which slots move off a taker
 	firstSlot   []RegistryTime // by taker: the earliest time at which one of its slots was assigned to it; nil until needed
 	groups      [][]int32      // by taker: the IDs of the groups in which it holds a slot, unordered; nil until initBalance
 	byLoad      ranking        // takers by ascending load; built by bestTaker
@@ -87,6 +89,7 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 	}
 	if p.bytes != nil {
 		p.countAvailable()
+		p.countStored()
 	}
 	return p
 }
@@ -140,6 +143,10 @@ func (p *Plan) Apply(c Change) {
 	}
 	p.hold(from, -1)
 	p.hold(to, 1)
+	if p.bytes != nil {
+		p.addStored(from, -p.bytes[g.ID][c.Slot])
+		p.addStored(to, p.bytes[g.ID][c.Slot])
+	}
 	if p.groups == nil {
 		return
 	}
@@ -520,7 +527,7 @@ func (p *Plan) mayBalance(g *Group, slot uint8, to int32) bool {
 		// the group on its node, so that the number of those nodes does not grow.
 		return false
 	}
-	if slices.Contains(p.slots[g.ID], to) || !p.fits(g.ID, slot, to) || !p.mayImprove(*g) {
+	if slices.Contains(p.slots[g.ID], to) || !p.fits(g.ID, slot, to) || p.overfills(g.ID, slot, to) || !p.mayImprove(*g) {
 		return false
 	}
 	if p.crowds(g.ID, int(slot), from, to) {

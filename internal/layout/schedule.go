@@ -54,8 +54,12 @@ func (p *Plan) Schedule(rebalance bool) Schedule {
 			p.addSpreadSteps(g.ID, rebalance)
 		}
 	}
+	relieves := rebalance && p.mayRelieve()
 	for rebalance {
 		c, ok := p.Balance()
+		if !ok && relieves {
+			c, ok = p.relieve()
+		}
 		if !ok {
 			break
 		}
@@ -71,7 +75,7 @@ func (p *Plan) addSpreadSteps(id GroupID, rebalance bool) {
 	changes, needed := p.spreadChanges(id)
 	for i, c := range changes {
 		from, to := p.slots[id][c.Slot], p.index[c.To]
-		if i >= needed && (!rebalance || int(from) >= len(p.takers) || p.removalGain(from) <= p.additionCost(to)) {
+		if i >= needed && (!rebalance || int(from) >= len(p.takers) || p.removalGain(from) <= p.additionCost(to) || p.overfills(id, c.Slot, to)) {
 			return
 		}
 		c.Group = p.Groups[id]

@@ -29,6 +29,8 @@ type View struct {
 	Stores map[StoreID]StoreState
 	Groups []Group // indexed by group ID
 
+	Steering Steering // which groups new parts prefer
+
 	Topology uint64 // the version of the registry data (nodes, drives and groups) that the view was built from
 
 	// CopyLimit is the size, in bytes, of the largest new part that is stored as full copies instead of being

@@ -52,16 +52,17 @@ func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint6
 	if len(s.Steps) > 0 && len(s.Waiting) == 0 {
 		return false
 	}
+	spaceMatters := s.bytes != nil || c.cfg.Rebalance && f.Uneven()
 	spaceChanged := s.arrivals != len(c.arrivals) || !slices.Equal(s.fleet.Takers, f.Takers)
-	return len(s.Steps) == 0 && s.topology != version || s.bytes != nil && spaceChanged && c.since(s.keepUntil) >= 0
+	return len(s.Steps) == 0 && s.topology != version || spaceMatters && spaceChanged && c.since(s.keepUntil) >= 0
 }
 
 // plan computes a new schedule. It fetches the sizes of the slots, which can be expensive, only if some slot needs
-// to move.
+// to move, or the drives are unevenly filled.
 func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) error {
 	began := c.cfg.Now()
 	s := &schedule{Schedule: f.Plan(t.Groups).Schedule(c.cfg.Rebalance), fleet: f, groups: len(t.Groups), scheme: t.Scheme(), topology: version, arrivals: len(c.arrivals)}
-	if len(s.Steps)+len(s.Waiting) > 0 {
+	if len(s.Steps)+len(s.Waiting) > 0 || c.cfg.Rebalance && f.Uneven() {
 		if err := c.measure(ctx, t, &f); err != nil {
 			return err
 		}

@@ -150,6 +150,7 @@ func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 	}
 	c.began, c.basis, c.backlog = began, basis, backlog.end(c.backlog)
 	ct.last.Store(&c)
+	ct.cfg.View.Steer(c.tallies)
 	return nil
 }
 

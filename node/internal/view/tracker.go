@@ -50,11 +50,12 @@ type Tracker struct {
 	AvoidReads *object.Avoidance // drives that reads avoid because a read failed or was slow
 	Holders    *holders.Lookup   // finds the drives that hold a part's chunks, using the current View
 
-	cfg     Config
-	mu      sync.Mutex                       // serializes Refresh, so that an older View never replaces a newer one
-	reports map[layout.NodeID]receivedReport // guarded by mu
-	view    atomic.Pointer[layout.View]
-	stale   chan struct{}
+	cfg      Config
+	mu       sync.Mutex                       // serializes Refresh, so that an older View never replaces a newer one
+	reports  map[layout.NodeID]receivedReport // guarded by mu
+	steering layout.Steering                  // guarded by mu
+	view     atomic.Pointer[layout.View]
+	stale    chan struct{}
 }
 
 // NewTracker returns a Tracker with its first View.
@@ -109,6 +110,7 @@ func (tr *Tracker) Refresh() uint64 {
 		Nodes:  make(map[layout.NodeID]layout.NodeState, len(topology.Members)),
 		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
+		Steering: tr.steering,
 	}
 	// CopyLimit is the size up to which a part is stored as full copies instead of being erasure-coded. The
 	// setting SmallPartLimit can lower it from its default, layout.SmallPartSize. Ignore the setting before
