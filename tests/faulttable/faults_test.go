@@ -100,15 +100,15 @@ func dropPacketsAbove(size int) func(*site) confirmation {
 }
 
 func pullDrive(s *site) confirmation {
-	s.Must(s.disk.send("pull"))
+	s.Must(s.disk.Send("pull"))
 	offline := s.reportsDrive(func(d admin.Store) bool { return d.State != admin.StoreUp })
-	return func() error { return errors.Join(s.disk.printed("pulled"), offline()) }
+	return func() error { return errors.Join(s.disk.Printed("pulled"), offline()) }
 }
 
 func delayDrive(delay time.Duration) func(*site) confirmation {
 	return func(s *site) confirmation {
-		s.Must(s.disk.send(delay.String()))
-		return func() error { return s.disk.printed("delayed") }
+		s.Must(s.disk.Send(delay.String()))
+		return func() error { return s.disk.Printed("delayed") }
 	}
 }
 

@@ -29,8 +29,8 @@ type site struct {
 	cell     cell
 	network  *lan.Network
 	victimID layout.NodeID
-	driveDir string // of the faulty drive, if there is one
-	disk     *disk  // nil unless the fault needs a block device
+	driveDir string            // of the faulty drive, if there is one
+	disk     *testprocess.Disk // nil unless the fault needs a block device
 }
 
 func must(t testing.TB, err error) {
@@ -76,7 +76,7 @@ func (s *site) mountDrives(t *testing.T, cfg testprocess.Config) {
 	for node := 1; node <= cfg.Nodes; node++ {
 		for _, dir := range cfg.DriveDirs(node) {
 			if dir == s.driveDir && s.cell.fault.needsDisk {
-				s.disk = mountDisk(t, dir)
+				s.disk = testprocess.MountDisk(t, dir)
 			} else {
 				mountMemory(t, dir)
 			}
@@ -93,7 +93,7 @@ func mountMemory(t *testing.T, dir string) {
 func (s *site) killNodes() {
 	for node := s.Nodes(); node >= 1; node-- {
 		if node == victim && s.disk != nil {
-			s.disk.commands.Close() // a process cannot exit while it waits for a hung drive
+			s.disk.Release() // a process cannot exit while it waits for a hung drive
 		}
 		if s.Running(node) {
 			s.Must(s.Kill(node))
