@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,14 +17,15 @@ func newHealth(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Show what is wrong with the cluster and how to fix it",
-		Long: `Show the health of the cluster (ok, degraded or unavailable), its fault
-tolerance, and where each offline node was last seen. Then list the findings,
-worst first, each with its severity, age, impact and the commands that fix it.
+		Long: `Show the health of the cluster (ok, degraded or unavailable) and its fault
+tolerance. Then list each cause, such as a missing drive, worst first. Under it
+are the findings that follow from it, their impact, and the steps that fix it.
+Run the command again after each step.
 The exit status is 3 unless health is ok.
 
-Destructive commands are listed last, with a warning, and only once every offline
-node and drive has been offline for out_grace (10 minutes by default). If you know
-that they are lost permanently, --if-lost lists those commands now.
+Commands that give up an offline node or a missing drive are listed only after
+out_grace (10 minutes by default), or once an empty drive is in its place. If you
+know that it is lost permanently, --if-lost lists those commands now.
 
 docs/reference/health-codes.md explains every code. For more detail, "partctl
 overview" shows space and load, "partctl status" the leader and placement groups,
@@ -41,6 +43,7 @@ and "partctl doctor" checks the machines.`,
 type health struct {
 	Health   admin.Health   `json:"health"`
 	Findings []admin.Reason `json:"findings"`
+	Causes   []admin.Cause  `json:"causes,omitempty"`
 
 	Tolerance *admin.Tolerance    `json:"fault_tolerance,omitempty"`
 	Offline   []admin.OfflineNode `json:"offline,omitempty"`
@@ -54,7 +57,7 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 	if ifLost {
 		s.AssumeLost()
 	}
-	if err := e.print(health{s.Health, s.Reasons, s.Tolerance, s.Offline}, func(w io.Writer) { printHealth(w, s) }); err != nil {
+	if err := e.print(health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline}, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}
 	if s.Health != admin.HealthOK {
@@ -65,27 +68,53 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 
 func printHealth(w io.Writer, s admin.Status) {
 	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, s.FaultTolerance())
-	for _, line := range offlineLines(s.Offline) {
+	causes := s.Diagnosis()
+	for _, line := range offlineLines(withoutCause(s.Offline, causes)) {
 		fmt.Fprintln(w, line)
 	}
-	for _, r := range s.Reasons {
-		since := ""
-		if r.Since != nil {
-			since = ", for " + age(time.Since(*r.Since))
-		}
-		fmt.Fprintf(w, "\n%s (%s%s)\n  %s\n", r.Code, r.Severity, since, r.Message)
-		if r.Risk != "" {
-			fmt.Fprintf(w, "  impact: %s\n", r.Risk)
-		}
-		if r.Do != "" {
-			fmt.Fprintf(w, "  fix: %s\n", r.Do)
-		}
-		printAdvised(w, r.Commands)
-		if last := r.LastResort; last != nil {
-			fmt.Fprintf(w, "  last resort: %s\n", last.Warning)
-			printAdvised(w, last.Commands)
+	for _, c := range causes {
+		printCause(w, c, s.Reasons)
+	}
+}
+
+// withoutCause returns the offline nodes that no cause describes, as in the response of an earlier release.
+func withoutCause(nodes []admin.OfflineNode, causes []admin.Cause) []admin.OfflineNode {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n admin.OfflineNode) bool {
+		return slices.ContainsFunc(causes, func(c admin.Cause) bool { return c.Node == n.NodeRef })
+	})
+}
+
+func printCause(w io.Writer, c admin.Cause, findings []admin.Reason) {
+	fmt.Fprintf(w, "\n%s\n", terminal.Line(c.Summary))
+	if c.Detail != "" {
+		fmt.Fprintf(w, "  %s\n", terminal.Line(c.Detail))
+	}
+	for _, r := range findings {
+		switch {
+		case r.Code == c.Code:
+			fmt.Fprintf(w, "  %s\n", findingLabel(r))
+		case slices.ContainsFunc(c.Effects, func(e admin.Effect) bool { return e.Code == r.Code }):
+			fmt.Fprintf(w, "  %s: %s\n", findingLabel(r), terminal.Line(r.Message))
 		}
 	}
+	if c.Risk != "" {
+		fmt.Fprintf(w, "  impact: %s\n", c.Risk)
+	}
+	for _, step := range c.Steps {
+		fmt.Fprintf(w, "  fix: %s\n", terminal.Line(step.Text))
+		printAdvised(w, step.Commands)
+	}
+	if last := c.LastResort; last != nil {
+		fmt.Fprintf(w, "  last resort: %s\n", last.Warning)
+		printAdvised(w, last.Commands)
+	}
+}
+
+func findingLabel(r admin.Reason) string {
+	if r.Since == nil {
+		return fmt.Sprintf("%s (%s)", r.Code, r.Severity)
+	}
+	return fmt.Sprintf("%s (%s, for %s)", r.Code, r.Severity, age(time.Since(*r.Since)))
 }
 
 func printAdvised(w io.Writer, commands [][]string) {

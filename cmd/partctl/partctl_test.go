@@ -124,6 +124,7 @@ func (f *fakeCluster) Status(context.Context) (admin.Status, error) {
 	if f.broken {
 		s.Nodes, s.Down = admin.NodeCounts{Total: 6, Up: 5, Down: 1}, []admin.NodeRef{{Name: "node3"}}
 		s.Offline = []admin.OfflineNode{{NodeRef: s.Down[0], LastAddress: "10.0.0.3:7071", LastSeen: time.Unix(1700000000, 0), Drives: []admin.StoreRef{{Dir: "/mnt/d"}}}}
+		s.Lost = []admin.LostStore{{Needed: true}}
 		s.Groups = admin.GroupCounts{Total: 60, Degraded: 60, AtRisk: 60}
 	}
 	return s, nil
@@ -348,7 +349,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"health of a sound cluster", sound, "health", 0, []string{"ok\nFault tolerance: 2 drives or 1 node."}},
 		{"health of one drive", alone, "health", 0, []string{"no_redundancy (info)", "impact: a drive failure loses", "      partctl node invite\n"}},
 		{"health of a degraded one", broken, "health", 3, []string{"degraded", "group_degraded (warning)", "down: node3", "node3 is down: last seen 2023-11-14T22:13:20Z, address 10.0.0.3:7071, drives /mnt/d", "fix: start the offline node", "partctl health --if-lost"}},
-		{"health after a permanent loss", broken, "health --if-lost", 3, []string{"partctl doctor\n  last resort: Use this only if", "partctl member replace node3"}},
+		{"health after a permanent loss", broken, "health --if-lost", 3, []string{"partctl doctor\n  last resort: Use this only if", "partctl drive replace "}},
 		{"health for programs", broken, "health -o json", 3, []string{`"findings": [`, `"code": "group_degraded"`, `"severity": "warning"`}},
 		{"wait for a sound cluster", sound, "wait", 0, []string{"The cluster is healthy."}},
 		{"wait for a degraded one", broken, "wait --timeout 10ms", 3, []string{"is not healthy after 10ms", "Waiting for: group_degraded"}},

@@ -18,10 +18,9 @@ type LastResort struct {
 // destructive are the commands that a finding may suggest only as a last resort, with their effects.
 var destructive = []struct{ command, effect string }{
 	{"partctl drive replace", "Marking a drive dead cannot be undone, and loses any data that has no other copy."},
-	{"partctl drive drain", "The drain skips the checks of redundancy and free space."},
+	{"partctl gc run --override", "Skipping the grace period fails running downloads of deleted objects."},
 	{"partctl scheme set 1+0", "Scheme 1+0 keeps one copy of each object, so a drive failure then loses data."},
 	{"partctl node decommission", "Decommissioning a node cannot be undone."},
-	{"partctl member replace", "A replaced node cannot rejoin unless you reset its membership."},
 	{"partctl member remove", "A removed node cannot rejoin unless you reset its membership."},
 	{"partctl registry recover", "Recovering the registry can lose acknowledged writes; the command shows a preview first."},
 }
@@ -36,7 +35,7 @@ func effectOf(command []string) string {
 	return ""
 }
 
-const ifLostHint = ". For the commands to use after a permanent loss, run partctl health --if-lost"
+const ifLostHint = "for the commands to use after a permanent loss, run partctl health --if-lost"
 
 // advise sets what r tells the operator to do. lost says that what is offline is not expected back.
 func (s *Status) advise(r *Reason, f finding, lost bool) {
@@ -50,10 +49,6 @@ func (s *Status) advise(r *Reason, f finding, lost bool) {
 	}
 	offline := len(s.Down)+len(s.Lost) > 0
 	waiting, withheld := offline && !lost, false
-	warning := []string{"Use this only if nothing else helps."}
-	if offline {
-		warning = []string{"Use this only if the offline node or drive will never come back."}
-	}
 	var last [][]string
 	for _, command := range f.cure(s) {
 		switch effect := effectOf(command); {
@@ -63,17 +58,38 @@ func (s *Status) advise(r *Reason, f finding, lost bool) {
 			r.Commands = append(r.Commands, command)
 		default:
 			last = append(last, command)
-			if !slices.Contains(warning, effect) {
-				warning = append(warning, effect)
-			}
 		}
 	}
 	if withheld {
-		r.Do += ifLostHint
+		r.Do += "; " + ifLostHint
 	}
-	if len(last) > 0 {
-		r.LastResort = &LastResort{Warning: strings.Join(warning, " "), Commands: last}
+	r.LastResort = s.lastResort(last)
+}
+
+// lastResort adds the warning to destructive commands. It returns nil if there are none.
+func (s *Status) lastResort(all [][]string) *LastResort {
+	if len(all) == 0 {
+		return nil
 	}
+	warning := []string{"Use this only if nothing else helps."}
+	if len(s.Down)+len(s.Lost) > 0 {
+		warning = []string{"Use this only if the offline node or drive will never come back."}
+	}
+	for _, command := range all {
+		if effect := effectOf(command); !slices.Contains(warning, effect) {
+			warning = append(warning, effect)
+		}
+	}
+	return &LastResort{Warning: strings.Join(warning, " "), Commands: distinct(all)}
+}
+
+func distinct(all [][]string) (once [][]string) {
+	for _, command := range all {
+		if !slices.ContainsFunc(once, func(other []string) bool { return slices.Equal(command, other) }) {
+			once = append(once, command)
+		}
+	}
+	return once
 }
 
 // AssumeLost changes the advice of an assessed status to that for a permanent loss of all offline
@@ -84,6 +100,7 @@ func (s *Status) AssumeLost() {
 			s.advise(&s.Reasons[i], findings[at], true)
 		}
 	}
+	s.shareAdvice(true)
 }
 
 // MeasureOutage sets LongOffline from Offline, Lost and the drives of nodes. The answering node's
@@ -97,7 +114,7 @@ func (s *Status) MeasureOutage(nodes []Node, now time.Time, uptime, grace time.D
 	}
 	for _, n := range nodes {
 		for _, drive := range n.Stores {
-			if drive.State == StoreDown && !n.MaintenanceUntil.IsZero() { // it is expected back
+			if drive.State == StoreDown && (!n.MaintenanceUntil.IsZero() || n.Contact == ContactRunning) { // it is expected back
 				shortest = 0
 			}
 			if n.Alive && slices.ContainsFunc(s.Lost, func(l LostStore) bool { return l.ID == drive.ID }) {

@@ -106,15 +106,13 @@ func TestEveryCriticalFindingHasAnAlert(t *testing.T) {
 }
 
 func TestNoCureIsACommandThatWouldBeRefused(t *testing.T) {
-	lost, fenced := []NodeRef{{Name: "lost"}}, []StoreRef{{}}
+	lost := []NodeRef{{Name: "lost"}}
 	for _, tc := range []struct {
 		s    Status
 		want string
 	}{
 		{Status{Voters: make([]NodeRef, 3), Absentees: lost}, "node invite"},
 		{Status{Voters: make([]NodeRef, 5), Absentees: lost}, "member remove lost"},
-		{Status{Stores: StoreCounts{Up: 5, Fenced: 1}, Fenced: fenced}, "node invite"},
-		{Status{Stores: StoreCounts{Up: 6, Fenced: 1}, Fenced: fenced}, "drive replace"},
 	} {
 		s := tc.s
 		s.Leader, s.Groups.Total, s.Scheme.Data, s.Scheme.Parity = &NodeRef{}, 1, 4, 2

@@ -1,6 +1,10 @@
 package admin
 
-import "time"
+import (
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+)
 
 // Cause is one thing that is wrong, such as a missing drive, with its consequences and what to do about it.
 type Cause struct {
@@ -9,12 +13,18 @@ type Cause struct {
 	Since    *time.Time `json:"since,omitempty"`
 	Detail   string     `json:"detail,omitempty"` // such as the drive's error
 
+	Node   NodeRef          `json:"node,omitzero"` // set if the whole node has the fault
+	Drives []layout.StoreID `json:"drives,omitempty"`
+
+	// Findings has the codes of all findings that follow from the cause, including those in the Effects of another.
+	Findings []string `json:"findings,omitempty"`
 	// Code is set if the cause is itself a finding. Otherwise Effects has the findings that follow from it.
 	Code    string   `json:"code,omitempty"`
 	Effects []Effect `json:"effects,omitempty"`
 	Risk    string   `json:"risk,omitempty"` // that of the worst finding
 
-	Steps      []Remedy    `json:"steps,omitempty"` // none if there is nothing to do
+	Steps      []Remedy    `json:"steps,omitempty"`   // none if there is nothing to do
+	IfLost     []Remedy    `json:"if_lost,omitempty"` // steps that are withheld until Status.AssumeLost
 	LastResort *LastResort `json:"last_resort,omitempty"`
 }
 
@@ -28,6 +38,8 @@ type Effect struct {
 type Remedy struct {
 	Text     string     `json:"text"`
 	Commands [][]string `json:"commands,omitempty"`
+	// EmptyDrive is the path at which the text asks for an empty drive.
+	EmptyDrive string `json:"empty_drive,omitempty"`
 }
 
 // Diagnosis returns s.Causes. A node of an earlier release reports none, so each of its findings stands for itself.

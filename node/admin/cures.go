@@ -12,7 +12,8 @@ import (
 // LostStore is a drive that is offline and has not been marked dead.
 type LostStore struct {
 	StoreRef
-	Needed bool `json:"needed"` // it holds slots, or chunks that other drives still lack
+	Needed bool `json:"needed"`        // it holds slots, or chunks that other drives still lack
+	Out    bool `json:"out,omitempty"` // it is marked out, so its data is already being rebuilt
 }
 
 func setSingleCopy() [][]string {
@@ -45,9 +46,23 @@ func endAlone(s *Status) [][]string {
 }
 
 // replaceLost marks the lost drives dead, so that others take over their slots at once.
-func replaceLost(s *Status, flags ...string) (all [][]string) {
+// It never gives up a drive that may have the only copy of some data.
+func replaceLost(s *Status) (all [][]string) {
+	if s.unreadable() || s.Leader == nil {
+		return nil
+	}
 	for _, l := range s.Lost {
-		all = append(all, append([]string{"partctl", "drive", "replace", l.ID.String()}, flags...))
+		if !l.Out {
+			all = append(all, []string{"partctl", "drive", "replace", l.ID.String()})
+		}
+	}
+	return all
+}
+
+// abandonLost gives up the lost drives and their data.
+func abandonLost(s *Status) (all [][]string) {
+	for _, l := range s.Lost {
+		all = append(all, []string{"partctl", "drive", "replace", l.ID.String(), "--override", "allow-data-loss"})
 	}
 	return all
 }
@@ -63,17 +78,12 @@ func restoreRedundancy(s *Status) [][]string {
 	return append(askDoctor(s), replaceLost(s)...)
 }
 
-// replaceDown gives the votes of the offline nodes to other members.
-func replaceDown(s *Status) [][]string {
-	return append(askDoctor(s), forEach(s.Down, "partctl", "member", "replace")...)
-}
-
 // goOnWithoutData is for groups that cannot be read: it lets a small cluster continue with
 // what is left.
 func goOnWithoutData(s *Status) [][]string {
 	switch {
 	case (s.Scheme == layout.SingleCopy || s.Groups.Empty > 0) && s.Stores.Up > 0:
-		return append(askDoctor(s), replaceLost(s, "--override", "allow-data-loss")...)
+		return append(askDoctor(s), abandonLost(s)...)
 	case s.Groups.Refusing:
 		return append(askDoctor(s), resumeUploads(s)...)
 	}
@@ -115,23 +125,6 @@ func forgetMissing(s *Status) [][]string {
 	return all
 }
 
-func replaceFenced(s *Status) (all [][]string) {
-	if s.Stores.Up < s.Scheme.Total() { // no other drive could take over
-		return resumeUploads(s)
-	}
-	for _, f := range s.Fenced {
-		command := []string{"partctl", "drive", "replace", f.ID.String()}
-		if s.Scheme == layout.SingleCopy {
-			command[2] = "drain" // it has the only copy, and can still be read
-		}
-		if s.Scheme.Parity < 2 {
-			command = append(command, "--override", "allow-data-loss")
-		}
-		all = append(all, command)
-	}
-	return all
-}
-
 // addSecondCopy is for a cluster that keeps one copy of each object.
 func addSecondCopy(s *Status) [][]string {
 	if s.Scheme == layout.SingleCopy && s.Stores.Up > 1 {
@@ -146,4 +139,11 @@ func useAllDrives(s *Status) [][]string {
 		return [][]string{append(setSingleCopy()[0], "--dry-run")}
 	}
 	return inviteNode(s)
+}
+
+func endMaintenance(s *Status) (all [][]string) {
+	for _, n := range s.Upkeep.Maintenance {
+		all = append(all, []string{"partctl", "node", "maintenance", n.Name, "--end"})
+	}
+	return all
 }

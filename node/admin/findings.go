@@ -130,7 +130,7 @@ type finding struct {
 	cure  func(*Status) [][]string
 }
 
-const startOrWait = "start the offline node (`systemctl start partstore`) or mount the missing drive, or wait if the node is restarting"
+const startOrWait = "start the offline node or mount the missing drive, or wait if the node is restarting"
 
 // Any client can cause ReasonProxyUntrusted, so it raises no alert and marks no node.
 const (
@@ -154,7 +154,7 @@ var findings = []finding{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, alertAfter: time.Minute,
 		means: "the registry has no leader, usually because a majority of its voters is offline. Clients get 503",
 		risk:  "all reads and writes are refused",
-		do:    "start the voters that are offline (`systemctl start partstore`), or wait if they are restarting. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
+		do:    "start the voters that are offline, or wait if they are restarting. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
 		found: func(s *Status) string {
 			return when(s.Leader == nil && s.Recovery == nil, "the registry has no leader")
 		},
@@ -206,17 +206,17 @@ var findings = []finding{
 		code: ReasonStoreFenced, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "too many drives are fenced (read-only after a failed sync), so uploads get 503. Reads and deletes continue",
 		risk:  "all uploads are refused, and further drive failures can lose data",
-		do:    "check the drives and the kernel log (`dmesg`). Add drives or nodes to take the data, then [replace the fenced drives](../guides/drives.md#replace-a-drive)",
+		do:    "check the drives and the kernel log (`dmesg`). If you have fixed the cause, run `partctl drive in DRIVE`. Otherwise [replace the fenced drives](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
 			return when(s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "drive")+" fenced, and uploads are refused; reads and deletes continue")
 		},
-		nodes: fencedNodes, cure: replaceFenced,
+		nodes: fencedNodes, cure: resumeUploads,
 	},
 	{
 		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute, outage: true,
 		means: "one of two nodes is offline, or its registry is resyncing. A write must reach the registry of both nodes, so writes get 503. Reads continue",
 		risk:  "all writes are refused, and another failure will lose data",
-		do:    "start the other node (`systemctl start partstore`), or wait if it is restarting. If it is lost permanently, [replace it](../guides/nodes.md#replace-one-of-two-nodes), or [go back to one node](../guides/nodes.md#go-back-to-one-node) with one copy of each object",
+		do:    "start the other node, or wait if it is restarting. If it is lost permanently, [replace it](../guides/nodes.md#replace-one-of-two-nodes), or [go back to one node](../guides/nodes.md#go-back-to-one-node) with one copy of each object",
 		found: func(s *Status) string {
 			return when(s.Alone, "the second copy of the registry is offline or resyncing, so writes are refused; reads continue"+s.whoIsDown())
 		},
@@ -442,7 +442,7 @@ var findings = []finding{
 			return when(s.Groups.Degraded > 0, count(s.Groups.Degraded, "group")+" with reduced redundancy"+s.whoIsDown())
 		},
 		nodes: (*Status).down,
-		cure:  replaceDown,
+		cure:  restoreRedundancy,
 	},
 	{
 		code: ReasonWaiting, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
@@ -450,7 +450,7 @@ var findings = []finding{
 		risk:  "redundancy stays reduced, because the data of these drives is not rebuilt",
 		do:    "add a node or a drive, or delete objects. The rebuild then starts automatically",
 		found: func(s *Status) string {
-			return when(s.Stores.Waiting > 0, count(s.Stores.Waiting, "slot")+" of drives marked out or dead waiting for another drive with enough free space")
+			return when(s.Stores.Waiting > 0, count(s.Stores.Waiting, "slot")+" of drives marked out or dead "+s.whyWaiting())
 		},
 		cure: inviteNode,
 	},
@@ -478,7 +478,7 @@ var findings = []finding{
 		code: ReasonNodeDown, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "a node that holds no slots is down",
 		risk:  "its capacity and its copy of the registry are unavailable",
-		do:    "start the node (`systemctl start partstore`), or wait if it is restarting. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node)",
+		do:    "start the node, or wait if it is restarting. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node)",
 		found: func(s *Status) string {
 			return when(s.Nodes.Idle > 0, count(s.Nodes.Idle, "node")+" without slots offline"+s.whoIsDown())
 		},
@@ -491,7 +491,7 @@ var findings = []finding{
 		risk:  "redundancy and capacity are reduced",
 		do:    "mount the drive; the node then uses it automatically. `partctl node list` shows why the drive is not open. If it is lost permanently, [replace it](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
-			return when(s.Stores.Missing+s.Stores.NoDrives > 0, count(s.Stores.Missing+s.Stores.NoDrives, "drive")+" missing on a running node")
+			return when(s.Stores.Missing+s.Stores.NoDrives > 0, count(s.Stores.Missing+s.Stores.NoDrives, "drive")+s.howMissing())
 		},
 		cure: forgetMissing,
 	},
@@ -499,11 +499,11 @@ var findings = []finding{
 		code: ReasonStoreFenced, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "a drive is fenced: a sync failed, so it serves reads but accepts no writes",
 		risk:  "redundancy and capacity are reduced",
-		do:    "check the drive and the kernel log (`dmesg`), then [replace the drive](../guides/drives.md#replace-a-drive). If no other drive can take its data, add a drive or a node first",
+		do:    "check the drive and the kernel log (`dmesg`). If you have fixed the cause, run `partctl drive in DRIVE`. Otherwise [replace the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *Status) string {
 			return when(!s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "drive")+" fenced (read-only after a failed sync)")
 		},
-		nodes: fencedNodes, cure: replaceFenced,
+		nodes: fencedNodes,
 	},
 	{
 		code: ReasonClock, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
@@ -642,9 +642,10 @@ var findings = []finding{
 		code: ReasonMaintenance, health: HealthOK, severity: SeverityInfo,
 		means: "an operator announced [maintenance](../guides/nodes.md#take-a-node-offline-for-maintenance) of the named nodes. Until it ends, their drives are not marked out for being offline or missing",
 		risk:  "while such a node is offline, redundancy stays reduced, because its data is not rebuilt",
-		do:    "when the work is done, or if the node will not come back, run `partctl node maintenance NODE --end`",
+		do:    "when the work is done, or if the node will not come back, end the maintenance",
 		found: func(s *Status) string { return s.Upkeep.Maintenance.message("in maintenance") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.Maintenance.nodes() },
+		cure:  endMaintenance,
 	},
 	{
 		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,
@@ -889,6 +890,20 @@ func (s *Status) OthersDown() bool {
 
 func (s *Status) cutOff() string {
 	return when(len(s.CutOff) > 0, "cannot connect to the registry leader, so every request gets 503: "+names(s.CutOff))
+}
+
+func (s *Status) whyWaiting() string {
+	if len(s.Rebuilds) > 0 && len(s.evidence.stuck) == 0 {
+		return "queued for the rebuild"
+	}
+	return "waiting for another drive with enough free space"
+}
+
+func (s *Status) howMissing() string {
+	if len(s.Rebuilds) > 0 && len(s.Lost)+s.Stores.NoDrives == 0 {
+		return " marked dead and not rebuilt yet"
+	}
+	return " missing on a running node"
 }
 
 func (s *Status) whoIsDown() string { return when(len(s.Down) > 0, "; down: "+names(s.Down)) }

@@ -22,6 +22,10 @@ const codesIntro = `# Health codes
 Prometheus gets the same codes in the metric 'partstore_finding'; see [Alerts](alerts.md). If you have a symptom and no
 code, start with [Troubleshooting](../guides/troubleshooting.md).
 
+Findings about nodes and drives are listed under their *cause* ('causes' in JSON), with advice for its present state in
+place of the general fixes below. In JSON, a finding's 'commands' are those of 'partctl' that need no new drive; the
+'steps' of its cause have all.
+
 The worst finding sets the health of the cluster:
 
 | Health | Meaning | Exit status |
@@ -56,7 +60,8 @@ and when it was last seen. If all nodes stopped together, that time can be up to
 
 Health first advises you to start the node or to wait. It lists destructive commands under *last resort* ('last_resort'
 in JSON), and only when every offline node and drive has been offline, and the node you ask has been running, for
-'out_grace' (10 minutes). 'partctl health --if-lost' lists them immediately.
+'out_grace' (10 minutes). 'partctl health --if-lost' lists them immediately. The command that replaces a drive also
+appears as soon as an empty one is in its place.
 
 ## Codes
 `

@@ -27,6 +27,8 @@ func (s *Status) Assess() {
 		s.advise(&r, f, s.LongOffline)
 		s.Reasons = append(s.Reasons, r)
 	}
+	s.Causes = s.findCauses()
+	s.shareAdvice(s.LongOffline)
 }
 
 // Survived says what may be lost without a part.

@@ -47,6 +47,9 @@ type Node struct {
 	// absent if no node that was asked remembers it.
 	LastAddress string    `json:"last_address,omitempty"`
 	LastSeen    time.Time `json:"last_seen,omitzero"`
+	Contact     Contact   `json:"contact,omitempty"`
+	// DataDir is absent if the node could not be asked, or runs an earlier release.
+	DataDir string `json:"data_dir,omitempty"`
 	// Host is the same for nodes that run on one kernel, and DataVolume is where the data directory is.
 	// They are absent if the node does not report them.
 	Host       string      `json:"host,omitempty"`

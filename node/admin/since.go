@@ -32,6 +32,11 @@ func (s *Status) date(events []Event) {
 			s.Reasons[i].Since = &at
 		}
 	}
+	for i, c := range s.Causes { // the findings under any other cause may be older than it
+		if at, known := begun[c.Code]; known {
+			s.Causes[i].Since = &at
+		}
+	}
 }
 
 // A finding counts as begun after looksToBegin consecutive checks have found it, and as ended after looksToEnd

@@ -164,6 +164,8 @@ type Status struct {
 	Sharing *Sharing `json:"sharing,omitempty"`
 	// Setting is the scheme that the answering node is set to, if that is not the cluster's.
 	Setting *layout.Scheme `json:"scheme_setting,omitempty"`
+
+	evidence evidence
 }
 
 // Digest is a hash of a registry's whole state at one log index, and what the

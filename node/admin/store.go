@@ -63,6 +63,8 @@ type Store struct {
 
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+	// DirEmpty says that the drive is missing, and that Dir is ready for a new one.
+	DirEmpty bool `json:"dir_empty,omitempty"`
 
 	// Hung says that the drive is offline because its I/O makes no progress.
 	Hung bool `json:"hung,omitempty"`

@@ -97,6 +97,18 @@ func (cfg StoresConfig) CheckNew(d NewDrive) error {
 	return chunkstore.CheckEmpty(vfs.OS{}, d.Dir)
 }
 
+// HoldsEmptyDrive reports whether dir, where a drive is missing, is empty and does not look like a mount point
+// without its drive. It writes nothing.
+func (cfg StoresConfig) HoldsEmptyDrive(dir string) bool {
+	d := NewDrive{Dir: dir}
+	for _, k := range cfg.Identity.Stores {
+		if SameDir(k.Dir, dir) && !k.Dead {
+			d.Replaces = k.Store
+		}
+	}
+	return chunkstore.CheckEmpty(vfs.OS{}, dir) == nil && cfg.checkMounted(d, vfs.Resolve(dir)) == nil
+}
+
 // checkNoOverlap rejects a directory that is inside a drive or data directory of any node, or that contains a
 // drive or the data directory of this node. The argument `resolved` is d.Dir with symbolic links resolved.
 func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {

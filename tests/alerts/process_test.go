@@ -197,10 +197,8 @@ func failingDrives(x *trial, victims ...int) func() {
 	x.load(c.Client(1))
 	fail.Store(true)
 	return func() {
+		fail.Store(false)
 		x.follow(admin.ReasonStoreFenced)
-		for range victims {
-			c.add()
-		}
 	}
 }
 

@@ -15,6 +15,11 @@ const adviceGrace = 20 * time.Second
 
 var destructiveCommand = regexp.MustCompile(`--override|partctl (drive replace|member re|node decommission|registry recover|scheme set)`)
 
+var bringBack = regexp.MustCompile(`start partd on node|mount it again`)
+
+// swapCommand is refused until the operator has mounted an empty drive, so it is no last resort.
+var swapCommand = regexp.MustCompile(`partctl drive replace \S+ --with`)
+
 // checkAdvice causes an outage after the nodes have run for out_grace. Health must advise only
 // harmless steps at first, and add the command named by later after another out_grace.
 func (s *small) checkAdvice(outage func() error, later string) {
@@ -28,7 +33,7 @@ func (s *small) checkAdvice(outage func() error, later string) {
 	s.AwaitStatus(s.at, "a drive is offline", func(st admin.Status) bool { return len(st.Lost) > 0 && (st.Leader != nil || len(st.Voters) == 1) })
 	early := health()
 	s.T.Log(early)
-	if destructiveCommand.MatchString(early) || strings.Contains(early, later) || !strings.Contains(early, "systemctl start partstore") {
+	if destructiveCommand.MatchString(early) || strings.Contains(early, later) || !bringBack.MatchString(early) {
 		s.T.Errorf("right after the failure, health says:\n%s", early)
 	}
 	s.AwaitStatus(s.at, "a long outage", func(st admin.Status) bool { return st.LongOffline })
@@ -37,7 +42,7 @@ func (s *small) checkAdvice(outage func() error, later string) {
 	}
 	late := health()
 	s.T.Log(late)
-	if first, _, _ := strings.Cut(late, "last resort: Use this only if"); destructiveCommand.MatchString(first) || !strings.Contains(late, later) {
+	if first, _, _ := strings.Cut(swapCommand.ReplaceAllString(late, ""), "last resort: Use this only if"); destructiveCommand.MatchString(first) || !strings.Contains(late, later) {
 		s.T.Errorf("after out_grace, health says:\n%s", late)
 	}
 }

@@ -71,6 +71,7 @@ func (dm *Manager) scanDirs() {
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found := cfg.Identify(dir)
+	state.empty.Store(errors.Is(found.Err, fs.ErrNotExist) && cfg.HoldsEmptyDrive(dir))
 	if found.Err != nil {
 		state.pause, state.retry = 0, time.Time{}
 		dm.table.updateReasons(func(c closedDrive) error { return whyNotFound(c, found) })

@@ -26,6 +26,7 @@ type Status struct {
 	Chunks    int            `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
+	DirEmpty       bool    `json:"dir_empty,omitempty"` // see admin.Store
 
 	// These are the same as in admin.Store. Releases before 0.6 omit them.
 	Hung               bool    `json:"hung,omitempty"`
@@ -76,6 +77,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	}
 	for _, d := range drives.closed {
 		s := Status{ID: d.ID, Dir: d.Dir, FreeBytes: -1, Fault: d.Err.Error(), MissingSeconds: dm.cfg.Now().Sub(d.since).Seconds()}
+		s.DirEmpty = dm.table.isEmpty(d.Dir)
 		if d.fenced() {
 			fenced, s.MissingSeconds = append(fenced, d.ID), 0
 		}

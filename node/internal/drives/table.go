@@ -55,6 +55,7 @@ type driveDir struct {
 	// true if Manager.scanDirs checks the directory; false only while "partctl drive add" is examining a new
 	// directory
 	watched bool
+	empty   atomic.Bool // the last scan found the directory ready for a new drive
 
 	// After an attempt to open the drive fails, pause is the current backoff and retry is the time of the next
 	// attempt. Only the goroutine that has claimed the directory uses these fields.
@@ -112,6 +113,7 @@ func (t *table) insert(d *Drive, start func(context.Context)) error {
 		t.dirs[d.Dir] = &driveDir{}
 	}
 	t.dirs[d.Dir].watched = true
+	t.dirs[d.Dir].empty.Store(false)
 	t.current.Store(&driveList{
 		open: append(slices.Clone(l.open), d),
 		closed: slices.DeleteFunc(slices.Clone(l.closed), func(c closedDrive) bool {
@@ -162,6 +164,13 @@ func (t *table) findClosed(id layout.StoreID) (closedDrive, bool) {
 		}
 	}
 	return closedDrive{}, false
+}
+
+// isEmpty reports whether dir was ready for a new drive when it was last scanned.
+func (t *table) isEmpty(dir string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.dirs[dir] != nil && t.dirs[dir].empty.Load()
 }
 
 // vacantDirs returns the watched directories in which no drive is open.

@@ -55,10 +55,11 @@ func (cl *Cluster) traffic(nodes []admin.Node) *admin.Traffic {
 	return &all
 }
 
-// addForecast sets s.Usable, s.Rebuilds and s.Work, unless the cluster is still forming.
-func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.Topology, nodes []admin.Node, pending pendingWork) {
+// addForecast sets s.Usable, s.Rebuilds and s.Work, unless the cluster is still forming. It returns the drives
+// with data that must leave them, and that no other drive can take.
+func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.Topology, nodes []admin.Node, pending pendingWork) (stuck map[layout.StoreID]bool) {
 	if t.Scheme().Data == 0 {
-		return
+		return nil
 	}
 	c := progress.Cluster{
 		Topology:  t,
@@ -111,6 +112,11 @@ func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.
 			s.Work = append(s.Work, w)
 		}
 	}
+	stuck = map[layout.StoreID]bool{}
+	for _, step := range r.Forecast.Waiting {
+		stuck[step.From] = true
+	}
+	return stuck
 }
 
 // hasWritableGroup reports whether a large part would get the full scheme now.

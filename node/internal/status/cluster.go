@@ -96,7 +96,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 			case store.State == admin.StoreFenced:
 				s.Fenced = append(s.Fenced, ref)
 			case store.State == admin.StoreDown && store.Duty != "dead":
-				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: store.Slots+store.Leaving > 0})
+				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: store.Slots+store.Leaving > 0, Out: store.Duty == "out"})
 			}
 		}
 		if ahead := node.ClockAheadSeconds; ahead != 0 {
@@ -147,12 +147,13 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		s.CutOff = append(s.CutOff, s.Node)
 	}
 	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace)
-	cl.addForecast(ctx, &s, topology, nodes, pending)
+	stuck := cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
 	s.Stores.CountSpaceOnce(nodes)
 	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
+	s.SetEvidence(nodes, stuck, cl.cfg.Installation)
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s

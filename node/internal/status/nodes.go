@@ -49,6 +49,8 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 		if alive {
 			node.Addresses = admin.Addresses{Client: member.ClientAddr(), Peer: member.PeerAddr(), Admin: member.AdminAddr()}
 			cl.askStatus(ctx, &node)
+		} else if !node.Retired() {
+			node.Contact = cl.contact(ctx, m.ID)
 		}
 		cl.addHardware(&node)
 		return node
@@ -111,6 +113,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	cl.activities.Store(node.ID, s.Activity)
 	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.RegistryStalled = s.RegistryStalled
+	node.DataDir = s.DataDir
 	node.OverdueTasks = s.OverdueTasks
 	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
@@ -145,6 +148,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
+		x.DirEmpty = reported.DirEmpty
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.UncompactedBytes = reported.UncompactedBytes
 		// A missing drive may have been unmounted. The reported FreeBytes then describes the file system that

@@ -3,6 +3,8 @@ package status
 import (
 	"context"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
@@ -57,4 +59,21 @@ func Locate(node *admin.Node, last datadir.Peer) {
 			node.Stores[i].Dir = d.Dir
 		}
 	}
+}
+
+// contact calls a node that gossip does not show as alive, to tell a stopped node from one that is cut off. Most such
+// nodes never respond, so it waits less than for others.
+func (cl *Cluster) contact(ctx context.Context, id layout.NodeID) admin.Contact {
+	if cl.cfg.Calls.Gossip.Stopped(id) {
+		return admin.ContactStopped
+	}
+	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout/3)
+	defer cancel()
+	switch _, err := cl.Of(ctx, id); {
+	case err == nil:
+		return admin.ContactRunning
+	case strings.Contains(err.Error(), syscall.ECONNREFUSED.Error()): // package peer keeps only the text
+		return admin.ContactStopped
+	}
+	return ""
 }

@@ -67,6 +67,8 @@ type Report struct {
 	KMSProblems   string    `json:"kms_problems,omitempty"`
 	VaultWarning  string    `json:"vault_warning,omitempty"`
 
+	DataDir string `json:"data_dir,omitempty"`
+
 	Provisioning string `json:"provisioning,omitempty"`
 
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
@@ -92,7 +94,7 @@ func (rp *Reporter) Own() Report {
 		Knows: metadata.Known, Pledged: agent.MinVersion(), Holds: id.Held, RestoreHold: id.RestoreHold,
 		Damage: agent.Damage(), Outdated: agent.Outdated(), OtherHistory: agent.Quarantined(),
 		Queue: new(rp.queueStatus()), SlowPeers: rp.cfg.Calls.Peers.Links().SlowPeers(), Seals: rp.cfg.Ring.First(),
-		Certificate: rp.cfg.Servers.CertificateStatus(), Hardware: rp.cfg.Drives.Hardware(),
+		Certificate: rp.cfg.Servers.CertificateStatus(), Hardware: rp.cfg.Drives.Hardware(), DataDir: rp.cfg.DataDir,
 	}
 	if s.Clock.Before(id.GCPausedUntil) {
 		s.GCPausedUntil = id.GCPausedUntil

@@ -54,6 +54,8 @@ type Config struct {
 	Instruments *Instruments
 	Ring        sealing.Ring
 
+	Installation admin.Installation
+
 	Engine        *erasure.Engine
 	Memory        *shares.Pool
 	PayloadMemory int // the size of Memory, in MiB

@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// scene is a cluster of four nodes with one drive each. The faults happen to n3.
+type scene struct {
+	Status
+	node  *Node
+	drive *Store
+}
+
+func newScene() *scene {
+	s := &scene{Status: Status{Leader: &NodeRef{}, Scheme: layout.Scheme{Data: 2, Parity: 1}, Groups: GroupCounts{Total: 8}}}
+	var nodes []Node
+	for i := range byte(4) {
+		drive := Store{ID: layout.StoreID{i + 1}, Dir: "/mnt/d", State: StoreUp, Duty: "in", Slots: 6}
+		nodes = append(nodes, Node{ID: layout.NodeID{i + 1}, Name: fmt.Sprint("n", i+1), Alive: true, AppliedIndex: new(uint64), Stores: []Store{drive}})
+	}
+	s.SetEvidence(nodes, map[layout.StoreID]bool{}, Installation{})
+	s.node = &s.evidence.nodes[2]
+	s.drive = &s.node.Stores[0]
+	return s
+}
+
+func (s *scene) assess() {
+	for _, n := range s.evidence.nodes {
+		s.Stores.Add(n.Stores)
+		s.Upkeep.Add(n)
+		if !n.Alive {
+			s.Down = append(s.Down, n.Ref())
+		}
+		if d := n.Stores[0]; d.State == StoreDown && d.Duty != "dead" {
+			s.Lost = append(s.Lost, LostStore{StoreRef: StoreRef{ID: d.ID, Node: n.Ref()}, Needed: true})
+		}
+	}
+	s.Assess()
+}
+
+func (s *scene) missing() {
+	s.drive.State = StoreDown
+	s.drive.Fault = chunkstore.ErrMissing.Error()
+	s.Groups.WithoutMargin = 6
+}
+
+func (s *scene) replaced() {
+	s.missing()
+	s.drive.Duty = "dead"
+	s.Groups.Moving = 2
+	s.Rebuilds = []Rebuild{{Node: s.node.Ref(), Dir: "/mnt/d", TotalBytes: 100, LeftBytes: 60, Restores: true}}
+}
+
+func (s *scene) stopped(in Installation) {
+	s.evidence.installation = in
+	s.node.Alive = false
+	s.node.Contact = ContactStopped
+	s.drive.State = StoreDown
+	s.Groups.WithoutMargin = 6
+}
+
+func TestAdviceFitsTheState(t *testing.T) {
+	unit := Installation{Unit: "partstore"}
+	for name, tc := range map[string]struct {
+		fault              func(*scene)
+		cause, want, never string
+	}{
+		"missing":    {(*scene).missing, "n3: /mnt/d is missing", "mount it again", "start"},
+		"empty":      {func(s *scene) { s.missing(); s.drive.DirEmpty = true }, "n3: /mnt/d is empty", "replace n3:/mnt/d --with /mnt/d", "start"},
+		"needed":     {func(s *scene) { s.missing(); s.drive.DirEmpty = true; s.Groups.Unreadable = 1 }, "n3: /mnt/d is empty", "not erase", "drive replace"},
+		"replaced":   {(*scene).replaced, "Rebuilding n3:/mnt/d: ", "Nothing to do", "mount"},
+		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
+		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
+		"no target":  {func(s *scene) { s.replaced(); s.evidence.stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
+		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
+		"failing":    {func(s *scene) { s.drive.State = StoreFenced; s.drive.Unfence.Failure = "EIO" }, "n3: /mnt/d is fenced", "--with /mnt/drive2", "drive in"},
+		"deleted":    {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Enough: true} }, "n3: /mnt/d is full", "skip-grace", "elete objects"},
+		"held":       {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Hold: "a hold"} }, "n3: /mnt/d is full", "a hold", "skip-grace"},
+		"process":    {func(s *scene) { s.stopped(Installation{}) }, "n3 is down", "partd on n3", "systemctl"},
+		"systemd":    {func(s *scene) { s.stopped(unit) }, "n3 is down", "systemctl start partstore", "mount"},
+		"Compose":    {func(s *scene) { s.stopped(Installation{Container: true, Compose: true}) }, "n3 is down", "docker compose start n3", "systemctl"},
+		"Kubernetes": {func(s *scene) { s.stopped(Installation{Container: true, Kubernetes: true}) }, "n3 is down", "kubectl describe pod n3", "docker"},
+		"no gossip":  {func(s *scene) { s.stopped(unit); s.node.Contact = ContactRunning }, "n3 is running", "the network", "start"},
+		"one way":    {func(s *scene) { s.CutOff = []NodeRef{s.node.Ref()}; s.Groups.Degraded = 1 }, "n3 is running", "the network", "mount"},
+		"announced":  {func(s *scene) { s.stopped(unit); s.node.MaintenanceUntil = time.Unix(1, 0) }, "n3 is down for maintenance", "work is done", "mount"},
+	} {
+		s := newScene()
+		tc.fault(s)
+		s.assess()
+		for _, when := range []string{"at first", "if lost"} {
+			if got := s.Causes[0].Summary; !strings.HasPrefix(got, tc.cause) {
+				t.Errorf("%s, %s: the first cause is %q, want %q", name, when, got, tc.cause)
+			}
+			var ofCauses, ofFindings string
+			for _, c := range s.Causes {
+				ofCauses += fmt.Sprint(c.Summary, c.Steps, c.LastResort)
+			}
+			for _, r := range s.Reasons {
+				ofFindings += fmt.Sprint(r.Do, r.Commands, r.LastResort)
+			}
+			for _, advice := range []string{ofCauses, ofFindings} {
+				if !strings.Contains(advice, tc.want) || strings.Contains(advice, tc.never) {
+					t.Errorf("%s, %s: want %q and never %q in: %s", name, when, tc.want, tc.never, advice)
+				}
+			}
+			s.AssumeLost()
+		}
+	}
+}
+
+// partctl has only the JSON of a status.
+func TestIfLostGivesTheAdviceForALongOutage(t *testing.T) {
+	early, late := newScene(), newScene()
+	late.LongOffline = true
+	for _, s := range []*scene{early, late} {
+		s.missing()
+		s.assess()
+	}
+	b, err := json.Marshal(early.Status)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got Status
+	if err := json.Unmarshal(b, &got); err != nil {
+		t.Fatal(err)
+	}
+	got.AssumeLost()
+	if !reflect.DeepEqual(got.Causes, late.Causes) || !reflect.DeepEqual(got.Reasons, late.Reasons) || got.Causes[0].LastResort == nil {
+		t.Errorf("got %+v\n%+v\nwant %+v\n%+v", got.Causes, got.Reasons, late.Causes, late.Reasons)
+	}
+}

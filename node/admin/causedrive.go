@@ -1,0 +1,240 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/partstore/partstore/chunkstore"
+)
+
+const noTarget = "; no other drive can take its data"
+
+var replaceDataDisk = Remedy{Text: `if the disk has failed, follow "Replace the drive of the data directory" in docs/guides/drives.md`}
+
+func checkDisk(node, then string) Remedy {
+	return Remedy{Text: "check the disk, its cable and the kernel log (dmesg) on the machine of " + node + then}
+}
+
+// nodeDrive is a drive of a node that responds.
+type nodeDrive struct {
+	Store
+	node Node
+}
+
+func (d nodeDrive) title() string { return d.node.Name + ": " + cmp.Or(d.Dir, "drive "+d.ID.String()) }
+
+// argument names the drive in a command.
+func (d nodeDrive) argument() string {
+	if d.superseded() || d.Duty == "dead" || !filepath.IsAbs(d.Dir) {
+		return d.ID.String()
+	}
+	return d.node.Name + ":" + d.Dir
+}
+
+// superseded reports whether the drive no longer has a path of its own.
+func (d nodeDrive) superseded() bool {
+	return d.Dir == "" || slices.ContainsFunc(d.node.Stores, func(other Store) bool {
+		return other.ID != d.ID && other.Dir == d.Dir && other.State != StoreDown
+	})
+}
+
+func (d nodeDrive) inDataDir() bool {
+	return d.node.DataDir != "" && filepath.Dir(d.Dir) == filepath.Clean(d.node.DataDir)
+}
+
+func (d nodeDrive) needed() bool { return d.Slots+d.Leaving > 0 }
+
+// givenUp reports whether an operator has already replaced the drive, or marked it dead.
+func (d nodeDrive) givenUp() bool {
+	return d.Duty == "dead" || d.Retiring
+}
+
+// codes returns the findings that the drive contributes to.
+func (d nodeDrive) codes() (codes []string) {
+	if d.Hung {
+		codes = append(codes, ReasonDriveHung)
+	}
+	switch {
+	case d.Retired():
+	case d.State == StoreFenced:
+		codes = append(codes, ReasonStoreFenced)
+	case d.State == StoreDown:
+		codes = append(codes, ReasonStoreDown)
+	case d.SlowLatencySeconds > 0:
+		codes = append(codes, ReasonDriveSlow)
+	}
+	if d.needed() && (d.State != StoreUp || d.Duty == "out" || d.Duty == "dead") {
+		codes = append(codes, outageCodes...)
+	}
+	return codes
+}
+
+// driveCauses describes the faulty drives of a node.
+func (s causeSearch) driveCauses(n Node) (causes []Cause) {
+	if !n.reportsDrives() {
+		return nil
+	}
+	for _, store := range n.Stores {
+		d := nodeDrive{store, n}
+		c := s.describeDrive(d)
+		if c.Summary == "" {
+			continue
+		}
+		c.Summary = d.title() + " " + c.Summary
+		c.Drives = append(c.Drives, d.ID)
+		c.Findings = d.codes()
+		if d.Serial != "" {
+			c.Detail = strings.TrimSpace("disk "+d.Model) + ", serial number " + d.Serial + when(c.Detail != "", ": "+c.Detail)
+		}
+		switch {
+		case d.Unfence.Running():
+		case d.Retired():
+			c.Summary += "; the other drives have all its data"
+			c.Findings = append(c.Findings, ReasonNarrowed)
+		case s.evidence.stuck[d.ID]:
+			c.Summary += noTarget
+			c.Severity = SeverityWarning
+			c.Findings = append(c.Findings, ReasonWaiting)
+		}
+		causes = append(causes, c)
+	}
+	for _, r := range n.Refused {
+		causes = append(causes, Cause{
+			Summary:  n.Name + ": " + r.Dir + " is not used as a drive",
+			Detail:   r.Fault,
+			Findings: []string{ReasonStoreDown},
+			Steps:    []Remedy{{Text: "correct that, or remove the directory from store_dirs and restart " + n.Name}},
+		})
+	}
+	return causes
+}
+
+// describeDrive returns the drive's fault, without its name, and the advice. The summary is empty if there is no
+// fault, or if the rebuild is all that is left of it.
+func (s causeSearch) describeDrive(d nodeDrive) Cause {
+	switch {
+	case d.inDataDir() && d.node.Fault != "": // see nodeCause
+	case d.Unfence.Running():
+		return Cause{Summary: "is returning to service: " + d.Unfence.Progress()}
+	case d.Duty == "dead" && d.needed() && s.unreadable():
+		undo := Remedy{Text: "if you still have it, mount it again, and run partctl drive in " + d.argument()}
+		return Cause{Summary: "is marked dead, but may have the only copy of some data", Steps: []Remedy{undo, keepDrives}}
+	case d.givenUp() && (d.Duty == "dead" || d.State != StoreDown || !s.unreadable()):
+		return s.stuckDrive(d)
+	case d.Hung:
+		return s.ailingDrive(d, "is not responding")
+	case d.State == StoreFenced || strings.Contains(d.Fault, chunkstore.ErrFenced.Error()):
+		return s.fencedDrive(d)
+	case d.MissingSeconds > 0 || d.State == StoreDown && (d.Fault != "" || d.Dir == ""):
+		return s.absentDrive(d)
+	case d.SlowLatencySeconds > 0 && !d.Retired():
+		return s.ailingDrive(d, fmt.Sprintf("is slow, at %.0f ms per operation", 1000*d.SlowLatencySeconds))
+	default:
+		return s.stuckDrive(d)
+	}
+	return Cause{}
+}
+
+// stuckDrive describes a drive that an operator is removing, if its data has nowhere to go.
+func (s causeSearch) stuckDrive(d nodeDrive) Cause {
+	if !s.evidence.stuck[d.ID] {
+		return Cause{}
+	}
+	c := Cause{Summary: "is " + when(d.Duty != "draining", "marked ") + d.Duty}
+	if d.State == StoreUp && !d.givenUp() {
+		c.Steps = []Remedy{{Text: "to keep the drive, return it to service", Commands: commands("partctl", "drive", "in", d.argument())}}
+	}
+	c.Steps = append(c.Steps, s.addDrive("to make space for its data, ", d.node.Name, s.replacementPath(d)))
+	return c
+}
+
+// ailingDrive describes a drive that is hung or slow.
+func (s causeSearch) ailingDrive(d nodeDrive, summary string) Cause {
+	check := checkDisk(d.node.Name, "; the drive returns to normal use when it recovers")
+	return Cause{Summary: summary, Steps: append([]Remedy{check}, s.replace("if it does not recover, ", d)...)}
+}
+
+func (s causeSearch) fencedDrive(d nodeDrive) Cause {
+	c := Cause{Summary: "is fenced after a write error", Detail: d.Fault}
+	if strings.Contains(d.Fault, syscall.EROFS.Error()) {
+		c.Summary = "is fenced because its file system became read-only"
+	}
+	if d.Unfence.Failure != "" {
+		c.Detail = "it failed again when it was returned to service: " + d.Unfence.Failure
+		c.Steps = s.replace("", d)
+		return c
+	}
+	retry := checkDisk(d.node.Name, "; if you have fixed the cause, verify the drive and return it to service")
+	retry.Commands = commands("partctl", "drive", "in", d.argument())
+	c.Steps = append([]Remedy{retry}, s.replace("if the disk is failing, ", d)...)
+	return c
+}
+
+// absentDrive describes a drive that its node cannot find or open.
+func (s causeSearch) absentDrive(d nodeDrive) Cause {
+	c := Cause{Summary: "is missing", Steps: []Remedy{s.in.remount(d.node.Name, cmp.Or(d.Dir, "its path"))}}
+	missing := d.Fault == "" || strings.Contains(d.Fault, chunkstore.ErrMissing.Error())
+	switch {
+	case d.DirEmpty && !d.superseded():
+		c.Summary = "is empty: its drive was replaced, erased or unmounted"
+	case !missing:
+		c.Summary = "cannot be opened"
+		c.Detail = d.Fault
+		c.Steps = []Remedy{checkDisk(d.node.Name, "; the drive is opened automatically once the error is fixed")}
+	}
+	switch {
+	case s.unreadable() && d.needed():
+		c.Steps = append(c.Steps, keepDrives)
+		c.IfLost = []Remedy{acceptLoss}
+	case s.Leader == nil: // no command would be accepted
+	case d.superseded():
+		c.Summary = "was lost, and another drive has taken its place"
+		c.Steps = []Remedy{{Text: "mark the old drive dead, which cannot be undone", Commands: commands("partctl", "drive", "replace", d.argument())}}
+	case d.inDataDir() && missing:
+		c.Summary = "is missing from the data directory"
+		c.Steps = []Remedy{s.in.recreateDataDrive(d.node.Name, d.node.DataDir), replaceDataDisk}
+	case d.inDataDir():
+		c.Steps = append(c.Steps, replaceDataDisk)
+	case d.DirEmpty && filepath.IsAbs(d.Dir):
+		c.Steps = []Remedy{{
+			Text:     "unless you can bring the old drive back, rebuild onto the empty one; this marks the old one dead",
+			Commands: s.in.useDrive(d.Dir, "partctl", "drive", "replace", d.argument(), "--with", d.Dir),
+		}}
+	case d.Duty == "out" || !filepath.IsAbs(d.Dir):
+		c.Steps = append(c.Steps, s.replace("if the disk has failed, ", d)...)
+	default:
+		swap := "if the disk has failed, " + s.in.supply(d.node.Name, d.Dir) + "; health then shows the command that rebuilds it"
+		c.Steps = append(c.Steps, Remedy{Text: swap, EmptyDrive: d.Dir})
+		c.IfLost = s.replace("if the disk has failed, ", d)
+	}
+	return c
+}
+
+// replace says how to replace a drive, unless that could lose data. `why` begins the sentence.
+func (s causeSearch) replace(why string, d nodeDrive) []Remedy {
+	if d.State == StoreDown && d.needed() && s.unreadable() {
+		return []Remedy{keepDrives}
+	}
+	dir := s.replacementPath(d)
+	steps := []Remedy{{
+		Text:       why + s.in.supply(d.node.Name, dir) + ", and replace the old one" + when(d.needed(), "; keep that"+when(d.State != StoreDown, " mounted")+" until the rebuild ends"),
+		EmptyDrive: dir,
+		Commands:   s.in.useDrive(dir, "partctl", "drive", "replace", d.argument(), "--with", dir),
+	}}
+	if d.inDataDir() {
+		steps = append(steps, Remedy{Text: "that leaves the registry on the old disk; " + replaceDataDisk.Text})
+	}
+	return steps
+}
+
+// replacementPath returns where to mount the successor of a drive. A drive that is still open keeps its own path.
+func (s causeSearch) replacementPath(d nodeDrive) string {
+	if d.State != StoreDown || d.Hung || d.inDataDir() || d.superseded() || !filepath.IsAbs(d.Dir) {
+		return s.newPath()
+	}
+	return d.Dir
+}

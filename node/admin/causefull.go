@@ -1,0 +1,62 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// maxFullNamed is how many full drives are named, and how many of their nodes are asked for another drive.
+const maxFullNamed = 6
+
+// fullDrives describes all full drives together, if there are any.
+func (s causeSearch) fullDrives() []Cause {
+	var drives, nodes []string
+	for _, n := range s.evidence.nodes {
+		for _, store := range n.Stores {
+			if d := (nodeDrive{store, n}); d.Full && !d.Retired() && !d.givenUp() {
+				drives = append(drives, d.title())
+				nodes = append(nodes, n.Name)
+			}
+		}
+	}
+	if len(drives) == 0 {
+		return nil
+	}
+	c := Cause{Summary: drives[0] + " is full", Findings: []string{ReasonDrivesFull, ReasonDrivesFilling}, Steps: s.makeSpace(slices.Compact(nodes))}
+	if len(drives) > 1 {
+		c.Summary = fmt.Sprintf("%d drives are full", len(drives))
+		c.Detail = strings.Join(drives[:min(len(drives), maxFullNamed)], ", ") + when(len(drives) > maxFullNamed, " and others")
+	}
+	return []Cause{c}
+}
+
+// makeSpace advises on the full drives of the given nodes.
+func (s causeSearch) makeSpace(nodes []string) (steps []Remedy) {
+	switch {
+	case s.Freeing.Bytes == 0:
+	case s.Freeing.Hold != "":
+		steps = []Remedy{{Text: s.Freeing.String()}}
+	default:
+		steps = []Remedy{{
+			Text:     "wait: " + s.Freeing.String() + ". You can free it now, which fails any running download of a deleted object",
+			Commands: commands("partctl", "gc", "run", "--override", "skip-grace"),
+		}}
+	}
+	if len(steps) > 0 && s.Freeing.Enough {
+		return steps
+	}
+	if s.Groups.Moving > 0 {
+		return append(steps, Remedy{Text: "data is moving between drives, which may free space; if you cannot wait for that, delete objects"})
+	}
+	steps = append(steps, Remedy{Text: "delete objects, or any other files that take space on the same file system"})
+	if s.in.Container {
+		return append(steps, Remedy{Text: "or enlarge the volumes, which needs no restart"}, s.in.addNode("or "))
+	}
+	why := "or "
+	for _, node := range nodes[:min(len(nodes), maxFullNamed)] {
+		steps = append(steps, s.addDrive(why, node, s.newPath()))
+		why = "and "
+	}
+	return append(steps, s.in.addNode("or "))
+}

@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+)
+
+// rebuildCause describes the data that is being rebuilt or moved, if there is any. It takes the findings that the
+// faults do not explain, such as those of a drive that has been replaced.
+func (s causeSearch) rebuildCause(faults []Cause) []Cause {
+	if len(s.Rebuilds) == 0 && s.Groups.Moving == 0 && (s.Stores.Waiting == 0 || len(s.evidence.stuck) > 0) {
+		return nil
+	}
+	codes := []string{ReasonWaiting, ReasonStoreDown, ReasonStoreFenced, ReasonDriveHung, ReasonDriveSlow, ReasonDrivesFull}
+	c := Cause{Summary: s.describeRebuild(), Findings: unexplained(faults, slices.Concat(codes, outageCodes))}
+	c.Findings = append(c.Findings, ReasonMoving)
+	if s.Nodes.Down+s.Nodes.Retired == 0 || s.Nodes.Up >= len(s.Voters) { // the moves may restore the spread
+		c.Findings = append(c.Findings, unexplained(faults, []string{ReasonNarrowed})...)
+	}
+	paused := slices.ContainsFunc(s.evidence.nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" })
+	switch {
+	case paused || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused }):
+		c.Steps = []Remedy{{Text: "repair is paused, so resume it", Commands: commands("partctl", "repair", "resume")}}
+	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
+		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
+	case len(s.evidence.stuck) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
+		c.Summary += ". Nothing to do."
+	}
+	return []Cause{c}
+}
+
+func (s causeSearch) needsOperator(c Cause) bool {
+	return len(c.Steps)+len(c.IfLost) > 0 && slices.ContainsFunc(c.Findings, s.has)
+}
+
+func (s causeSearch) describeRebuild() string {
+	if len(s.Rebuilds) == 0 {
+		return "Moving data between drives"
+	}
+	restores := slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Restores })
+	if len(s.Rebuilds) > 1 && len(s.Work) > 0 {
+		return cmp.Or(when(restores, "Rebuilding onto "), "Moving data to ") + count(len(s.Rebuilds), "drive") + ": " + s.Work[0].Progress()
+	}
+	only := s.Rebuilds[0]
+	drive := only.Node.Name + ":" + cmp.Or(only.Dir, only.Store.String())
+	return cmp.Or(when(restores, "Rebuilding "), "Moving data to ") + drive + ": " + only.Progress()
+}
