@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-var allFaults = flag.Bool("all", false, "run every case of TestFaults instead of a sample")
+var allFaults = flag.Bool("all", false, "run every case of TestFaults and TestFollowingTheAdvice instead of a sample")
 
 // The sample of each topology. With -short, it is a third of this.
 const (
