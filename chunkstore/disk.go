@@ -22,7 +22,7 @@ import (
 // A store is the directory of one drive. Its chunks are appended to files called segments. Deleting a chunk
 // appends a marker, called a tombstone, to a separate file, and punches a hole in the segment. Compaction copies
 // the remaining chunks out of mostly empty segments, so that those files can be deleted. After a failed sync or a
-// similar I/O failure, a store fences itself: it permanently refuses writes, but still serves reads.
+// similar I/O failure, a store fences itself: it refuses writes, but still serves reads.
 
 // Names of the files in a store's directory. They are part of the on-disk format, which doc.go describes.
 const (
@@ -199,7 +199,10 @@ type Disk struct {
 // OpenDisk opens the store in cfg.Dir, or creates one if the directory is empty. Only one process at a time can
 // have a store open; others get vfs.ErrLocked. A store that is fenced or on a read-only file system opens, but
 // serves only reads.
-func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
+func OpenDisk(cfg DiskConfig) (*Disk, error) { return lockAndRecover(cfg, (*Disk).loadFence) }
+
+// lockAndRecover opens a store. It calls prepare once it holds the lock, and before it reads any segment.
+func lockAndRecover(cfg DiskConfig, prepare func(*Disk) error) (_ *Disk, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("store config: %w", err)
@@ -223,7 +226,7 @@ func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	d.id = id.store
 	d.log = cfg.Logger.With("store", d.id)
 	d.tombstoneFile = tombstoneFile{fs: d.fs, dir: cfg.Dir}
-	if err := d.loadFence(); err != nil {
+	if err := prepare(d); err != nil {
 		return nil, err
 	}
 	return d, d.recover()
@@ -277,7 +280,7 @@ func (d *Disk) syncDir(dir string) error {
 // ID returns the ID of the store.
 func (d *Disk) ID() layout.StoreID { return d.id }
 
-// Fenced returns nil if the store accepts writes. Otherwise the store is fenced: it refuses writes permanently,
+// Fenced returns nil if the store accepts writes. Otherwise the store is fenced: it refuses writes,
 // usually because a sync has failed, and Fenced returns the reason.
 func (d *Disk) Fenced() error { return d.fence.Err() }
 

@@ -176,7 +176,7 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 
 // writeOrSyncError takes an error from writing or syncing the tombstones file or a segment's footer (its list of
 // records), and converts it to one of the errors of the Store interface. If the error means that data may have
-// been lost, writeOrSyncError also fences the store, which permanently stops all writes.
+// been lost, writeOrSyncError also fences the store, which stops all writes.
 func (d *Disk) writeOrSyncError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.repeatableSyncError(err)

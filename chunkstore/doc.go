@@ -7,8 +7,8 @@
 // returns is durable too. Every read verifies the checksum of each block, so it returns the correct bytes or an
 // error that wraps ErrCorrupt, never a premature EOF.
 //
-// The first failed sync fences a Disk: it refuses writes permanently, even after a restart, and
-// continues to serve reads. fence.go explains why.
+// The first failed sync fences a Disk: it refuses writes, even after a restart, and
+// continues to serve reads. fence.go explains why, and unfence.go how a fence is lifted.
 //
 // The package does not depend on uploads or parts. It stores an opaque label with each chunk.
 // A store is what the manual calls a drive. The rest of this comment specifies the on-disk

@@ -6,20 +6,24 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A store is fenced after an I/O failure that may have lost data. A fenced store permanently refuses writes, but
+// A store is fenced after an I/O failure that may have lost data. A fenced store refuses writes, but
 // still serves reads. A marker file in its directory holds the reason, and keeps the store fenced across restarts.
 
 // maxReasonSize limits the text in the marker file, in bytes.
 const maxReasonSize = 1024
 
 // fence records whether a store is fenced, and why.
-type fence struct{ reason atomic.Pointer[error] }
+type fence struct {
+	reason atomic.Pointer[error]
+	marker sync.Mutex // held while the marker file is written or removed
+}
 
 // Err returns the reason why the store is fenced, or nil if it is not.
 func (f *fence) Err() error {
@@ -44,15 +48,24 @@ func (d *Disk) raiseFence(cause error) error {
 	if !d.fence.raise(reason) {
 		return d.fence.Err()
 	}
-	d.log.Error("drive failed and no longer accepts writes (fenced); check the kernel log and replace the drive", "err", cause)
-	text := []byte(cause.Error())
-	if err := writeSmall(d.fs, d.cfg.Dir, fencedName, text[:min(len(text), maxReasonSize)]); err != nil {
+	d.log.Error("drive failed and no longer accepts writes (fenced); check the kernel log, and see partctl health", "err", cause)
+	d.fence.marker.Lock()
+	err := writeSmall(d.fs, d.cfg.Dir, fencedName, markerText(cause))
+	d.fence.marker.Unlock()
+	if err != nil {
 		d.log.Error("cannot write the marker file of a fenced drive", "err", err)
 	}
 	if d.cfg.OnFence != nil {
 		d.cfg.OnFence(reason)
 	}
 	return reason
+}
+
+// markerText returns the content of the marker file, without the words that raiseFence and loadFence add.
+func markerText(reason error) []byte {
+	text := strings.TrimPrefix(reason.Error(), ErrFenced.Error()+": ")
+	text = strings.TrimPrefix(text, ErrFenced.Error()+" earlier: ")
+	return []byte(text[:min(len(text), maxReasonSize)])
 }
 
 // repeatableSyncError handles a failed sync of data whose loss is harmless, because the data will be written and
@@ -80,7 +93,7 @@ func (d *Disk) loadFence() error {
 	}
 	reason := fmt.Errorf("%w earlier: %s", ErrFenced, strings.ToValidUTF8(string(text), "?"))
 	d.fence.raise(reason)
-	d.log.Error("drive is fenced after an earlier failure and accepts no writes; replace the drive", "err", reason)
+	d.log.Error("drive is fenced after an earlier failure and accepts no writes; see partctl health", "err", reason)
 	return nil
 }
 

@@ -223,7 +223,7 @@ func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	})
 }
 
-// syncAll syncs growing segments, and fences the store (permanently stops its writes) if a sync fails. All syncs
+// syncAll syncs growing segments, and fences the store (stops its writes) if a sync fails. All syncs
 // of new chunk data must go through syncAll. It refuses to sync once the store is fenced, because after a failed
 // sync a later one can succeed although data was lost.
 func (d *Disk) syncAll(segments []*segment) error {

@@ -25,7 +25,7 @@ import (
 // records since the previous one. A segment that has stopped growing is sealed with a final footer, which lists
 // all its records. A crash leaves the growing segments unsealed.
 //
-// A store is fenced if it permanently refuses writes, usually because a sync has failed.
+// A store is fenced if it refuses writes, usually because a sync has failed.
 
 // recover rebuilds the in-memory index of chunks when a store is opened, and prepares the store for writes. It
 // takes the records of each segment from the first of these sources that is valid: the index file (a saved copy of

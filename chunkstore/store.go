@@ -19,7 +19,7 @@ var (
 	ErrCorrupt = errors.New("chunk corrupt")
 	// ErrFull reports that the store has no free space for the chunk.
 	ErrFull = errors.New("drive is full")
-	// ErrFenced reports that the store has permanently stopped accepting writes, usually because a sync failed.
+	// ErrFenced reports that the store has stopped accepting writes, usually because a sync failed.
 	// Data written since its last successful sync may be lost.
 	ErrFenced = errors.New("drive is fenced")
 	// ErrUnavailable reports that the store could not be reached or could not perform the operation. The chunk may

@@ -165,7 +165,7 @@ func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 	}
 	if err := g.fs.SyncDir(g.dir); err != nil {
 		// The rename may or may not be durable, so a crash could leave either the old file or the new one. The
-		// caller must therefore fence the store (permanently stop its writes). Keep only the text of err: if err
+		// caller must therefore fence the store (stop its writes). Keep only the text of err: if err
 		// were wrapped, the caller could recognize a "no space" error in it and decide not to fence.
 		return errors.Join(&syncError{errors.New(err.Error())}, f.Close())
 	}

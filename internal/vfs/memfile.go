@@ -111,6 +111,8 @@ func (f *memFile) Size() (int64, error) {
 	return int64(len(f.node.data)), nil
 }
 
+func (f *memFile) DropCache() error { return nil }
+
 func (f *memFile) Direct() bool { return false }
 
 func (f *memFile) Close() error {

@@ -92,6 +92,11 @@ func (f *osFile) Punch(start, end int64) error {
 	})
 }
 
+// DropCache implements File.
+func (f *osFile) DropCache() error {
+	return f.control("fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
+}
+
 // control makes a system call on the file's descriptor, which stays open
 // meanwhile.
 func (f *osFile) control(op string, call func(fd int) error) error {
