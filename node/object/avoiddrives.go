@@ -163,7 +163,10 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 				return
 			}
 			a.mu.Lock()
-			d.why = why
+			// A trial that is merely late does not show that a full drive has become faulty, or has space again.
+			if !errors.Is(d.why, chunkstore.ErrFull) || !errors.Is(why, context.DeadlineExceeded) {
+				d.why = why
+			}
 			a.mu.Unlock()
 			if errors.Is(why, context.DeadlineExceeded) {
 				a.startTrial(ctx, id, &d.slowTrial, slowTrialTimeout)

@@ -16,6 +16,7 @@ type stored struct {
 	metadata.Part
 	place layout.Placement // the drives that the chunks were written to
 	label label
+	full  fullDrives
 }
 
 // record commits a stored part by calling the function `propose`, which sends a command to the registry.

@@ -232,18 +232,19 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	if p.Size == 0 {
 		return s.emptyPart(p, l)
 	}
+	var full fullDrives
 	for try := 1; ; try++ {
-		part, err := s.attempt(ctx, body, p, l)
+		part, err := s.attempt(ctx, body, p, l, &full)
 		if err == nil || !errors.Is(err, erasure.ErrWriteQuorum) || !body.Retryable() || try == maxPlacements {
-			return part, s.explainFull(ctx, p.Size, err)
+			return part, s.explainFull(ctx, p.Size, full, err)
 		}
 		s.cfg.Logger.InfoContext(ctx, "retrying a write on other drives", "upload", l.ref.ID, "part", l.number, "err", err)
 	}
 }
 
 // attempt makes one try to store a payload, under a new attempt ID. It chooses the drives, writes the chunks,
-// verifies the payload, and makes the chunks durable.
-func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload, l label) (stored, error) {
+// verifies the payload, and makes the chunks durable. It notes in `full` which drives had no space.
+func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload, l label, full *fullDrives) (stored, error) {
 	id, err := s.cfg.Attempts.Next()
 	if err != nil {
 		return stored{}, err
@@ -252,7 +253,7 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 	if err != nil {
 		return stored{}, err
 	}
-	chunks, err := body.Write(ctx, s.sink(id, place, l))
+	chunks, err := body.Write(ctx, s.sink(id, place, l, full))
 	if err != nil {
 		return stored{}, err
 	}
@@ -264,7 +265,7 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 	if err != nil {
 		return stored{}, err
 	}
-	return stored{place: place, label: l, Part: metadata.Part{
+	return stored{place: place, label: l, full: *full, Part: metadata.Part{
 		Size:     chunks.Size,
 		ETag:     chunks.MD5,
 		Modified: s.cfg.Now(),
@@ -287,24 +288,14 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 		s.cfg.Recheck(ctx)
 		place, err = layout.Place(s.cfg.Holders.View(), id, size)
 	}
+	if errors.Is(err, layout.ErrDrivesFull) {
+		err = s.refuseFull(err)
+	}
 	return place, err
 }
 
-// explainFull replaces the error of a write with layout.ErrDrivesFull if two conditions hold: the write failed
-// because drives filled up, and too few other drives have free space for a new attempt. In all other cases it
-// returns err, which may be nil.
-func (s *Service) explainFull(ctx context.Context, size int64, err error) error {
-	if errors.Is(err, erasure.ErrWriteQuorum) && errors.Is(err, chunkstore.ErrFull) {
-		s.cfg.Recheck(ctx)
-		if _, full := layout.Place(s.cfg.Holders.View(), layout.AttemptID{}, size); errors.Is(full, layout.ErrDrivesFull) {
-			return full
-		}
-	}
-	return err
-}
-
 // sink returns the erasure.Sink that creates the chunks of an attempt on their drives.
-func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) erasure.Sink {
+func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label, full *fullDrives) erasure.Sink {
 	l.scheme, l.group, l.slots = place.Scheme, place.Group.ID, place.Slots
 	encoded := l.encode()
 	return erasure.Sink{
@@ -327,6 +318,9 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) era
 				return
 			}
 			s.cfg.Logger.InfoContext(context.Background(), "chunk not written", "attempt", id, "chunk", i, "store", place.Store(i), "err", err)
+			if errors.Is(err, chunkstore.ErrFull) {
+				*full = append(*full, place.Store(i))
+			}
 			s.cfg.Avoid(place.Store(i), err)
 		},
 	}

@@ -54,6 +54,9 @@ type Config struct {
 	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the
 	// given time.
 	GiveUp func(id layout.StoreID, since time.Time) bool
+	// FullMessage, if set, returns what to tell a client whose write is refused because the drives are full. "" selects
+	// the usual message of the API, which advises deleting objects.
+	FullMessage func() string
 	// AvoidReads tracks the drives that reads should try last.
 	AvoidReads *Avoidance
 	// Suspect is called for each chunk that could not be read, so that it can be checked and repaired.

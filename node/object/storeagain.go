@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -25,7 +26,8 @@ func (s *Service) reachQuorum(ctx context.Context, p stored) (stored, error) {
 	for try := 1; p.Layout.DurableCount() < p.place.WriteQuorum(p.Layout.Attempt); try++ {
 		if try == maxPlacements {
 			s.drop(ctx, p)
-			return stored{}, fmt.Errorf("drives failed during each of %d writes: %w", try, erasure.ErrWriteQuorum)
+			err := fmt.Errorf("drives failed during each of %d writes: %w", try, erasure.ErrWriteQuorum)
+			return stored{}, s.explainFull(ctx, p.Layout.Size, p.full, err)
 		}
 		again, err := s.storeAgain(ctx, p)
 		lacksDrives := errors.Is(err, erasure.ErrWriteQuorum) || errors.Is(err, layout.ErrDrivesFull)
@@ -70,5 +72,6 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 		err = fmt.Errorf("the chunks of %s differ from the uploaded data", l.Attempt)
 	}
 	p.Layout, p.place = again.Layout, again.place
+	p.full = slices.Concat(p.full, again.full)
 	return p, err
 }

@@ -114,6 +114,7 @@ var errorTable = []errorRow{
 	{errNotImplemented, 501, "not_implemented", "This operation is not supported"},
 	// Nothing is known or nothing can be done now; the client may try again.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
+	{layout.ErrDrivesFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{metadata.ErrFeedFull, 503, "service_unavailable", "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},
 	{metadata.ErrOneCopy, 503, "service_unavailable", "One of two nodes is offline. Writes are refused until it is back or replaced."},
 	{metadata.ErrBucketIndexing, 503, "service_unavailable", "The bucket is being migrated, and its index is not complete yet. Try again later."},
@@ -125,7 +126,6 @@ var errorTable = []errorRow{
 	{metadata.ErrObjectChanged, 503, "service_unavailable", "Other requests kept changing the object. Please try again."},
 	{metadata.ErrSlotsMoved, 503, "service_unavailable", "The data was assigned to other drives during the upload. Please try again."},
 	{metadata.ErrAttemptFenced, 503, "service_unavailable", "The upload took too long or this node restarted"},
-	{layout.ErrDrivesFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{layout.ErrTooFewDrives, 503, "service_unavailable", "Too few drives are online to store the data safely"},
 	{erasure.ErrWriteQuorum, 503, "service_unavailable", "The data could not be written to enough drives. Please try again."},
 	{shares.ErrBusy, 503, "service_unavailable", "This node is overloaded. Please reduce your request rate."},
