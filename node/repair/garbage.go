@@ -84,6 +84,8 @@ type Collector struct {
 	checked checked           // cached results of Queue.StillNamed; guarded by `turn`
 	stuck   stuck             // counts of the entries that could not be freed, and when to retry; guarded by `turn`
 
+	skipBefore atomic.Int64 // entries that were queued before this registry time are due; see SkipGrace
+
 	surveys  sync.Mutex // guards the fields below
 	survey   Survey
 	surveyed time.Time
@@ -166,6 +168,10 @@ func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 	return c.sweep(ctx, map[layout.StoreID]bool{})
 }
 
+// SkipGrace ends the grace period of the entries that are in the queue now. All other conditions for freeing them
+// still apply. Only this Collector knows of it, so after a change of leader the remaining entries wait as usual.
+func (c *Collector) SkipGrace() { c.skipBefore.Store(int64(c.cfg.Queue.Now()) + 1) }
+
 // sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in the set
 // `unreachable`. The caller must hold c.turn.
 func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bool) (Swept, error) {
@@ -205,6 +211,9 @@ func (s *sweep) run(ctx context.Context) error {
 func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []metadata.Garbage {
 	grace := layout.RegistryTime(c.cfg.Grace.Milliseconds())
 	for i, g := range page {
+		if int64(g.Since) < c.skipBefore.Load() {
+			continue
+		}
 		if g.Since+grace > now {
 			return page[:i]
 		}

@@ -99,19 +99,28 @@ func (c *Collector) estimate() (Survey, error) {
 	if err != nil || len(page) == 0 {
 		return v, err
 	}
-	v.Oldest = now - min(now, page[0].Since)
 	due := len(c.due(page, now))
-	for v.Entries < min(len(page), sampleEntries) && v.Parts < sampleParts {
-		if err := c.surveyEntry(&v, page[v.Entries], v.Entries < due); err != nil {
-			return v, err
-		}
+	if v, err = c.sample(page, due); err != nil {
+		return v, err
 	}
+	v.Oldest = now - min(now, page[0].Since)
 	if v.Entries == len(page) {
 		return v, nil
 	}
 	entries, err := queue.GarbageCount()
 	v.scale(max(int(entries), len(page)), due > v.Entries)
 	return v, err
+}
+
+// sample surveys as much of a page as the limits of a sample allow. The first `due` entries are past their grace period.
+func (c *Collector) sample(page []metadata.Garbage, due int) (Survey, error) {
+	v := Survey{Stores: map[layout.StoreID]*Amount{}}
+	for v.Entries < min(len(page), sampleEntries) && v.Parts < sampleParts {
+		if err := c.surveyEntry(&v, page[v.Entries], v.Entries < due); err != nil {
+			return v, err
+		}
+	}
+	return v, nil
 }
 
 // scale extrapolates the sample in v to a queue with the given number of entries. moreDue is true if the first
