@@ -163,7 +163,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.objects = object.New(object.Config{
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
-		Suspect: suspects.Unreadable, Split: c.member.Diverged,
+		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
 		DefaultEncryption: cfg.DefaultEncryption,
 	})

@@ -44,6 +44,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
+		calls.Unfence: starting, calls.SkipGrace: starting,
 	}
 }
 
@@ -74,6 +75,8 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Lost:            calls.Handler(c.background.HandleLost),
 		calls.Scrub:           calls.Handler(c.background.HandleScrub),
 		calls.AddDrive:        calls.Handler(c.driveManager.HandleAdd),
+		calls.Unfence:         calls.Handler(c.driveManager.HandleUnfence),
+		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
 		calls.Pace:            calls.Handler(c.driveManager.HandlePace),
 		calls.Transfer:        calls.Handler(c.operator.HandleTransfer),
 		calls.Doctor:          calls.Handler(c.operator.HandleDoctor),

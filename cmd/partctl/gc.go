@@ -39,6 +39,9 @@ func printGarbage(w io.Writer, s admin.GarbageStatus) {
 	t.AppendRow(row("ready to free", amount(s.Due)))
 	t.AppendRow(row("grace period", seconds(s.GraceSeconds)))
 	t.AppendRow(row("oldest", seconds(s.OldestSeconds)))
+	if s.Freeing.Bytes > 0 {
+		t.AppendRow(row("forecast", s.Freeing.String()))
+	}
 	t.Render()
 	fmt.Fprintln(w)
 	t = newTable(w, "NODE", "DRIVE", "WAITING", "FREED")
@@ -63,22 +66,35 @@ func seconds(s float64) string {
 
 func newGCRun(e *env) *cobra.Command {
 	var dryRun bool
+	var override string
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Run garbage collection now",
 		Long: `Free the chunks whose grace period (gc_grace) has passed, without waiting for
-the next automatic run.`,
+the next automatic run.
+
+--override skip-grace also frees everything else that has been deleted or
+overwritten so far. Running downloads and copies of that data then fail, and a
+registry backup can no longer bring it back. Later deletes wait as usual. The
+override is refused while garbage collection is on hold: after a restore, during
+a backup, or after "partctl gc pause".`,
 		Example: `  partctl gc run --dry-run
-  partctl gc run`,
+  partctl gc run
+  partctl gc run --override skip-grace`,
 		Args: exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-			if dryRun {
-				return e.gcDryRun(ctx, c)
+			skipGrace := override == "skip-grace"
+			if override != "" && !skipGrace {
+				return fmt.Errorf("%w: unknown override %q; the only one is skip-grace", errUsage, override)
 			}
-			return e.gcRun(ctx, c)
+			if dryRun {
+				return e.gcDryRun(ctx, c, skipGrace)
+			}
+			return e.gcRun(ctx, c, skipGrace)
 		}),
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show how much would be freed, without freeing it")
+	cmd.Flags().StringVar(&override, "override", "", "`name` of an override: skip-grace frees deleted data without waiting for gc_grace")
 	return cmd
 }
 
@@ -87,18 +103,31 @@ type gcDue struct {
 	Due admin.Amount `json:"due"`
 }
 
-func (e *env) gcDryRun(ctx context.Context, c *admin.Client) error {
+func (e *env) gcDryRun(ctx context.Context, c *admin.Client, skipGrace bool) error {
 	s, err := c.Garbage(ctx)
 	if err != nil {
 		return err
+	}
+	if skipGrace {
+		if s.Freeing.Hold != "" {
+			return fmt.Errorf("%w: the override does not end a hold: %s", admin.ErrRefused, s.Freeing.Hold)
+		}
+		s.Due = s.Waiting
 	}
 	return e.print(gcDue{s.Due}, func(w io.Writer) {
 		fmt.Fprintf(w, "Would free %s. Nothing was done.\n", amount(s.Due))
 	})
 }
 
-func (e *env) gcRun(ctx context.Context, c *admin.Client) error {
-	s, err := c.SweepGarbage(ctx)
+func sweepGarbage(ctx context.Context, c *admin.Client, skipGrace bool) (admin.GarbageSwept, error) {
+	if skipGrace {
+		return admin.SkipGrace.Call(ctx, c, admin.None{})
+	}
+	return c.SweepGarbage(ctx)
+}
+
+func (e *env) gcRun(ctx context.Context, c *admin.Client, skipGrace bool) error {
+	s, err := sweepGarbage(ctx, c, skipGrace)
 	if err != nil {
 		return err
 	}

@@ -22,8 +22,7 @@ the drain.`+safetyCheckHelp),
 			`Treat a drive as lost and rebuild its chunks on other drives. If the drive comes
 back, "partctl drive in" returns it to service.`+safetyCheckHelp),
 		newStoreReplace(e),
-		newDriveStateCommand(e, "in", "in", "Return a drive to service or cancel its drain",
-			"Return a drive that is marked out to service, or cancel its drain."))
+		newStoreIn(e))
 	cmd.Aliases = []string{"store"}
 	return cmd
 }
@@ -102,15 +101,12 @@ func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Comman
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().StringVar(&d.Reason, "reason", "by an operator", "`text` to record as the reason")
 	cmd.Flags().StringVar(&override, "override", "", overrideDriveChecks)
-	if state != "in" {
-		cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
-	}
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	return cmd
 }
 
 // driveChanges describe each drive state before and after it is set. The argument names the drive.
 var driveChanges = map[string]struct{ will, did string }{
-	"in":       {"", "Returned %s to service."},
 	"draining": {"This moves all data off %s.", `Started to drain %s. "partctl drive list" shows the progress.`},
 	"out":      {"This marks %s out, and rebuilds its data on other drives.", `Marked %s out. To undo this, run "partctl drive in".`},
 	"dead": {"This marks %s dead, and rebuilds its data on other drives if it can. This cannot be undone.",
@@ -120,7 +116,7 @@ var driveChanges = map[string]struct{ will, did string }{
 // askAboutDrive shows the plan of a destructive change on a terminal, and asks. A plan that would
 // be refused is an error instead.
 func (e *env) askAboutDrive(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedStore, yes bool) error {
-	if harmless := d.DryRun || d.Duty == "in" || d.Duty == "draining" && !d.NoRoom; harmless || !e.willAsk(yes) {
+	if harmless := d.DryRun || d.Duty == "draining" && !d.NoRoom; harmless || !e.willAsk(yes) {
 		return nil
 	}
 	d.DryRun = true

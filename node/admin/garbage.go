@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 )
 
 // GarbageService collects garbage.
@@ -61,6 +62,10 @@ type GarbageSwept struct {
 var (
 	showGarbage  = shows[None, GarbageStatus]("GET /v1/gc")
 	sweepGarbage = changes[None, GarbageSwept]("POST /v1/gc/run", noEvent, "collect garbage")
+
+	// SkipGrace has the leader free all data that has been deleted so far, without waiting for gc_grace. It fails with
+	// ErrRefused during a hold.
+	SkipGrace = changes[None, GarbageSwept]("POST /v1/gc/skip-grace", metadata.EventSettings, "free deleted data before its grace period ends")
 )
 
 // Garbage asks what waits to be freed.

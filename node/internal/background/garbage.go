@@ -164,6 +164,19 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 	}, err
 }
 
+// HandleSkipGrace serves calls.SkipGrace. It is like HandleSweep, but first ends the grace period of all data that
+// has been deleted so far.
+func (w *Work) HandleSkipGrace(ctx context.Context, from layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
+	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil {
+		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	}
+	if _, err := w.cfg.Registry.Topology(ctx); err != nil { // a new leader may not have applied every acknowledged delete yet
+		return admin.GarbageSwept{}, err
+	}
+	w.Garbage.SkipGrace()
+	return w.HandleSweep(ctx, from, struct{}{})
+}
+
 // keepDuringHold wraps the function `needs`, which reports whether an orphan (a chunk that no record references)
 // must be kept. During a hold, the returned function reports that every orphan must be kept. It calls `needs` even
 // then, for its side effect: if a part's recorded chunks are gone, `needs` stores the part again from its orphans

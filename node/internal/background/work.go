@@ -66,6 +66,7 @@ type Work struct {
 	cfg       Config
 	walker    *repair.Walker
 	lostParts *lost.Parts
+	forecast  forecastCache
 }
 
 // New creates the node's background workers and loads their saved progress. Start runs them.

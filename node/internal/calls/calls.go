@@ -29,9 +29,11 @@ const (
 	Locate        = "chunks/locate"     // asks a drive which of some chunks it has
 	Lost          = "parts/lost"        // lists the uploads in which the node has found lost parts
 	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
+	SkipGrace     = "gc/skip-grace"     // like Sweep, but also frees the garbage whose grace period has not passed
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
 	Scrub         = "scrub"             // starts the scrub of a drive
 	AddDrive      = "drive/add"         // adds a drive to the node
+	Unfence       = "drive/unfence"     // starts to lift the fence of a drive
 	Pace          = "drive/pace"        // reports the caller's slow and stalled drives, and returns the latencies of the node's own
 	Serves        = "serves"            // reports whether the node is busy with client requests; used instead of Load before cluster version 7
 	Load          = "load"              // returns the average number of client requests that the node is working on

@@ -40,7 +40,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 	failed := fenced != nil || d.absentFor() > 0
 	// The drive in the data directory stays open even if it is not needed. Closing it has no benefit, because the
 	// operator cannot unmount that file system while the node runs.
-	if dm.needsDrive(d.ID(), failed) || !d.separate && d.ID() == dm.cfg.Dir.Identity().Store {
+	if dm.unfencing.running(d.ID()) || dm.needsDrive(d.ID(), failed) || !d.separate && d.ID() == dm.cfg.Dir.Identity().Store {
 		d.unneededSince = time.Time{}
 		return nil
 	}
@@ -100,8 +100,12 @@ func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 // closeDrive moves a drive to the list of closed drives, stops its workers and starts to close its files. It does
 // not wait for the files to be closed, because the drive may hang.
 func (dm *Manager) closeDrive(d *Drive, why error) {
-	failed := errors.Is(d.Fenced(), chunkstore.ErrFenced) || d.gone.Load() == nil && d.absentFor() > 0
-	if !dm.table.remove(d, closedDrive{Store: datadir.Store{ID: d.ID(), Dir: d.Dir, Err: why}, since: dm.cfg.Now().Add(-d.absentFor()), failed: failed}) {
+	var fence error
+	if err := d.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
+		fence = err
+	}
+	failed := fence != nil || d.gone.Load() == nil && d.absentFor() > 0
+	if !dm.table.remove(d, closedDrive{Store: datadir.Store{ID: d.ID(), Dir: d.Dir, Err: why}, since: dm.cfg.Now().Add(-d.absentFor()), failed: failed, fence: fence}) {
 		return
 	}
 	if d.gone.Load() != nil {

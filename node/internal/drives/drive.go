@@ -36,6 +36,9 @@ type Drive struct {
 	mirroring atomic.Bool // true while Set.copyToMirror is copying the data directory's files to this drive
 	stop      func()      // stops the drive's workers; guarded by table.mu
 
+	// why the drive was fenced, from when it is reopened for healing until its marker file is removed
+	formerFence atomic.Pointer[error]
+
 	absentSince atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
 	// the stat result of the file that holds the drive's ID; Drive.checkPresence compares it with a new one to
 	// detect a swapped drive
@@ -52,6 +55,15 @@ func (ds *Set) newDrive(opened datadir.Store) *Drive {
 	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, Drive.checkPresence later finds and reports the cause
 	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened
 	return &Drive{Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}}
+}
+
+// Fenced is like chunkstore.Disk.Fenced, but a drive counts as fenced until the last step of lifting its fence.
+func (d *Drive) Fenced() error {
+	err := d.Disk.Fenced()
+	if former := d.formerFence.Load(); err == nil && former != nil {
+		return *former
+	}
+	return err
 }
 
 // Workers are the background workers of one drive.

@@ -44,8 +44,11 @@ func (l fillLevel) next(space chunkstore.Space) fillLevel {
 	if risen := level(space.FreeBytes); risen >= l {
 		return risen
 	}
-	return min(l, level(space.FreeBytes-min(space.CapacityBytes/100, 64<<20)))
+	return min(l, level(space.FreeBytes-Hysteresis(space.CapacityBytes)))
 }
+
+// Hysteresis returns how many bytes a full drive of the given size must free before it accepts uploads again.
+func Hysteresis(capacity int64) int64 { return min(capacity/100, 64<<20) }
 
 // Space returns the size and the free space of a drive, or zeros if they are not known.
 func (ds *Set) Space(d *Drive) chunkstore.Space {

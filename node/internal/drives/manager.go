@@ -48,6 +48,7 @@ type Manager struct {
 	*Set
 	open        ManagerConfig // the dependencies that need an open registry
 	trialPassed atomic.Bool   // true if the last test write of CheckWritable succeeded
+	unfencing   unfenceAttempts
 }
 
 // NewManager returns a Manager for set, and creates the workers of the open drives. Run starts the workers.
@@ -80,6 +81,7 @@ func (dm *Manager) Run(ctx context.Context) error {
 			}
 		}
 		t, _ := dm.open.Registry.LocalTopology()
+		dm.unfencing.cancelOverruled(t)
 		set.updateReasons(func(c closedDrive) error {
 			if c.fenced() && t.Duty(c.ID).State == metadata.DutyDead {
 				return errMarkedDead
@@ -117,7 +119,11 @@ func (dm *Manager) useDrive(opened datadir.Store) error {
 	if opened.Err != nil {
 		return opened.Err
 	}
-	d := dm.newDrive(opened)
+	return dm.insertDrive(dm.newDrive(opened))
+}
+
+// insertDrive adds d to the Set and starts its workers. If that fails, it closes d.
+func (dm *Manager) insertDrive(d *Drive) error {
 	err := dm.table.insert(d, func(ctx context.Context) {
 		d.workers.Store(dm.open.Workers.NewWorkers(d))
 		dm.startDriveWorkers(ctx, d)

@@ -55,6 +55,8 @@ type Set struct {
 	dataVolume volumeProbe // identifies the file system and disk of the data directory
 	// signaled when a drive is opened, closed or fenced; a fenced drive is read-only because an fsync failed
 	changed chan struct{}
+	// maps the ID of a drive that is being reopened to a channel that is closed when requests should stop waiting for it
+	reopening sync.Map
 }
 
 // NewSet returns an empty Set.
@@ -131,7 +133,7 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 // and healing can do without, so that they do not wait for it. One that is needed may still serve reads, as a
 // frozen file system does.
 func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
-	if d, ok := ds.Get(id); ok && !d.watch.bypassed.Load() {
+	if d, ok := ds.getAfterReopen(id); ok && !d.watch.bypassed.Load() {
 		return d, true
 	}
 	return nil, false
@@ -140,7 +142,7 @@ func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 // Direct is like Served, but returns no hung drive at all. The node then reaches the drive as other nodes do,
 // through its peer server, because a direct call could not time out.
 func (ds *Set) Direct(id layout.StoreID) (chunkstore.Store, bool) {
-	if d, ok := ds.Get(id); ok && !d.pace().hung() {
+	if d, ok := ds.getAfterReopen(id); ok && !d.pace().hung() {
 		return d, true
 	}
 	return nil, false

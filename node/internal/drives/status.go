@@ -33,6 +33,7 @@ type Status struct {
 	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
 
 	Replaces layout.StoreID `json:"replaces,omitzero"` // the drive that this one was added to replace
+	Unfence  admin.Unfence  `json:"unfence,omitzero"`
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
@@ -49,6 +50,7 @@ type Status struct {
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
 // drives that are fenced, which means that they refuse writes because an fsync failed.
 func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
+	unfencing := dm.unfencing.progress()
 	// take the open and closed drives from one snapshot, so that a drive that is being opened or closed is listed
 	// exactly once
 	drives := dm.table.list()
@@ -71,6 +73,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		if p := d.pace(); p.reportedSlow() {
 			s.SlowLatencySeconds = p.latency.Seconds()
 		}
+		s.Unfence = unlessOutdated(unfencing[d.ID()], d.Fenced() != nil)
 		check := d.Workers().Healer.Check()
 		s.Unchecked, s.MissingChunks = check.Unchecked, check.Missing
 		all = append(all, s)
@@ -78,6 +81,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	for _, d := range drives.closed {
 		s := Status{ID: d.ID, Dir: d.Dir, FreeBytes: -1, Fault: d.Err.Error(), MissingSeconds: dm.cfg.Now().Sub(d.since).Seconds()}
 		s.DirEmpty = dm.table.isEmpty(d.Dir)
+		s.Unfence = unlessOutdated(unfencing[d.ID], true)
 		if d.fenced() {
 			fenced, s.MissingSeconds = append(fenced, d.ID), 0
 		}

@@ -42,12 +42,15 @@ type closedDrive struct {
 	datadir.Store
 	since  time.Time // when the drive became unavailable
 	failed bool      // true if, at the time it was closed, the drive was hung or fenced (read-only after a failed fsync)
+	fence  error     // why it was fenced, or nil
 }
 
 // fenced reports whether the drive was closed because it is fenced (read-only after a failed fsync) and its data
 // has been moved to other drives. Such a drive does not count as missing, because it was still mounted when the
-// node closed it.
-func (c closedDrive) fenced() bool { return errors.Is(c.Err, errEmptied) }
+// node closed it. The same holds while a fenced drive is being reopened.
+func (c closedDrive) fenced() bool {
+	return errors.Is(c.Err, errEmptied) || errors.Is(c.Err, errReopening)
+}
 
 // driveDir is the state of a directory that holds, or may come to hold, a drive of this node.
 type driveDir struct {
@@ -218,6 +221,21 @@ func (t *table) release(dir string, state *driveDir) {
 	if state.claimed = (time.Time{}); !state.watched && t.dirs[dir] == state {
 		delete(t.dirs, dir)
 	}
+}
+
+// spawn runs work in a goroutine that Manager.Run waits for. It returns false if Run is not running.
+func (t *table) spawn(work func(context.Context)) (cancel context.CancelFunc, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended || t.workerCtx == nil {
+		return nil, false
+	}
+	ctx, cancel := context.WithCancel(t.workerCtx)
+	t.workers.Go(func() {
+		defer cancel()
+		work(ctx)
+	})
+	return cancel, true
 }
 
 // end makes all later calls of insert and remove fail.

@@ -19,6 +19,7 @@ package holds
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/membership"
@@ -57,6 +59,22 @@ func (h *Holds) Reason() error {
 		return errGCPaused
 	case h.Backups.Active():
 		return errBackingUp
+	}
+	return nil
+}
+
+// ClusterReason is like Reason, but also covers the holds that the given nodes have reported.
+func (h *Holds) ClusterReason(nodes []admin.Node) error {
+	if err := h.Reason(); err != nil {
+		return err
+	}
+	for _, node := range nodes {
+		switch {
+		case node.RestoreHold:
+			return fmt.Errorf("on node %s, %w", node.Name, errRestoreHold)
+		case h.now().Before(node.GCPausedUntil):
+			return fmt.Errorf("on node %s, %w", node.Name, errGCPaused)
+		}
 	}
 	return nil
 }

@@ -22,7 +22,9 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 		Waiting: admin.Amount(survey.Waiting), Due: admin.Amount(survey.Due),
 		OldestSeconds: (time.Duration(survey.Oldest) * time.Millisecond).Seconds(),
 	}
-	for _, node := range admin.Present(o.open.Status.Nodes(ctx)) {
+	nodes := admin.Present(o.open.Status.Nodes(ctx))
+	s.Freeing = o.open.Background.Freeing(nodes)
+	for _, node := range nodes {
 		for _, store := range node.Stores {
 			share := admin.GarbageShare{Store: store.ID, Node: node.Ref(), Freed: store.Freed, UncompactedBytes: store.UncompactedBytes}
 			if waiting := survey.Stores[store.ID]; waiting != nil {

@@ -52,6 +52,7 @@ func (o *Operator) adminConfig() admin.Config {
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(), o.RemoveDriveEndpoint(),
+		o.SkipGraceEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
 		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),

@@ -149,6 +149,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace)
 	stuck := cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
+	s.Freeing = cl.open.Background.Freeing(nodes)
 	s.Stores.CountSpaceOnce(nodes)
 	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// fencedCluster has one fenced drive, which becomes `after` when it is marked in.
+type fencedCluster struct {
+	*fakeCluster
+	drive, after admin.Store
+	older        bool
+}
+
+func (f *fencedCluster) Nodes(context.Context) ([]admin.Node, error) {
+	f.drive.ID, f.drive.Dir, f.drive.Duty = layout.StoreID{1}, "/mnt/drive1", "in"
+	return []admin.Node{{Name: "n1", Alive: true, Stores: []admin.Store{f.drive}}}, nil
+}
+
+func (f *fencedCluster) DecideStore(_ context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
+	if !d.DryRun {
+		f.drive = f.after
+	}
+	return admin.StorePlan{Unfences: !f.older, Done: f.older && !d.DryRun}, nil
+}
+
+func TestDriveInSaysWhatBecameOfAFence(t *testing.T) {
+	for _, tc := range []struct {
+		after  admin.Unfence
+		older  bool
+		wait   string
+		status int
+		want   string
+	}{
+		{admin.Unfence{Step: admin.UnfenceDone}, false, "0", 0, "Returned"},
+		{admin.Unfence{Step: admin.UnfenceDone, UnhealedChunks: 2}, false, "0", 3, "could not be healed: 2"},
+		{admin.Unfence{Step: admin.UnfenceVerifying, VerifiedBytes: 1, TotalBytes: 4}, false, "0", 0, "25 %"},
+		{admin.Unfence{Step: admin.UnfenceHealing}, false, "1ms", 3, "still fenced"},
+		{admin.Unfence{Step: admin.UnfenceFailed, Failure: "I/O error"}, false, "0", 1, "stays fenced: I/O error"},
+		{admin.Unfence{}, false, "0", 1, "interrupted"},
+		{admin.Unfence{}, true, "0", 1, "needs release 0.6"},
+	} {
+		f := &fencedCluster{fakeCluster: newFakeCluster(), older: tc.older}
+		f.drive.State = admin.StoreFenced
+		f.after = admin.Store{State: admin.StoreFenced, Unfence: tc.after}
+		lifted := tc.after.Step == admin.UnfenceDone
+		if lifted {
+			f.after.State = admin.StoreUp
+		}
+		server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler()}))
+		var out bytes.Buffer
+		args := []string{"drive", "in", layout.StoreID{1}.String(), "--wait", tc.wait, "--admin", server.URL}
+		status := run(t.Context(), args, &out, &out, func(string) string { return "" })
+		server.Close()
+		if status != tc.status || !strings.Contains(out.String(), tc.want) || strings.Contains(out.String(), "Returned") != lifted {
+			t.Errorf("%+v: status %d: %s", tc, status, &out)
+		}
+	}
+}

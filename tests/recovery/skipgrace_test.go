@@ -1,0 +1,47 @@
+package recovery
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// "Full drives": clients and operators learn that space is coming, and the operator need not wait for it.
+func TestDeletedDataIsFreedOnRequest(t *testing.T) {
+	isolated(t, func() {
+		c := startCluster(t, oneDrive, "PARTSTORE_GC_GRACE=1h")
+		m, large := c.node(1), object{Size: 2 << 20}
+		c.store(slices.Repeat([]object{large}, 46)...)
+		refusal := func() string {
+			for {
+				if err := m.put(large); hasStatus(err, http.StatusInsufficientStorage) {
+					return err.Error()
+				} else if err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		refusal()
+		for i := range 30 {
+			c.delete(i)
+		}
+		for _, text := range []string{refusal(), m.must("partctl gc status")} {
+			if !strings.Contains(text, "MiB of deleted data will be freed within") || strings.Contains(text, "Delete objects") {
+				t.Errorf("after the deletes: %s", text)
+			}
+		}
+		m.must("partctl gc pause --for 1h")
+		if out, status := m.run("partctl", "gc", "run", "--override", "skip-grace"); status != 1 || !strings.Contains(out, "gc resume") {
+			t.Errorf("during a hold, the status is %d: %s", status, out)
+		}
+		m.must("partctl gc resume")
+		if out := m.must("partctl gc run"); !strings.Contains(out, "from 0 parts") {
+			t.Errorf("the refused override has ended the grace period: %s", out)
+		}
+		m.must("partctl gc run --override skip-grace")
+		c.store(slices.Repeat([]object{large}, 20)...)
+		_, err := m.read()
+		c.must(err)
+	})
+}
