@@ -111,7 +111,8 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 		if p := (metadata.RepairPolicy{AtOnce: policy.ChunksAtOnce}); p.AtOnce > 0 {
 			fmt.Fprintf(w, "Cluster concurrency limit: %d chunks (%d for each of %d nodes).\n", p.AtOnce, p.AtOnceOf(policy.Nodes), policy.Nodes)
 		}
-		t := newTable(w, "NODE", "CHUNKS", "REBUILT", "RECORDED", "NOT HEALED", "NARROW", "AUDITED", "REBUILT SINCE START", "RE-ENCODED", "COPIED", "SLOTS MOVED", "FREED", "LIMITED BY")
+		t := newTable(w, "NODE", "CHUNKS", "REBUILT", optional("RECORDED"), "NOT HEALED", "NARROW", optional("AUDITED"),
+			optional("REBUILT SINCE START"), optional("RE-ENCODED"), "COPIED", optional("SLOTS MOVED"), optional("FREED"), "LIMITED BY")
 		for _, n := range nodes {
 			if n.Heal == nil {
 				t.AppendRow(row(n.Node.Name, "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?", "?"))

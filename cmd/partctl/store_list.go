@@ -82,7 +82,7 @@ func (s listedStore) details() (lines []string) {
 	if s.Fault != "" {
 		lines = append(lines, terminal.Line(s.Fault))
 	}
-	if s.Duty != "in" {
+	if s.Duty != "in" || s.State == admin.StoreFenced && s.Unfence.Step != "" {
 		lines = append(lines, s.Duty+": "+or(s.reason()))
 	}
 	if left := s.Slots + s.Leaving; s.Duty != "in" && left > 0 {
@@ -91,11 +91,19 @@ func (s listedStore) details() (lines []string) {
 	return lines
 }
 
-func (s listedStore) reason() string { return terminal.Line(s.Reason) }
+func (s listedStore) reason() string {
+	switch {
+	case s.Unfence.Running():
+		return s.Unfence.Progress()
+	case s.Unfence.Failure != "" && s.State == admin.StoreFenced && !s.Retiring:
+		return terminal.Line(s.Unfence.Failure)
+	}
+	return terminal.Line(s.Reason)
+}
 
 // free is unknown for a missing drive, whose node may report the space of its mount point.
 func (s listedStore) free() string {
-	if s.MissingSeconds > 0 {
+	if s.State == admin.StoreDown || s.MissingSeconds > 0 {
 		return size(-1)
 	}
 	return size(s.FreeBytes)

@@ -118,7 +118,7 @@ func printRemoval(w io.Writer, s listedStore, r admin.RemovedDrive) {
 	showPlan(w, r.StorePlan)
 	fmt.Fprintf(w, removals[r.Duty].did+"\n", s.label())
 	if r.Duty != "dead" {
-		fmt.Fprintf(w, "\"partctl drive list\" shows the progress. To cancel, run: partctl drive in %s\n", s.name())
+		fmt.Fprintf(w, "\"partctl status\" shows the progress. To cancel, run: partctl drive in %s\n", s.name())
 	}
 	fmt.Fprintf(w, "When it has finished, %s.\n", s.cleanup())
 }
@@ -140,7 +140,7 @@ func (s listedStore) cleanup() string {
 
 // removed reports whether the drive is dead, empty and closed. A node keeps the drive in its data directory open.
 func (s listedStore) removed() bool {
-	closed := s.State != admin.StoreUp && s.FreeBytes < 0 && !s.Closing
+	closed := s.State == admin.StoreDown && !s.Closing
 	return s.Duty == "dead" && s.Retired() && (closed || s.Setting == admin.DriveInDataDir)
 }
 
@@ -175,8 +175,9 @@ func (e *env) awaitRemoval(ctx context.Context, c *admin.Client, s listedStore, 
 			return nil
 		case s.Version > before && s.Duty != "dead" && !s.Retiring:
 			return fmt.Errorf("another command canceled the removal of %s; its state is now %q", s.label(), s.Duty)
+		case p.due():
+			p.say("%s", cmp.Or(currentWork(ctx, c), s.removalProgress()))
 		}
-		p.say("%s", s.removalProgress())
 	}
 	if p.end(); e.output != formJSON {
 		fmt.Fprintf(e.err, "The removal of %s continues: %s. Run the command again to keep waiting.\n", s.name(), s.removalProgress())

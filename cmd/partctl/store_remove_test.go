@@ -37,12 +37,12 @@ func TestDriveRemoveWaitsUntilTheDriveIsClosed(t *testing.T) {
 		status int
 		want   string
 	}{
-		"closed":         {admin.Store{State: admin.StoreDown, Duty: "dead", FreeBytes: -1, Setting: admin.DriveInStoreDirs}, "1m", 0, "store_dirs"},
+		"closed":         {admin.Store{State: admin.StoreDown, Duty: "dead", Setting: admin.DriveInStoreDirs}, "1m", 0, "store_dirs"},
 		"data directory": {admin.Store{State: admin.StoreUp, Duty: "dead", Setting: admin.DriveInDataDir}, "1m", 0, "chunks_in_data_dir"},
 		"canceled":       {admin.Store{State: admin.StoreUp, Duty: "in"}, "1m", 1, "canceled the removal"},
 		"still open":     {admin.Store{State: admin.StoreUp, Duty: "dead"}, "100ms", 3, "continues"},
-		"closing":        {admin.Store{State: admin.StoreDown, Duty: "dead", FreeBytes: -1, Closing: true}, "100ms", 3, "continues"},
-		"not rebuilt":    {admin.Store{State: admin.StoreDown, Duty: "dead", FreeBytes: -1, Leaving: 1}, "100ms", 3, "continues"},
+		"closing":        {admin.Store{State: admin.StoreDown, Duty: "dead", Closing: true}, "100ms", 3, "continues"},
+		"not rebuilt":    {admin.Store{State: admin.StoreDown, Duty: "dead", Leaving: 1}, "100ms", 3, "continues"},
 	} {
 		f := &removingCluster{fakeCluster: newFakeCluster(), after: tc.after}
 		remove := admin.RemoveDrive.Handle(func(context.Context, admin.DriveRemoval) (admin.RemovedDrive, error) {

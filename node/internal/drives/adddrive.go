@@ -190,7 +190,7 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	case t.Duty(found.ID).State == metadata.DutyDead:
 		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
 	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:
-		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive drain" or "partctl drive replace" without --with`, found.ID, req.Replaces)
+		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive remove"`, found.ID, req.Replaces)
 	case open && d.realDir != vfs.Resolve(req.Dir):
 		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(d.Dir))
 	case !open && len(dm.List()) >= cluster.MaxCompactStores:

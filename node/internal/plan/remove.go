@@ -49,7 +49,7 @@ func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was met
 	if err != nil {
 		return admin.RemovedDrive{}, err
 	}
-	if drain.Problem != "" {
+	if drain.Problem != "" && !drain.Unchecked {
 		drain.Problem += `; if you have a new drive, use "partctl drive replace --with" instead`
 	}
 	r := admin.RemovedDrive{StorePlan: drain, Duty: "out"}
@@ -60,7 +60,7 @@ func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was met
 		r.Duty = "draining"
 	case state == admin.StoreDown:
 		r.StorePlan, err = p.DecideStore(ctx, admin.StoreDecision{Store: q.Store, Duty: "dead", DryRun: true})
-		if r.Problem != "" && q.NoRoom { // the cluster would wait forever for the chunks of a drive that is only out
+		if r.Problem != "" && !r.Unchecked && q.NoRoom { // the cluster would wait forever for the chunks of a drive that is only out
 			r.Duty = "dead"
 		}
 		r.Problem = cmp.Or(r.Problem, drain.Problem)
