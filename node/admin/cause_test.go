@@ -26,14 +26,14 @@ func newScene() *scene {
 		drive := Store{ID: layout.StoreID{i + 1}, Dir: "/mnt/d", State: StoreUp, Duty: "in", Slots: 6}
 		nodes = append(nodes, Node{ID: layout.NodeID{i + 1}, Name: fmt.Sprint("n", i+1), Alive: true, AppliedIndex: new(uint64), Stores: []Store{drive}})
 	}
-	s.SetEvidence(nodes, map[layout.StoreID]bool{}, Installation{})
-	s.node = &s.evidence.nodes[2]
+	s.SetEvidence(Evidence{Nodes: nodes, Stuck: map[layout.StoreID]bool{}, Received: map[layout.StoreID]bool{}})
+	s.node = &s.evidence.Nodes[2]
 	s.drive = &s.node.Stores[0]
 	return s
 }
 
 func (s *scene) assess() {
-	for _, n := range s.evidence.nodes {
+	for _, n := range s.evidence.Nodes {
 		s.Stores.Add(n.Stores)
 		s.Upkeep.Add(n)
 		if !n.Alive {
@@ -60,7 +60,7 @@ func (s *scene) replaced() {
 }
 
 func (s *scene) stopped(in Installation) {
-	s.evidence.installation = in
+	s.evidence.Installation = in
 	s.node.Alive = false
 	s.node.Contact = ContactStopped
 	s.drive.State = StoreDown
@@ -79,11 +79,12 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"replaced":   {(*scene).replaced, "Rebuilding n3:/mnt/d: ", "Nothing to do", "mount"},
 		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
-		"no target":  {func(s *scene) { s.replaced(); s.evidence.stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
+		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
 		"failing":    {func(s *scene) { s.drive.State = StoreFenced; s.drive.Unfence.Failure = "EIO" }, "n3: /mnt/d is fenced", "--with /mnt/drive2", "drive in"},
 		"deleted":    {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Enough: true} }, "n3: /mnt/d is full", "skip-grace", "elete objects"},
 		"held":       {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Hold: "a hold"} }, "n3: /mnt/d is full", "a hold", "skip-grace"},
+		"moved":      {func(s *scene) { s.drive.Full = true; s.evidence.Received[layout.StoreID{1}] = true }, "n3: /mnt/d is full", "old copies", "drive add"},
 		"process":    {func(s *scene) { s.stopped(Installation{}) }, "n3 is down", "partd on n3", "systemctl"},
 		"systemd":    {func(s *scene) { s.stopped(unit) }, "n3 is down", "systemctl start partstore", "mount"},
 		"Compose":    {func(s *scene) { s.stopped(Installation{Container: true, Compose: true}) }, "n3 is down", "docker compose start n3", "systemctl"},

@@ -95,7 +95,7 @@ func (s causeSearch) driveCauses(n Node) (causes []Cause) {
 		case d.Retired():
 			c.Summary += "; the other drives have all its data"
 			c.Findings = append(c.Findings, ReasonNarrowed)
-		case s.evidence.stuck[d.ID]:
+		case s.evidence.Stuck[d.ID]:
 			c.Summary += noTarget
 			c.Severity = SeverityWarning
 			c.Findings = append(c.Findings, ReasonWaiting)
@@ -141,7 +141,7 @@ func (s causeSearch) describeDrive(d nodeDrive) Cause {
 
 // stuckDrive describes a drive that an operator is removing, if its data has nowhere to go.
 func (s causeSearch) stuckDrive(d nodeDrive) Cause {
-	if !s.evidence.stuck[d.ID] {
+	if !s.evidence.Stuck[d.ID] {
 		return Cause{}
 	}
 	c := Cause{Summary: "is " + when(d.Duty != "draining", "marked ") + d.Duty}

@@ -12,7 +12,7 @@ const maxFullNamed = 6
 // fullDrives describes all full drives together, if there are any.
 func (s causeSearch) fullDrives() []Cause {
 	var drives, nodes []string
-	for _, n := range s.evidence.nodes {
+	for _, n := range s.evidence.Nodes {
 		for _, store := range n.Stores {
 			if d := (nodeDrive{store, n}); d.Full && !d.Retired() && !d.givenUp() {
 				drives = append(drives, d.title())
@@ -23,6 +23,7 @@ func (s causeSearch) fullDrives() []Cause {
 	if len(drives) == 0 {
 		return nil
 	}
+	slices.Sort(drives)
 	c := Cause{Summary: drives[0] + " is full", Findings: []string{ReasonDrivesFull, ReasonDrivesFilling}, Steps: s.makeSpace(slices.Compact(nodes))}
 	if len(drives) > 1 {
 		c.Summary = fmt.Sprintf("%d drives are full", len(drives))
@@ -46,10 +47,10 @@ func (s causeSearch) makeSpace(nodes []string) (steps []Remedy) {
 	if len(steps) > 0 && s.Freeing.Enough {
 		return steps
 	}
-	if s.Groups.Moving > 0 {
-		return append(steps, Remedy{Text: "data is moving between drives, which may free space; if you cannot wait for that, delete objects"})
-	}
 	steps = append(steps, Remedy{Text: "delete objects, or any other files that take space on the same file system"})
+	if s.movesFreeSpace() {
+		return append(steps, Remedy{Text: "or wait: data has begun to move to emptier drives, and its old copies are freed after gc_grace (10 minutes by default)"})
+	}
 	if s.in.Container {
 		return append(steps, Remedy{Text: "or enlarge the volumes, which needs no restart"}, s.in.addNode("or "))
 	}
@@ -59,4 +60,14 @@ func (s causeSearch) makeSpace(nodes []string) (steps []Remedy) {
 		why = "and "
 	}
 	return append(steps, s.in.addNode("or "))
+}
+
+// movesFreeSpace reports whether a drive with plenty of space is taking data from others, as it does after it was
+// added. Asking for yet another drive would be premature.
+func (s *Status) movesFreeSpace() bool {
+	receives := func(d Store) bool {
+		planned := slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Store == d.ID && !r.Restores && !r.Stalled })
+		return (planned || s.evidence.Received[d.ID]) && !d.Full && d.percentTaken() < 80
+	}
+	return slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Stores, receives) })
 }

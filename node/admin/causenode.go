@@ -24,7 +24,7 @@ func checkNetwork(why, node string) Remedy {
 
 // isolation suspects the responding node if all others are silent, because one fault is more likely than several.
 func (s causeSearch) isolation() []Cause {
-	stopped := slices.ContainsFunc(s.evidence.nodes, func(n Node) bool { return n.Contact == ContactStopped })
+	stopped := slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Contact == ContactStopped })
 	if s.Nodes.Up != 1 || len(s.Down) < 2 || stopped {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (s causeSearch) adviseOnLoss(c *Cause, n Node) {
 	case s.unreadable() && n.Needed() > 0:
 		c.Steps = append(c.Steps, keepDrives)
 		c.IfLost = append(c.IfLost, acceptLoss)
-	case slices.ContainsFunc(n.Stores, func(d Store) bool { return s.evidence.stuck[d.ID] }):
+	case slices.ContainsFunc(n.Stores, func(d Store) bool { return s.evidence.Stuck[d.ID] }):
 		c.Summary += noTarget
 		c.Findings = slices.Concat(c.Findings, outageCodes, []string{ReasonWaiting})
 		c.Steps = append(c.Steps, s.in.addNode(ifLost))

@@ -8,7 +8,7 @@ import (
 // rebuildCause describes the data that is being rebuilt or moved, if there is any. It takes the findings that the
 // faults do not explain, such as those of a drive that has been replaced.
 func (s causeSearch) rebuildCause(faults []Cause) []Cause {
-	if len(s.Rebuilds) == 0 && s.Groups.Moving == 0 && (s.Stores.Waiting == 0 || len(s.evidence.stuck) > 0) {
+	if len(s.Rebuilds) == 0 && s.Groups.Moving == 0 && (s.Stores.Waiting == 0 || len(s.evidence.Stuck) > 0) {
 		return nil
 	}
 	codes := []string{ReasonWaiting, ReasonStoreDown, ReasonStoreFenced, ReasonDriveHung, ReasonDriveSlow, ReasonDrivesFull}
@@ -17,13 +17,13 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	if s.Nodes.Down+s.Nodes.Retired == 0 || s.Nodes.Up >= len(s.Voters) { // the moves may restore the spread
 		c.Findings = append(c.Findings, unexplained(faults, []string{ReasonNarrowed})...)
 	}
-	paused := slices.ContainsFunc(s.evidence.nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" })
+	paused := slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" })
 	switch {
 	case paused || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused }):
 		c.Steps = []Remedy{{Text: "repair is paused, so resume it", Commands: commands("partctl", "repair", "resume")}}
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
-	case len(s.evidence.stuck) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
+	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}
 	return []Cause{c}

@@ -9,18 +9,18 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// evidence is what the responding node knows besides the fields of a Status.
-type evidence struct {
-	nodes        []Node
-	stuck        map[layout.StoreID]bool
-	installation Installation
+// Evidence is what the responding node knows besides the fields of a Status.
+type Evidence struct {
+	Nodes        []Node // as Present returns them
+	Installation Installation
+	// Stuck has the drives that are out, dead or draining, and have data that no other drive can take.
+	Stuck map[layout.StoreID]bool
+	// Received has the drives that got data so recently that its old copies may not be freed yet.
+	Received map[layout.StoreID]bool
 }
 
-// SetEvidence lets Assess find the causes of its findings. stuck has the drives that are out, dead or draining, and
-// have data that no other drive can take.
-func (s *Status) SetEvidence(nodes []Node, stuck map[layout.StoreID]bool, in Installation) {
-	s.evidence = evidence{nodes: Present(nodes), stuck: stuck, installation: in}
-}
+// SetEvidence lets Assess find the causes of its findings.
+func (s *Status) SetEvidence(e Evidence) { s.evidence = e }
 
 // outageCodes are the findings that follow when a drive with data is unavailable, for whatever reason.
 var outageCodes = []string{ReasonUnreadable, ReasonUploadsRefused, ReasonWithoutMargin, ReasonGroupDegraded}
@@ -34,7 +34,7 @@ type causeSearch struct {
 
 // findCauses returns the causes, worst first. Each finding is an effect of exactly one of them, or is one itself.
 func (s *Status) findCauses() []Cause {
-	search := causeSearch{Status: s, in: s.evidence.installation, paths: map[string]bool{}}
+	search := causeSearch{Status: s, in: s.evidence.Installation, paths: map[string]bool{}}
 	causes := search.faults()
 	for i, c := range causes {
 		causes[i].Severity = cmp.Or(c.Severity, SeverityInfo)
@@ -78,16 +78,16 @@ func (s *Status) has(code string) bool {
 
 // faults describes the nodes, then the drives, and then the rebuild.
 func (s causeSearch) faults() []Cause {
-	if len(s.evidence.nodes) == 0 {
+	if len(s.evidence.Nodes) == 0 {
 		return nil
 	}
-	for _, n := range s.evidence.nodes {
+	for _, n := range s.evidence.Nodes {
 		for _, d := range n.Stores {
 			s.paths[d.Dir] = true
 		}
 	}
 	var nodes, drives []Cause
-	for _, n := range s.evidence.nodes {
+	for _, n := range s.evidence.Nodes {
 		nodes = append(nodes, s.nodeCause(n)...)
 		drives = append(drives, s.driveCauses(n)...)
 	}

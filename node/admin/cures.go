@@ -28,7 +28,8 @@ func (s *Status) oneDriveLeft() bool {
 
 // resumeUploads is for a cluster that refuses uploads because too few drives take chunks.
 func resumeUploads(s *Status) [][]string {
-	if s.oneDriveLeft() {
+	spaceIsComing := s.Stores.Full > 0 && (s.Freeing.Enough || s.movesFreeSpace())
+	if s.oneDriveLeft() && !spaceIsComing {
 		return append(setSingleCopy(), inviteNode(s)...)
 	}
 	return inviteNode(s)

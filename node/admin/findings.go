@@ -893,7 +893,7 @@ func (s *Status) cutOff() string {
 }
 
 func (s *Status) whyWaiting() string {
-	if len(s.Rebuilds) > 0 && len(s.evidence.stuck) == 0 {
+	if len(s.Rebuilds) > 0 && len(s.evidence.Stuck) == 0 {
 		return "queued for the rebuild"
 	}
 	return "waiting for another drive with enough free space"

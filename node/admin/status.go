@@ -165,7 +165,7 @@ type Status struct {
 	// Setting is the scheme that the answering node is set to, if that is not the cluster's.
 	Setting *layout.Scheme `json:"scheme_setting,omitempty"`
 
-	evidence evidence
+	evidence Evidence
 }
 
 // Digest is a hash of a registry's whole state at one log index, and what the

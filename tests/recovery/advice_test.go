@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"os"
@@ -15,6 +16,7 @@ import (
 	filler "github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // site is a cluster with a victim: the last drive of its last node. Health is asked on the first node.
@@ -28,6 +30,7 @@ type site struct {
 type adviceCase struct {
 	name      string
 	inject    func(*site) incident
+	settings  []string
 	ofNode    bool // it needs several nodes
 	inDataDir bool // it needs a drive in the data directory
 	needsDisk bool
@@ -47,7 +50,7 @@ var adviceCases = []adviceCase{
 	{name: "drive-slow", inject: delayDrive(200*time.Millisecond, "is slow"), needsDisk: true},
 	{name: "drive-marked-dead", inject: markDeadWhilePaused},
 	{name: "drive-full", inject: fillVictimDrive},
-	{name: "cluster-full", inject: fillCluster},
+	{name: "cluster-full", inject: fillCluster, settings: []string{"PARTSTORE_GC_GRACE=10s"}},
 	{name: "cluster-full-of-deleted-data", inject: fillAndDelete},
 	{name: "node-stopped", inject: stopVictim, ofNode: true},
 	{name: "node-in-maintenance", inject: maintainVictim, ofNode: true},
@@ -75,7 +78,7 @@ func TestFollowingTheAdvice(t *testing.T) {
 }
 
 func (tc adviceCase) run(t *testing.T, top topology) {
-	settings := []string{"PARTSTORE_IGNORE_SHARED_HARDWARE=true"}
+	settings := append([]string{"PARTSTORE_IGNORE_SHARED_HARDWARE=true"}, tc.settings...)
 	if tc.late {
 		settings = append(settings, fmt.Sprint("PARTSTORE_OUT_GRACE=", shortGrace))
 	}
@@ -93,7 +96,7 @@ func (tc adviceCase) run(t *testing.T, top topology) {
 		s.must(os.Mkdir(s.drive.dir(), 0o700))
 		defer s.disk.Release()
 	}
-	s.form(top)
+	s.bootstrap()
 	s.store(smallObjects(10)...)
 	s.store(slices.Repeat([]object{{Size: 300_000}}, 30)...)
 	s.node(1).must("partctl wait --for clean --timeout %s", waitTimeout)
@@ -105,6 +108,23 @@ func (tc adviceCase) run(t *testing.T, top topology) {
 	}
 	s.followHealth(in)
 	s.awaitService()
+}
+
+// bootstrap starts all nodes together, so that the cluster has its final scheme from the start.
+func (s *site) bootstrap() {
+	s.Keys = signature.Signer{AccessKeyID: "root", Secret: "secret-for-tests-only", Region: "us-east-1"}
+	for _, m := range s.members() {
+		m.settings = []string{
+			"PARTSTORE_ACCESS_KEY_ID=" + s.Keys.AccessKeyID,
+			"PARTSTORE_SECRET_ACCESS_KEY=" + s.Keys.Secret,
+			"PARTSTORE_CLUSTER_SECRET=cluster-secret-for-tests-only",
+			"PARTSTORE_SEALING_KEYS=" + base64.StdEncoding.EncodeToString([]byte("sealing key of the test cluster.")),
+		}
+		if nodes := len(s.members()); nodes > 1 {
+			m.settings = append(m.settings, fmt.Sprint("PARTSTORE_BOOTSTRAP_EXPECT=", nodes), "PARTSTORE_SEEDS="+s.lan.Addr(1)+":7072,"+s.lan.Addr(2)+":7072")
+		}
+	}
+	s.startAll()
 }
 
 func (s *site) driveIs(state string) string {

@@ -66,12 +66,6 @@ func newCluster(t *testing.T, top topology, settings ...string) *cluster {
 func startCluster(t *testing.T, top topology, settings ...string) *cluster {
 	t.Helper()
 	c := newCluster(t, top, settings...)
-	c.form(top)
-	return c
-}
-
-func (c *cluster) form(top topology) {
-	c.t.Helper()
 	first := c.node(1)
 	first.start()
 	c.await("the first node is ready", func() error { return first.succeeds("partd", "healthcheck") })
@@ -88,6 +82,7 @@ func (c *cluster) form(top topology) {
 	})
 	first.must("partctl wait --for clean --timeout %s", waitTimeout)
 	c.awaitHealthy()
+	return c
 }
 
 // join starts the node with the command in the output of "partctl node invite".

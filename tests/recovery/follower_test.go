@@ -157,6 +157,9 @@ func (f *follower) take(s step) {
 
 func (f *follower) supplyDrive(dir string) {
 	f.t.Helper()
+	if len(f.supplied) > len(f.drives()) {
+		f.t.Fatal("health keeps asking for more drives")
+	}
 	for _, d := range f.drives() {
 		if d.dir() == dir {
 			d.replace()

@@ -154,7 +154,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
-	s.SetEvidence(nodes, stuck, cl.cfg.Installation)
+	s.SetEvidence(admin.Evidence{Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology)})
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s
@@ -201,3 +201,20 @@ func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
 }
 
 func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Started) }
+
+// recentReceivers returns the drives with a slot whose former drive may still have its old copies. They are deleted
+// after the grace period, and gossip then needs a moment to report the space.
+func (cl *Cluster) recentReceivers(t metadata.Topology) map[layout.StoreID]bool {
+	const reportDelay = 30 * time.Second
+	kept := layout.RegistryTime((cl.open.GCGrace + reportDelay).Milliseconds())
+	now := cl.open.Registry.RunningTime()
+	drives := map[layout.StoreID]bool{}
+	for _, g := range t.Groups {
+		for slot, move := range g.Moves {
+			if move.Settled != 0 && now < move.Settled+kept {
+				drives[g.Slots[slot]] = true
+			}
+		}
+	}
+	return drives
+}

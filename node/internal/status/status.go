@@ -72,7 +72,7 @@ type Reporter struct{ cfg Config }
 func NewReporter(cfg Config) *Reporter { return &Reporter{cfg} }
 
 // ClusterConfig holds the dependencies that a Cluster needs in addition to its Reporter. Scheme, Rebalance,
-// OutGrace and HealInterval are copies of the settings with the same names in node.Config, which documents them.
+// OutGrace, HealInterval and GCGrace are copies of the settings with the same names in node.Config, which documents them.
 type ClusterConfig struct {
 	Registry   *metadata.Raft
 	Member     *membership.Member
@@ -96,6 +96,7 @@ type ClusterConfig struct {
 	Standalone             bool   // true if the node's configuration lists no other nodes
 	S3URL                  string // the configured public URL of the S3 API, normalized; "" if there is none
 	OutGrace, HealInterval time.Duration
+	GCGrace                time.Duration
 }
 
 // Cluster reports on the whole cluster, as seen from a node with an open registry. It is safe for
