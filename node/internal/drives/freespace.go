@@ -2,10 +2,12 @@ package drives
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/membership"
 	"github.com/partstore/partstore/node/internal/plan"
 )
@@ -71,6 +73,24 @@ func (ds *Set) reopenIfSpaceFreed() {
 	}
 }
 
+// lentReserve returns how much of its fixed reserve a drive may use for the chunks of a drive that it is replacing.
+// The last uploads to a full drive reach into that reserve, so its chunks would otherwise not fit on a drive of the
+// same size. A drive that shares its file system with the registry lends nothing.
+func lentReserve(t metadata.Topology, d *Drive) int64 {
+	if !d.separate || !isReplacing(t, d.ID()) {
+		return 0
+	}
+	registered, _ := t.Store(d.ID())
+	return layout.FixedReserve(registered.CapacityBytes) * 3 / 4
+}
+
+// isReplacing reports whether a drive is the successor of one that still has data.
+func isReplacing(t metadata.Topology, id layout.StoreID) bool {
+	return slices.ContainsFunc(t.Duties, func(old metadata.Duty) bool {
+		return plan.AwaitsRetirement(old) && layout.SuccessorIn(old.Reason) == id
+	})
+}
+
 // keepFree tells each drive how much free space uploads must leave unused. The amount is the sum of the data that
 // is still to be moved to the drive, and a reserve for healing (rebuilding lost chunks).
 func (dm *Manager) keepFree() {
@@ -81,7 +101,7 @@ func (dm *Manager) keepFree() {
 	}
 	pending := plan.Pending(t.Groups, dm.open.Tallies(), chunks)
 	for _, d := range dm.List() {
-		bytes := pending[d.ID()]
+		bytes := pending[d.ID()] + lentReserve(t, d)
 		if registered, _ := t.Store(d.ID()); layout.Heals(t.Groups, len(t.Stores)) {
 			bytes += layout.HealReserve(registered.CapacityBytes)
 		}

@@ -30,6 +30,7 @@ const (
 // sizeTracker decides when to register a new size for one drive.
 type sizeTracker struct {
 	last int64 // the most recently measured size, in bytes
+	lent int64 // the most recent result of lentReserve
 	// 1 if the size is above the registered size by more than about 3%, -1 if it is that far below, otherwise 0
 	direction int
 	since     time.Time     // when direction last changed
@@ -96,9 +97,10 @@ func (dm *Manager) checkDriveSize(ctx context.Context, d *Drive, registered int6
 		t.due(registered, registered, time.Now())
 		return
 	}
-	if size != t.last {
-		t.last = size
-		d.SetReserve(layout.FixedReserve(size))
+	topology, _ := dm.open.Registry.LocalTopology()
+	if lent := lentReserve(topology, d); size != t.last || lent != t.lent {
+		t.last, t.lent = size, lent
+		d.SetReserve(max(layout.FixedReserve(size)-lent, 0))
 	}
 	if !t.due(registered, size, time.Now()) || !dm.open.Registry.Knows(metadata.Version9) {
 		return
