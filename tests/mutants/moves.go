@@ -25,6 +25,11 @@ var moveMutants = []mutant{
 		new:   "return fits(to)",
 		tests: "TestAFullClusterReopensAndHeals", in: fleetsim,
 	}, {
+		name: "balancing counts only slots", file: "internal/layout/evenfill.go",
+		old:   "return p.bytes != nil && p.fleet.Uneven()",
+		new:   "return false",
+		tests: "TestAReturnedNodeGetsItsShare", in: fleetsim,
+	}, {
 		name: "the free space ignores the groups", file: "internal/layout/capacity.go",
 		old:   "	return v.usable(space, v.fleet.Bytes)",
 		new:   "	var u Usable\n	for _, free := range space {\n		u.Payload += free * 4 / 6\n	}\n	return u",
