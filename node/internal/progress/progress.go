@@ -61,6 +61,7 @@ func (all intakes) of(drive layout.StoreID) *intake {
 
 // Rebuilding returns the progress of each drive and of all together.
 func (c Cluster) Rebuilding() Rebuilding {
+	c.Nodes = withNewDrivesUp(c.Nodes)
 	fleet := plan.Fleet(c.Topology, c.Nodes, c.Tallies)
 	bytes := plan.SlotBytes(c.Tallies, c.Topology.Groups)
 	all := intakes{}
@@ -88,6 +89,22 @@ func (c Cluster) Rebuilding() Rebuilding {
 		r.Total = admin.Work{}
 	}
 	return r
+}
+
+// withNewDrivesUp counts a drive as up if its node has just opened it, and gossip does not show it yet. Otherwise the
+// slots of a drive that was just replaced would seem to have nowhere to go.
+func withNewDrivesUp(nodes []admin.Node) []admin.Node {
+	nodes = slices.Clone(nodes)
+	for i, n := range nodes {
+		nodes[i].Stores = slices.Clone(n.Stores)
+		for j, s := range n.Stores {
+			open := n.AppliedIndex != nil && s.Dir != "" && s.Fault == "" && s.MissingSeconds == 0 && !s.Hung
+			if open && s.State == admin.StoreDown && s.Duty == "in" && s.Slots == s.Arriving {
+				nodes[i].Stores[j].State = admin.StoreUp
+			}
+		}
+	}
+	return nodes
 }
 
 // addMoved adds the slots that have been reassigned.

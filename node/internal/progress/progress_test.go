@@ -101,6 +101,10 @@ func TestARebuildSaysWhenItCannotProceed(t *testing.T) {
 	c.Nodes[0].Stores[0].State = admin.StoreDown
 	c.markOld(metadata.DutyDead)
 	c.want(t, "with a spare drive", "rebuilding: 0 %, 400.0 MiB left")
+	added := &c.Nodes[2].Stores[0]
+	added.State, added.Dir = admin.StoreDown, "/new"
+	added.Slots = 0
+	c.want(t, "before gossip shows it", "rebuilding: 0 %, 400.0 MiB left")
 	c.report(census.DriveReport{Store: spare, Blocked: true})
 	c.want(t, "without sources", "rebuilding: 0 %, 400.0 MiB left, stalled")
 	c.Nodes = c.Nodes[:2]
