@@ -145,13 +145,13 @@ func printField(w io.Writer, label string, lines ...string) {
 	}
 }
 
-// printWrapped prints a prefix and a line. On a terminal, a long line continues with a deeper indent.
+// printWrapped prints a prefix and a line. On a terminal, a long line continues below its start.
 func printWrapped(w io.Writer, prefix, line string) {
 	words := strings.TrimLeft(line, " ")
 	prefix += line[:len(line)-len(words)]
 	words = terminal.Line(words)
 	if isNarrow(w) {
-		indent := strings.Repeat(" ", len(prefix)) + columnGap
+		indent := strings.Repeat(" ", len(prefix))
 		words = strings.ReplaceAll(wrapCell(words, tableWidth-len(indent)), "\n", "\n"+indent)
 	}
 	fmt.Fprintln(w, prefix+words)

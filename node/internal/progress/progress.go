@@ -196,7 +196,7 @@ func (c Cluster) sum(all intakes) (drives []admin.Rebuild, total admin.Work) {
 		for _, s := range n.Stores {
 			in := all.of(s.ID)
 			left, done := in.lacks+in.planned, in.healed
-			if in.moves || moving && in.lacks == 0 {
+			if in.moves || moving && (in.lacks == 0 || in.settled > 0) {
 				done = in.settled + max(in.arriving-in.lacks, 0)
 			}
 			total.Done += done
