@@ -125,7 +125,8 @@ func TestAFencedDriveIsHealedBeforeItReturns(t *testing.T) {
 	l.failing.Store(nil)
 	changeRepair(l.Cluster, l.Nodes, metadata.RepairPause)
 	l.unfence(admin.UnfenceHealing) // which seals the segment, so that damage is not taken for an interrupted write
-	restartNode(l.Cluster, l.Nodes)
+	l.Must(l.Stop(l.Nodes))
+	l.Must(l.Start(l.Nodes))
 	l.Eventually("the drive is fenced after a restart", func() bool {
 		s := l.drive()
 		return s.State == admin.StoreFenced && s.Dir != "" && !s.Unchecked
