@@ -148,7 +148,7 @@ func (s causeSearch) stuckDrive(d nodeDrive) Cause {
 	if d.State == StoreUp && !d.givenUp() {
 		c.Steps = []Remedy{{Text: "to keep the drive, return it to service", Commands: commands("partctl", "drive", "in", d.argument())}}
 	}
-	c.Steps = append(c.Steps, s.addDrive("to make space for its data, ", d.node.Name, s.replacementPath(d)))
+	c.Steps = append(c.Steps, s.addDrive("to make space for its data, ", d.node.Name, s.replacementPath(d)), s.in.addNode("or "))
 	return c
 }
 

@@ -66,6 +66,10 @@ func (s causeSearch) nodeCause(n Node) []Cause {
 	return []Cause{c}
 }
 
+func (n Node) markedDead() bool {
+	return len(n.Stores) > 0 && !slices.ContainsFunc(n.Stores, func(d Store) bool { return d.Duty != "dead" })
+}
+
 func (n Node) reportsDrives() bool {
 	return n.Alive && slices.ContainsFunc(n.Stores, func(d Store) bool { return d.Dir != "" })
 }
@@ -84,7 +88,7 @@ func (s causeSearch) describeOffline(c *Cause, n Node) {
 	}
 	start := s.in.start(n.Name)
 	switch {
-	case !slices.ContainsFunc(n.Stores, func(d Store) bool { return d.Duty != "dead" }) && len(n.Stores) > 0 && !s.unreadable() && s.Leader != nil:
+	case n.markedDead() && !s.unreadable() && s.Leader != nil:
 		c.Summary += ", and its drives are marked dead"
 		c.Findings = nil // they are the rebuild's
 	case n.Contact == ContactRunning:
@@ -117,7 +121,7 @@ func (s causeSearch) adviseOnLoss(c *Cause, n Node) {
 	switch {
 	case n.Retired():
 		c.Summary += "; the other nodes have all its data"
-		if n.Role == RoleVoter || s.Groups.NarrowNode > 0 {
+		if n.Role == RoleVoter || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 { // else a node may have been added
 			c.Findings = []string{ReasonVote, ReasonNarrowed}
 			c.Steps = append(c.Steps, s.in.addNode(ifLost))
 			return
@@ -132,7 +136,7 @@ func (s causeSearch) adviseOnLoss(c *Cause, n Node) {
 		c.Summary += noTarget
 		c.Findings = slices.Concat(c.Findings, outageCodes, []string{ReasonWaiting})
 		c.Steps = append(c.Steps, s.in.addNode(ifLost))
-	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < len(s.Voters) || s.Alone):
+	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < min(len(s.Voters), 3) || s.Alone):
 		c.IfLost = append(c.IfLost, s.in.addNode(ifLost))
 	}
 }
