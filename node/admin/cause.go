@@ -10,7 +10,7 @@ import (
 type Cause struct {
 	Summary  string     `json:"summary"` // one line, such as "n3: /mnt/drive1 is missing"
 	Severity Severity   `json:"severity"`
-	Since    *time.Time `json:"since,omitempty"`
+	Since    *time.Time `json:"since,omitempty"`  // that of its worst finding
 	Detail   string     `json:"detail,omitempty"` // such as the drive's error
 
 	Node   NodeRef          `json:"node,omitzero"` // set if the whole node has the fault

@@ -32,7 +32,10 @@ func (s *Status) date(events []Event) {
 			s.Reasons[i].Since = &at
 		}
 	}
-	for i, c := range s.Causes { // the findings under any other cause may be older than it
+	for i, c := range s.Causes {
+		if len(c.Effects) > 0 {
+			c.Code = c.Effects[0].Code
+		}
 		if at, known := begun[c.Code]; known {
 			s.Causes[i].Since = &at
 		}
