@@ -9,8 +9,8 @@ import (
 // drive's "fill" is the size of its slots as a fraction of its space. Old groups do not count, because their data
 // is being re-encoded. See "Even filling" in DESIGN.md.
 
-// fillMargin is the largest difference between two fills that counts as even.
-const fillMargin = 0.05
+// fillTolerance is the largest difference between two fills that counts as even.
+const fillTolerance = 0.05
 
 // steerableShare is by how much a drive's free space may be below the average before slots move off it. Steering
 // is left to make up for less.
@@ -22,7 +22,7 @@ func chunkSpace(c Candidate) float64 {
 }
 
 func isEven(fills []float64) bool {
-	return len(fills) == 0 || slices.Max(fills)-slices.Min(fills) <= fillMargin
+	return len(fills) == 0 || slices.Max(fills)-slices.Min(fills) <= fillTolerance
 }
 
 // Uneven reports whether the free space of the takers differs so much that slots may have to move. It does not need
@@ -56,7 +56,7 @@ func (p *Plan) countStored() {
 		}
 	}
 	average := stored / space
-	p.fillLimit = average + max(fillMargin, steerableShare*(1-average))
+	p.fillLimit = average + max(fillTolerance, steerableShare*(1-average))
 }
 
 func (p *Plan) addStored(drive int32, bytes int64) {
@@ -102,7 +102,7 @@ func (p *Plan) relieve() (c Change, ok bool) {
 		}
 		var closed []int32 // the zones to which no slot of the drive may move
 		for _, to := range byFill.order {
-			if byFill.key[to] >= byFill.key[from]-fillMargin {
+			if byFill.key[to] >= byFill.key[from]-fillTolerance {
 				break
 			}
 			zone := p.places[to].zone
@@ -128,7 +128,7 @@ func (p *Plan) relieveTo(from, to int32) (best Change, ok bool) {
 	for _, id := range p.groups[from] {
 		g, slot := &p.Groups[id], uint8(slices.Index(p.slots[id], from))
 		bytes := p.bytes[id][slot]
-		if bytes <= smallest || p.fillWith(to, bytes) > p.fillWith(from, 0)-fillMargin {
+		if bytes <= smallest || p.fillWith(to, bytes) > p.fillWith(from, 0)-fillTolerance {
 			continue
 		}
 		if gap := math.Abs(p.fillWith(from, -bytes) - p.fillWith(to, bytes)); gap < closest && p.mayBalance(g, slot, to) {

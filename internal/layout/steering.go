@@ -60,13 +60,13 @@ func Steer(groups []Group, bytes SlotBytes, drives []Candidate) Steering {
 }
 
 // betterOfTwo returns the weights that result if each part draws two groups, and takes the second only if its score
-// is lower by more than fillMargin.
+// is lower by more than fillTolerance.
 func betterOfTwo(groups int, scores map[GroupID]float64) Steering {
 	sorted := slices.Sorted(maps.Values(scores))
 	weights := slices.Repeat(Steering{1}, groups)
 	for g, score := range scores {
-		better, _ := slices.BinarySearch(sorted, score-fillMargin)
-		notWorse, _ := slices.BinarySearch(sorted, score+fillMargin)
+		better, _ := slices.BinarySearch(sorted, score-fillTolerance)
+		notWorse, _ := slices.BinarySearch(sorted, score+fillTolerance)
 		worse := len(sorted) - notWorse
 		weights[g] += float64(worse-better) / float64(len(sorted))
 	}

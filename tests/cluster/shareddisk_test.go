@@ -14,11 +14,11 @@ import (
 func TestASecondDirectoryOfADiskCostsNoRedundancy(t *testing.T) {
 	disk, err := os.MkdirTemp("/dev/shm", "partstore-disk-") //nolint:usetesting // t.TempDir is on the first disk
 	if err != nil {
-		t.Skip("no second file system:", err)
+		t.Skip("SKIPPED: no second file system:", err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(disk) })
 	if !datadir.OnOtherDrive(disk, t.TempDir()) {
-		t.Skip("no second file system")
+		t.Skip("SKIPPED: no second file system")
 	}
 	mirror := layout.Scheme{Data: 1, Parity: 1}
 	c := startNodes(t, 1, mirror, quickRepair, func(cfg *node.Config) {
