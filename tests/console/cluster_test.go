@@ -90,17 +90,17 @@ func TestClusterView(t *testing.T) {
 	b.run("commands follow the findings", func(b *browser) {
 		for _, down := range []int{4, 5} {
 			show(well(6, 3).without(down))
-			want := fmt.Sprint("partctl member replace node", down)
+			want := fmt.Sprint("docker compose start node", down)
 			if got := b.copied(func() { b.click("Copy " + want) }); got != want {
 				b.t.Errorf("copied %q, want %q", got, want)
 			}
 		}
-		b.awaitText("Last resort. Use this only if", "Full in 175 days", "Healing 41 %, 472.0 GiB and 53 minutes left", `Created key: user "usr-backup"`)
+		b.awaitText("node5 is down or cut off", "Last resort. Use this only if", "19 groups with reduced redundancy", "Full in 175 days", "Healing 41 %, 472.0 GiB and 53 minutes left", `Created key: user "usr-backup"`)
 		b.checkView("cluster-busy")
 	})
 	b.run("names stay text", func(b *browser) {
 		show(hostile())
-		b.awaitText(markup+" is down", "partctl member replace "+terminal.Word(markup))
+		b.awaitText(markup+" is down", "docker compose start "+terminal.Word(markup))
 		b.await("!document.querySelector('main img, main script')")
 		b.checkView("cluster-hostile")
 	})

@@ -102,7 +102,10 @@ func (c *cluster) without(down ...int) *cluster {
 		n.LastAddress, n.LastSeen = fmt.Sprintf("10.0.%d.%d:7071", i/256, i%256), time.Now().Add(-12*time.Minute).UTC().Truncate(time.Second)
 		n.Stores[0].Dir = "/mnt/drive2"
 		s.Offline = append(s.Offline, n.Offline())
+		s.Lost = append(s.Lost, admin.LostStore{StoreRef: n.Offline().Drives[0], Needed: true})
 	}
+	s.Stores.Up = s.Scheme.Total() // enough to rebuild on, which is the last resort
+	s.SetEvidence(admin.Evidence{Nodes: c.look.Nodes, Installation: admin.Installation{Compose: true}})
 	s.Tolerance = &admin.Tolerance{Drives: 1, Nodes: 1, DataDrives: 1}
 	s.Survives, s.Groups.Degraded, s.LongOffline = "node", 19, true
 	s.Margins.BySpare[2].Parts, s.Margins.BySpare[3].Parts = 710_685, parts-710_685
@@ -131,6 +134,7 @@ func thousand() *cluster {
 	c.look.Nodes[99].Stores[0].Duty = "draining"
 	c.look.Nodes[99].Stores = slices.Repeat(c.look.Nodes[99].Stores, 8)
 	c.look.Status.Slow = []admin.NodeRef{c.look.Nodes[899].Ref()}
+	c.happened(12*time.Minute, "finding-begins", "node_slow: node900")
 	return c
 }
 

@@ -49,10 +49,10 @@ func showsEveryCluster(b *browser) {
 		{"well", well(6, 3), []string{"Healthy. All 6 nodes are up; all data can be read.", "Fault tolerance: 2 drives, 2 nodes or 1 zone.", "68% of 96 TiB", "Full in 210 days", "1,204,551", "5 days left", `Created key: user "usr-backup"`, "1,000 served",
 			"803,112 objects, 44 TiB stored", "S3 endpoint: https://s3.example.com", "node2 10.0.0.2:7071 /mnt/drive1 (5 TiB free", "MiB/s out"}},
 		{"young", young(), []string{"No forecast yet"}},
-		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "for 12 min", "Last resort. Use this only if", "partctl member replace node4", "41 %, 472.0 GiB and 53 minutes left", "5 of 6 up"}},
-		{"leaderless", leaderless(), []string{"Unavailable. 3 of 6 nodes are down; all reads and writes are refused.", "Start the voters", "812 failed"}},
-		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node_slow", "node100 draining"}},
-		{"hostile", hostile(), []string{markup + " is down", "partctl member replace " + terminal.Word(markup)}},
+		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "Last resort. Use this only if", "node4 is down or cut off", "19 groups with reduced redundancy", "docker compose start node4", "41 %, 472.0 GiB and 53 minutes left", "5 of 6 up"}},
+		{"leaderless", leaderless(), []string{"Unavailable. 3 of 6 nodes are down; all reads and writes are refused.", "docker compose start node1", "812 failed"}},
+		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node_slow", "for 12 min", "node100 draining"}},
+		{"hostile", hostile(), []string{markup + " is down", "docker compose start " + terminal.Word(markup)}},
 		{"empty", &cluster{}, []string{"Unavailable.", "No events yet."}},
 	} {
 		b.visit(tc.cluster, admin.Access{})
@@ -75,7 +75,7 @@ func worksByKeyboard(b *browser) {
 		if i == 1 { // after partctl doctor
 			b.eval(`var copied; document.addEventListener('copy', () => copied = getSelection().toString())`)
 			b.press("Enter")
-			b.await("copied === 'partctl member replace node217'")
+			b.await("copied === 'docker compose start node217'")
 		}
 	}
 	b.press("Enter")
@@ -94,7 +94,7 @@ func speaksOfHealthFirst(b *browser) {
 	spoken := b.spoken()
 	first := slices.IndexFunc(spoken, func(s string) bool { return strings.HasPrefix(s, "heading:") || strings.HasPrefix(s, "StaticText:") })
 	if first < 0 || !strings.HasPrefix(spoken[first], "heading: Degraded. node4 is down") ||
-		!slices.Contains(spoken, "button: Copy partctl member replace node4") || slices.Contains(spoken, "image: ") {
+		!slices.Contains(spoken, "button: Copy docker compose start node4") || slices.Contains(spoken, "image: ") {
 		b.t.Errorf("a screen reader gets: %q", spoken)
 	}
 
