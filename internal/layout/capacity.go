@@ -64,7 +64,8 @@ const maxRescues = 64
 
 // usable estimates how much data fits, given the free bytes of each drive (`space`) and the bytes that each slot
 // already holds (`stored`). When full drives block every group, the controller moves slots off the full drives so
-// that one group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those moves add.
+// that one group accepts uploads again (see Plan.Rescue). It also moves slots to much emptier drives (see
+// Plan.relieve). The estimate includes the capacity that those moves add.
 func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
@@ -84,14 +85,22 @@ func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 			return UseFull
 		}
 		p, moved := f.Plan(groups), map[StoreID]int64{}
-		for Blocked(p.Groups, use) {
-			c, ok := p.Rescue(use)
-			if !ok {
-				return u
-			}
+		move := func(c Change) {
 			moved[c.Group.Slots[c.Slot]] += f.Bytes[c.Group.ID][c.Slot]
 			moved[c.To] -= f.Bytes[c.Group.ID][c.Slot]
 			p.Apply(c)
+		}
+		for Blocked(p.Groups, use) {
+			c, ok := p.Rescue(use)
+			if !ok {
+				break
+			}
+			move(c)
+		}
+		if v.rebalance && p.mayRelieve() {
+			for c, ok := p.relieve(); ok; c, ok = p.relieve() {
+				move(c)
+			}
 		}
 		if len(moved) == 0 {
 			break

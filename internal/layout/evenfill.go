@@ -93,8 +93,10 @@ func (p *Plan) mayRelieve() bool {
 }
 
 // relieve returns a change that moves a slot from a taker above the limit to the emptiest taker that can have it.
-// Balance must have been called before.
 func (p *Plan) relieve() (c Change, ok bool) {
+	if p.groups == nil {
+		p.initBalance()
+	}
 	byFill := newRanking(len(p.takers), func(i int32) float64 { return p.fillWith(i, 0) })
 	for _, from := range slices.Backward(byFill.order) {
 		if byFill.key[from] <= p.fillLimit {

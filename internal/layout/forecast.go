@@ -19,11 +19,12 @@ type Forecast struct {
 	// take.
 	Waiting []Step
 
-	fleet  *Fleet
-	before []Group
-	rounds [][]Step // the elements of Steps, grouped by the round in which they were planned
-	heals  bool
-	shared sharedSpaces // which of Fleet.Takers share a file system
+	fleet     *Fleet
+	before    []Group
+	rounds    [][]Step // the elements of Steps, grouped by the round in which they were planned
+	heals     bool
+	rebalance bool
+	shared    sharedSpaces // which of Fleet.Takers share a file system
 }
 
 // forecastRounds is the maximum number of planning rounds in a Forecast.
@@ -34,6 +35,7 @@ const forecastRounds = 8
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	f = f.withSortedTakers()
 	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
+	v.rebalance = rebalance
 	v.shared = spacesOf(f.Takers)
 	pending := v.shared.totals(f.Pending)
 	for _, c := range f.Takers {
