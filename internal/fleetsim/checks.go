@@ -245,10 +245,20 @@ func (c *cluster) checkCapacity(forecast, fitted float64) {
 	}
 }
 
-// checkFull checks that a cluster that refuses uploads has used the space that it could use if it were empty. It
-// compares bytes on drives, because the model never re-encodes the parts that an outage left with a narrower scheme.
-func (c *cluster) checkFull() {
-	used, usable := 0.0, float64(c.forecast().Capacity().Raw)
+// skippedBytes returns what the slots lack because parts were written with a narrower scheme.
+func (c *cluster) skippedBytes() (skipped float64) {
+	for _, slots := range c.slotBytes() {
+		for _, bytes := range slots {
+			skipped += float64(slices.Max(slots) - bytes)
+		}
+	}
+	return skipped
+}
+
+// checkFull checks that a cluster that refuses uploads has used the space that it could use if it were empty. The
+// model never re-encodes parts that have a narrower scheme, so the space that earlier uploads skipped counts as used.
+func (c *cluster) checkFull(skipped float64) {
+	used, usable := skipped, float64(c.forecast().Capacity().Raw)
 	for _, d := range c.drives {
 		used += d.used
 	}

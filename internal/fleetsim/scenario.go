@@ -131,6 +131,7 @@ func (c *cluster) drain(ctx context.Context, drives ...*drive) {
 // fillUp uploads until the cluster stays closed.
 func (c *cluster) fillUp(ctx context.Context) {
 	forecast := c.forecast()
+	skipped := c.skippedBytes()
 	free, stored := float64(forecast.Remaining().Payload), 0.0
 	for c.err == nil {
 		more := c.upload(math.Inf(1))
@@ -142,7 +143,7 @@ func (c *cluster) fillUp(ctx context.Context) {
 		}
 	}
 	c.checkCapacity(free, stored)
-	c.checkFull()
+	c.checkFull(skipped)
 	c.restart()
 }
 
