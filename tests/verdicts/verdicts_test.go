@@ -137,11 +137,11 @@ const unreadableText = "would be unreadable"
 // verdict is what the cluster says about the data.
 type verdict struct {
 	problems string
-	margin   int
+	spare    int
 }
 
 func (v verdict) claimsUnreadable() bool {
-	return v.margin < 0 || strings.Contains(v.problems, unreadableText)
+	return v.spare < 0 || strings.Contains(v.problems, unreadableText)
 }
 
 // claimsReadable is also true for a refusal that has other reasons.
