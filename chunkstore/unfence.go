@@ -21,7 +21,7 @@ func RenewFence(fsys vfs.FS, dir string, reason error) error {
 	if err := writeSmall(fsys, dir, fencedName, text); err != nil {
 		return err
 	}
-	if err := withFile(fsys, name, vfs.File.DropCache); err != nil {
+	if err := withFile(fsys, name, vfs.DropCache); err != nil {
 		return err
 	}
 	read, err := readSmall(fsys, name, maxReasonSize)
@@ -42,7 +42,7 @@ func (d *Disk) DropCache(ctx context.Context) error {
 				return err
 			}
 		}
-		return f.DropCache()
+		return vfs.DropCache(f)
 	})
 }
 
@@ -54,7 +54,7 @@ func (d *Disk) Reopen(ctx context.Context) (*Disk, error) {
 	cfg.Make = false
 	cfg.ReserveBytes = d.reserve()
 	// The kernel skips the pages that a reader is using, so drop the cache again now that there is none.
-	fresh, err := lockAndRecover(cfg, func(fresh *Disk) error { return fresh.eachDataFile(ctx, vfs.File.DropCache) })
+	fresh, err := lockAndRecover(cfg, func(fresh *Disk) error { return fresh.eachDataFile(ctx, vfs.DropCache) })
 	if err != nil {
 		return nil, err
 	}

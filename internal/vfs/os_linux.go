@@ -92,7 +92,6 @@ func (f *osFile) Punch(start, end int64) error {
 	})
 }
 
-// DropCache implements File.
 func (f *osFile) DropCache() error {
 	return f.control("fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 }

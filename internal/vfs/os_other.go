@@ -39,8 +39,3 @@ func (f *osFile) Allocate(_, _ int64) error {
 func (f *osFile) Punch(_, _ int64) error {
 	return fmt.Errorf("punch %s: %w", f.Name(), errors.ErrUnsupported)
 }
-
-// DropCache implements File.
-func (f *osFile) DropCache() error {
-	return fmt.Errorf("drop the cached pages of %s: %w", f.Name(), errors.ErrUnsupported)
-}

@@ -70,8 +70,6 @@ type File interface {
 	// Sync makes content and length durable. After an error nothing is known
 	// of what was written since the last good Sync, and trying again proves nothing.
 	Sync() error
-	// DropCache removes the file's clean pages from the page cache, so that later reads come from the drive.
-	DropCache() error
 	// Direct reports whether writes must obey the rule of Mode Direct.
 	Direct() bool
 }

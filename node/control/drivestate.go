@@ -11,7 +11,7 @@ import (
 
 // This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives, and
 // when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead. A "fenced" drive
-// permanently refuses writes after an I/O failure.
+// refuses writes after an I/O failure.
 
 // nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
 // is due.
