@@ -26,9 +26,10 @@ type settingsRecord struct {
 	Due    []metadata.Setting `json:"due,omitempty"`    // those that CopySettings must replace
 }
 
+const settingQuota metadata.Setting = "quota" // not a document in the registry
+
 const (
-	settingQuota   metadata.Setting = "quota"         // not a document in the registry
-	policyOriginal                  = "policy-source" // the item of the policy before its conversion
+	policyOriginal = "policy-source" // the item of the policy before its conversion
 
 	unreadableSettings = "unreadable" // a value of settingsRecord.Digest
 )
