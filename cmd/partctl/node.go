@@ -206,8 +206,11 @@ func (e *env) drainNode(ctx context.Context, c *admin.Client, d admin.StoreDecis
 	shown := e.print(plans, func(w io.Writer) {
 		for _, p := range plans {
 			fmt.Fprintf(w, "Drive %s:\n", p.name)
-			if showPlan(w, p.StorePlan); p.Done {
+			fmt.Fprintln(w, describePlanFor("node", p.StorePlan))
+			if p.Done {
 				fmt.Fprintln(w, "Started to drain it.")
+			} else {
+				fmt.Fprintln(w, "Nothing was done.")
 			}
 		}
 	})

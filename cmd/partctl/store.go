@@ -153,9 +153,12 @@ func decideStoreOf(ctx context.Context, c *admin.Client, d admin.StoreDecision, 
 	return c.DecideStore(ctx, d)
 }
 
-func describePlan(plan admin.StorePlan) string {
-	text := fmt.Sprintf("To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance if this drive failed now: %s.",
-		plan.Slots, size(plan.Bytes), time.Duration(plan.Seconds)*time.Second, plan.Targets, size(plan.Room), driveTolerance(plan.Margin))
+func describePlan(plan admin.StorePlan) string { return describePlanFor("drive", plan) }
+
+// describePlanFor describes the plan for one drive, which leaves alone ("drive") or with its whole "node".
+func describePlanFor(leaving string, plan admin.StorePlan) string {
+	text := fmt.Sprintf("To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance if this %s failed now: %s.",
+		plan.Slots, size(plan.Bytes), time.Duration(plan.Seconds)*time.Second, plan.Targets, size(plan.Room), leaving, driveTolerance(plan.Margin))
 	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
 	if plan.Problem != "" {
 		text += "\nProblem: " + plan.Problem

@@ -35,6 +35,9 @@ func UntilClean(ctx context.Context, c *Client) ([]string, error) {
 		return nil, err
 	}
 	waits = s.untilAssigned(list.Nodes)
+	if len(waits) == 0 && len(s.Rebuilds) > 0 {
+		waits = append(waits, "data to move to "+count(len(s.Rebuilds), "drive"))
+	}
 	left, narrow := 0, 0
 	for _, n := range list.Nodes {
 		if n.Heal != nil {

@@ -31,6 +31,8 @@ func TestFaultTolerance(t *testing.T) {
 		{"two are down", 4, []byte{1, 2, 3, 4, 0, 0}, 5, nil, "none. A drive failure will lose data."},
 		{"three are down", 4, []byte{1, 2, 3, 0, 0, 0}, 5, nil, "none. Some data cannot be read now."},
 		{"a part lacks a chunk", 4, six, 5, func(s *Status) { s.Margins.BySpare = []SpareCount{{Spare: 1, Parts: 1}, {Spare: 2, Parts: 99}} }, "1 drive or 1 node."},
+		{"a drive is unchecked", 4, six, 5, func(s *Status) { s.Upkeep.DrivesUnchecked = make(Lapses, 1) },
+			"2 drives or 2 nodes. It may be less, because some drives are not checked yet."},
 		{"a part lacks two", 4, six, 5, func(s *Status) { s.Margins.BySpare = []SpareCount{{Spare: 0, Parts: 1}} }, "none. A drive failure will lose data."},
 	} {
 		g := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: tc.data, Parity: uint8(len(tc.nodes)) - tc.data}}}

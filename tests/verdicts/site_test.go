@@ -164,6 +164,16 @@ func (s *site) unreadable() (failed int) {
 	return failed
 }
 
+func (s *site) addDrive(i int) drive {
+	dir := fmt.Sprint(s.Dir(i), "-added", len(s.drives))
+	s.Must(os.Mkdir(dir, 0o700))
+	added, err := admin.AddDrive.Call(s.T.Context(), s.admin(), admin.DriveAddition{Node: s.describe(i).ID, Path: dir, AllowUnmounted: true})
+	s.Must(err)
+	d := drive{added.ID, i, dir}
+	s.drives = append(s.drives, d)
+	return d
+}
+
 func (s *site) pull(d drive) {
 	s.pulled.Store(d.dir, true)
 	s.Must(os.Rename(d.dir, d.dir+"-pulled"))

@@ -5,12 +5,12 @@ package verdicts
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -72,6 +72,23 @@ func TestADriveThatIsMarkedOutIsStillProtected(t *testing.T) {
 	}
 }
 
+func TestNotCleanBeforeANewDriveHasItsShare(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, shapes[0], 1)
+	s.upload(30)
+	clean := func() bool {
+		waits, err := admin.UntilClean(t.Context(), s.admin())
+		return err == nil && len(waits) == 0
+	}
+	s.Must(s.admin().ChangeRepair(t.Context(), metadata.RepairResume, 0))
+	s.Eventually("the cluster is clean", clean)
+	added := s.addDrive(1)
+	s.Eventually("it is clean again", clean)
+	if got := s.state(added); got.Slots == 0 {
+		t.Errorf("the cluster is clean, but the new drive is %+v", got)
+	}
+}
+
 // anyDrive returns a drive of a running node.
 func (s *site) anyDrive() drive {
 	for {
@@ -91,11 +108,7 @@ func (s *site) disturb() {
 	case kind == "power":
 		s.switchNode(d.node)
 	case kind == "add":
-		dir := fmt.Sprint(s.Dir(d.node), "-added", len(s.drives))
-		s.Must(os.Mkdir(dir, 0o700))
-		added, err := admin.AddDrive.Call(s.T.Context(), s.admin(), admin.DriveAddition{Node: s.describe(d.node).ID, Path: dir, AllowUnmounted: true})
-		s.Must(err)
-		s.drives = append(s.drives, drive{added.ID, d.node, dir})
+		s.addDrive(d.node)
 		s.repairBriefly()
 	case kind == "draining" || kind == "out":
 		s.decide(d, kind, false)
