@@ -18,7 +18,7 @@ groups:
           severity: critical
         annotations:
           summary: "The registry has no leader, usually because a majority of its voters is offline. Clients get 503."
-          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline (systemctl start partstore), or wait if they are restarting. If a majority is lost permanently, stop this node and recover without a quorum."
+          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline, or wait if they are restarting. If a majority is lost permanently, stop this node and recover without a quorum."
           runbook: docs/reference/health-codes.md#no_leader
       - alert: PartstoreNoGroups
         expr: max by (job) (max_over_time(partstore_finding{code="no_groups",severity="warning"}[2m])) > 0
@@ -36,7 +36,7 @@ groups:
           severity: critical
         annotations:
           summary: "Too many drives of a placement group are offline: fewer than k of its k+m chunks can be read."
-          description: "Impact: objects in these groups cannot be read. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable."
+          description: "Impact: objects in these groups cannot be read. Fix: start the offline node or mount the missing drive, or wait if the node is restarting. Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable."
           runbook: docs/reference/health-codes.md#group_unreadable
       - alert: PartstoreRegistrySplit
         expr: max by (job) (max_over_time(partstore_finding{code="registry_split",severity="critical"}[2m])) > 0
@@ -63,7 +63,7 @@ groups:
           severity: critical
         annotations:
           summary: "Too many drives are fenced (read-only after a failed sync), so uploads get 503. Reads and deletes continue."
-          description: "Impact: all uploads are refused, and further drive failures can lose data. Fix: check the drives and the kernel log (dmesg). Add drives or nodes to take the data, then replace the fenced drives."
+          description: "Impact: all uploads are refused, and further drive failures can lose data. Fix: check the drives and the kernel log (dmesg). If you have fixed the cause, run partctl drive in DRIVE. Otherwise replace the fenced drives."
           runbook: docs/reference/health-codes.md#store_fenced
       - alert: PartstoreRegistryAlone
         expr: max by (job) (max_over_time(partstore_finding{code="registry_alone",severity="critical"}[2m])) > 0
@@ -72,7 +72,7 @@ groups:
           severity: critical
         annotations:
           summary: "One of two nodes is offline, or its registry is resyncing. A write must reach the registry of both nodes, so writes get 503. Reads continue."
-          description: "Impact: all writes are refused, and another failure will lose data. Fix: start the other node (systemctl start partstore), or wait if it is restarting. If it is lost permanently, replace it, or go back to one node with one copy of each object."
+          description: "Impact: all writes are refused, and another failure will lose data. Fix: start the other node, or wait if it is restarting. If it is lost permanently, replace it, or go back to one node with one copy of each object."
           runbook: docs/reference/health-codes.md#registry_alone
       - alert: PartstoreUploadsRefused
         expr: max by (job) (max_over_time(partstore_finding{code="uploads_refused",severity="critical"}[2m])) > 0
@@ -81,7 +81,7 @@ groups:
           severity: critical
         annotations:
           summary: "Too few drives are online to store uploads with redundancy, so they get 503. Reads and deletes continue."
-          description: "Impact: all uploads are refused, and the next drive failure loses data. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, add a node or a drive: uploads resume within seconds. Without one, you can continue with one drive and no redundancy."
+          description: "Impact: all uploads are refused, and the next drive failure loses data. Fix: start the offline node or mount the missing drive, or wait if the node is restarting. If it is lost permanently, add a node or a drive: uploads resume within seconds. Without one, you can continue with one drive and no redundancy."
           runbook: docs/reference/health-codes.md#uploads_refused
       - alert: PartstoreRegistryRoom
         expr: max by (job) (max_over_time(partstore_finding{code="registry_room",severity="critical"}[2m])) > 0
@@ -261,7 +261,7 @@ groups:
           severity: critical
         annotations:
           summary: "Some placement groups have no redundancy left. Their data can still be read. A fenced drive counts as failed."
-          description: "Impact: one more drive failure will lose data. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
+          description: "Impact: one more drive failure will lose data. Fix: start the offline node or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
           runbook: docs/reference/health-codes.md#group_without_margin
       - alert: PartstoreGroupDegraded
         expr: max by (job) (max_over_time(partstore_finding{code="group_degraded",severity="warning"}[2m])) > 0
@@ -270,7 +270,7 @@ groups:
           severity: warning
         annotations:
           summary: "Some placement groups have a drive offline. They can tolerate at least one more drive failure."
-          description: "Impact: fault tolerance is reduced. Fix: start the offline node (systemctl start partstore) or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
+          description: "Impact: fault tolerance is reduced. Fix: start the offline node or mount the missing drive, or wait if the node is restarting. If it is lost permanently, replace the node or the drive."
           runbook: docs/reference/health-codes.md#group_degraded
       - alert: PartstoreSlotsWaiting
         expr: max by (job) (max_over_time(partstore_finding{code="slots_waiting",severity="warning"}[2m])) > 0
@@ -306,7 +306,7 @@ groups:
           severity: warning
         annotations:
           summary: "A node that holds no slots is down."
-          description: "Impact: its capacity and its copy of the registry are unavailable. Fix: start the node (systemctl start partstore), or wait if it is restarting. If you no longer need it, remove it."
+          description: "Impact: its capacity and its copy of the registry are unavailable. Fix: start the node, or wait if it is restarting. If you no longer need it, remove it."
           runbook: docs/reference/health-codes.md#node_down
       - alert: PartstoreStoreDown
         expr: max by (job) (max_over_time(partstore_finding{code="store_down",severity="warning"}[2m])) > 0
@@ -324,7 +324,7 @@ groups:
           severity: warning
         annotations:
           summary: "A drive is fenced: a sync failed, so it serves reads but accepts no writes."
-          description: "Impact: redundancy and capacity are reduced. Fix: check the drive and the kernel log (dmesg), then replace the drive. If no other drive can take its data, add a drive or a node first."
+          description: "Impact: redundancy and capacity are reduced. Fix: check the drive and the kernel log (dmesg). If you have fixed the cause, run partctl drive in DRIVE. Otherwise replace the drive."
           runbook: docs/reference/health-codes.md#store_fenced
       - alert: PartstoreClockWrong
         expr: max by (job) (max_over_time(partstore_finding{code="clock_wrong",severity="warning"}[2m])) > 0
