@@ -162,6 +162,8 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
 	if plan.Problem != "" {
 		text += "\nProblem: " + plan.Problem
+	} else if plan.Waiting > 0 {
+		text += fmt.Sprintf("\nWarning: no drive has space for %d of the slots. They cannot be rebuilt until you add a drive.", plan.Waiting)
 	}
 	return text
 }

@@ -124,7 +124,7 @@ func (r driveReturn) follow(ctx context.Context, c *admin.Client, s listedStore)
 	err = r.print(result, func(w io.Writer) {
 		if u.Running() {
 			fmt.Fprintf(w, "Not in service yet: %s is still fenced (%s).\n", s.label(), u.Progress())
-			fmt.Fprintln(w, `Its node continues in the background, and returns it to service if it passes. "partctl drive list" shows the progress.`)
+			fmt.Fprintln(w, `Its node continues in the background, and returns it to service if it passes. "partctl health" shows the progress.`)
 			return
 		}
 		fmt.Fprintf(w, "Verified %s, and lifted the fence. Damaged chunks: %d.\n", size(u.VerifiedBytes), u.DamagedChunks)

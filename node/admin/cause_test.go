@@ -59,6 +59,19 @@ func (s *scene) replaced() {
 	s.Rebuilds = []Rebuild{{Node: s.node.Ref(), Dir: "/mnt/d", TotalBytes: 100, LeftBytes: 60, Restores: true}}
 }
 
+func (s *scene) unfencingWhilePaused() {
+	s.drive.State = StoreFenced
+	s.drive.Unfence.Step = UnfenceHealing
+	s.node.Heal = &Heal{LimitedBy: "paused"}
+}
+
+func (s *scene) successorMissing() {
+	s.missing()
+	s.evidence.Stuck[s.drive.ID] = true
+	s.drive.Replaces = layout.StoreID{9}
+	s.node.Stores = append(s.node.Stores, Store{ID: s.drive.Replaces, Dir: "/mnt/old", State: StoreUp, Duty: "draining", Retiring: true, Leaving: 6})
+}
+
 func (s *scene) stopped(in Installation) {
 	s.evidence.Installation = in
 	s.node.Alive = false
@@ -82,6 +95,8 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
 		"failing":    {func(s *scene) { s.drive.State = StoreFenced; s.drive.Unfence.Failure = "EIO" }, "n3: /mnt/d is fenced", "--with /mnt/drive2", "drive in"},
+		"unfencing":  {(*scene).unfencingWhilePaused, "n3: /mnt/d is returning", "repair resume", "Nothing to do"},
+		"successor":  {(*scene).successorMissing, "n3: /mnt/d is missing", "drive in n3:/mnt/old", "Nothing to do"},
 		"deleted":    {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Enough: true} }, "n3: /mnt/d is full", "skip-grace", "elete objects"},
 		"held":       {func(s *scene) { s.drive.Full = true; s.Freeing = Freeing{Bytes: 1, Hold: "a hold"} }, "n3: /mnt/d is full", "a hold", "skip-grace"},
 		"moved":      {func(s *scene) { s.drive.Full = true; s.evidence.Received[layout.StoreID{1}] = true }, "n3: /mnt/d is full", "old copies", "drive add"},

@@ -99,6 +99,7 @@ func (s causeSearch) driveCauses(n Node) (causes []Cause) {
 			c.Summary += noTarget
 			c.Severity = SeverityWarning
 			c.Findings = append(c.Findings, ReasonWaiting)
+			c.Steps = append(c.Steps, keepPredecessor(d)...)
 		}
 		causes = append(causes, c)
 	}
@@ -119,7 +120,11 @@ func (s causeSearch) describeDrive(d nodeDrive) Cause {
 	switch {
 	case d.inDataDir() && d.node.Fault != "": // see nodeCause
 	case d.Unfence.Running():
-		return Cause{Summary: "is returning to service: " + d.Unfence.Progress()}
+		c := Cause{Summary: "is returning to service: " + d.Unfence.Progress(), Risk: s.fenceRisk()}
+		if s.repairPaused() {
+			c.Steps = []Remedy{resumeRepair()}
+		}
+		return c
 	case d.Duty == "dead" && d.needed() && s.unreadable():
 		undo := Remedy{Text: "if you still have it, mount it again, and run partctl drive in " + d.argument()}
 		return Cause{Summary: "is marked dead, but may have the only copy of some data", Steps: []Remedy{undo, keepDrives}}
@@ -145,11 +150,24 @@ func (s causeSearch) stuckDrive(d nodeDrive) Cause {
 		return Cause{}
 	}
 	c := Cause{Summary: "is " + when(d.Duty != "draining", "marked ") + d.Duty}
-	if d.State == StoreUp && !d.givenUp() {
+	if d.State == StoreUp && d.Duty != "dead" {
 		c.Steps = []Remedy{{Text: "to keep the drive, return it to service", Commands: commands("partctl", "drive", "in", d.argument())}}
 	}
 	c.Steps = append(c.Steps, s.addDrive("to make space for its data, ", d.node.Name, s.replacementPath(d)), s.in.addNode("or "))
 	return c
+}
+
+// keepPredecessor offers to cancel a replacement whose new drive has failed, if the old one still works.
+func keepPredecessor(d nodeDrive) []Remedy {
+	for _, old := range d.node.Stores {
+		if old.ID == d.Replaces && old.Retiring && old.State == StoreUp && d.State != StoreUp {
+			return []Remedy{{
+				Text:     "or keep the drive that it was to replace, which still works",
+				Commands: commands("partctl", "drive", "in", nodeDrive{old, d.node}.argument()),
+			}}
+		}
+	}
+	return nil
 }
 
 // ailingDrive describes a drive that is hung or slow.
@@ -158,8 +176,14 @@ func (s causeSearch) ailingDrive(d nodeDrive, summary string) Cause {
 	return Cause{Summary: summary, Steps: append([]Remedy{check}, s.replace("if it does not recover, ", d)...)}
 }
 
+// fenceRisk replaces the risk of the findings, which count a fenced drive as lost, if nothing worse is at stake.
+func (s causeSearch) fenceRisk() string {
+	tolerant := s.Tolerance != nil && s.Tolerance.Drives > 0 && s.Health != HealthUnavailable
+	return when(tolerant, "the drive can still be read, but it may fail completely, and new data is stored without it")
+}
+
 func (s causeSearch) fencedDrive(d nodeDrive) Cause {
-	c := Cause{Summary: "is fenced after a write error", Detail: d.Fault}
+	c := Cause{Summary: "is fenced after a write error", Detail: d.Fault, Risk: s.fenceRisk()}
 	if strings.Contains(d.Fault, syscall.EROFS.Error()) {
 		c.Summary = "is fenced because its file system became read-only"
 	}

@@ -17,16 +17,24 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	if s.Nodes.Down+s.Nodes.Retired == 0 || s.Nodes.Up >= len(s.Voters) { // the moves may restore the spread
 		c.Findings = append(c.Findings, unexplained(faults, []string{ReasonNarrowed})...)
 	}
-	paused := slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" })
 	switch {
-	case paused || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused }):
-		c.Steps = []Remedy{{Text: "repair is paused, so resume it", Commands: commands("partctl", "repair", "resume")}}
+	case s.repairPaused():
+		c.Steps = []Remedy{resumeRepair()}
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
 	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}
 	return []Cause{c}
+}
+
+func (s causeSearch) repairPaused() bool {
+	return slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" }) ||
+		slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused })
+}
+
+func resumeRepair() Remedy {
+	return Remedy{Text: "repair is paused, so resume it", Commands: commands("partctl", "repair", "resume")}
 }
 
 func (s causeSearch) needsOperator(c Cause) bool {

@@ -154,6 +154,9 @@ type StorePlan struct {
 	// node has begun to verify it; see Store.Unfence.
 	Unfences bool `json:"unfences,omitempty"`
 
+	// Waiting is how many slots of the drives no other drive can take. That does not refuse giving up a failed drive.
+	Waiting int `json:"waiting_slots,omitempty"`
+
 	// Unchecked says that the Problem is only that the change is not known to be safe yet.
 	Unchecked bool `json:"unchecked,omitempty"`
 

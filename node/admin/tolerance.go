@@ -181,6 +181,9 @@ func (s *Status) describeTolerance() string {
 	if len(s.Voters) == 2 || len(s.Voters) == 1 && t.Nodes > 0 {
 		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", cmp.Or(when(len(s.Voters) == 2, "a voter"), names(s.Voters))))
 	}
+	if len(s.Fenced) > 0 {
+		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", count(len(s.Fenced), "fenced drive")))
+	}
 	if len(s.Upkeep.DrivesUnchecked) > 0 {
 		text = append(text, "It may be less, because some drives are not checked yet.")
 	}

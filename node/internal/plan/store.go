@@ -100,6 +100,9 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	outlook, err := s.Without(ctx, loss)
 	plan.Margin = outlook.Spare
 	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(s.Tallies, t.Groups), drains)
+	if state != metadata.DutyIn {
+		plan.Waiting = homeless + narrow
+	}
 	slots := CountSlots(t)[d.Store]
 	switch copied := drains && !drives[d.Store].offline(); {
 	case state == metadata.DutyIn || slots.Held+slots.Leaving == 0 || t.Duty(d.Store).State == metadata.DutyDead: // nothing is given up
@@ -114,7 +117,7 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	case narrow > 0:
 		plan.Problem = fmt.Sprintf("%d placement groups would lose fault tolerance: the remaining drives are on too few disks or nodes, or in too few zones", narrow)
 	case homeless > 0:
-		plan.Problem = fmt.Sprintf("%d bytes must move and %d are free; no drive has enough free space for %d of the slots", plan.Bytes, plan.Room, homeless)
+		plan.Problem = fmt.Sprintf("no drive has enough free space for %d of the slots; a drive that is already in a slot's placement group cannot take it", homeless)
 	case !drains:
 		plan.Problem, plan.Unchecked = s.checkRedundancy(loss)
 	}

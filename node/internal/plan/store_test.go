@@ -85,3 +85,13 @@ func TestEvaluateDriveChange(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanSaysIfTheRebuildCannotFinish(t *testing.T) {
+	for want, state := range []change{down(1), down(1, 6, 7)} {
+		b := newBench(state)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DutyDead)
+		if err != nil || plan.Waiting != want {
+			t.Errorf("%+v, %v; want %d slots waiting", plan, err, want)
+		}
+	}
+}

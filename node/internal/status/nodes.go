@@ -42,7 +42,8 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
 				store := plan.DescribeStore(topology, s, slots[s.ID], storeState(alive, member, s.ID))
-				store.Full = alive && member.StoreState(s.ID) == cluster.StoreFull
+				// The view learns from a refused write, before gossip does.
+				store.Full = alive && (member.StoreState(s.ID) == cluster.StoreFull || cl.open.View.Last().Stores[s.ID].Full)
 				node.Stores = append(node.Stores, store)
 			}
 		}
