@@ -167,6 +167,8 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 		case !r.Done:
 		case r.Duty == "dead":
 			fmt.Fprintf(w, driveChanges["dead"].did+"\n", "the old "+old.label())
+		case old.Setting == admin.DriveInDataDir:
+			fmt.Fprintf(w, "Moving the data off %s. The registry stays on that disk.\nWhen the cluster is clean, %s.\n", old.label(), old.cleanup())
 		default:
 			fmt.Fprintf(w, "Moving the data off %s. Keep it mounted until \"partctl drive list\" no longer shows it.\n", old.label())
 		}

@@ -148,7 +148,7 @@ func (s listedStore) removalProgress() string {
 	if left := s.Slots + s.Leaving; left > 0 {
 		return countOf(left, "slot") + " left"
 	}
-	return fmt.Sprintf("it is empty; waiting for node %s to retire it", terminal.Word(s.Node.Name))
+	return fmt.Sprintf("it is empty; waiting for node %s to retire it, which it does only while it runs", terminal.Word(s.Node.Name))
 }
 
 // awaitRemoval shows the progress of a removal until it ends or wait has passed.

@@ -22,7 +22,7 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 		c.Steps = []Remedy{resumeRepair()}
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
-	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
+	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost)+len(s.Unhealed) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}
 	return []Cause{c}

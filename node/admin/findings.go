@@ -293,7 +293,7 @@ var findings = []finding{
 		code: ReasonObjectsLost, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead",
 		risk:  "downloads of these objects fail",
-		do:    "list the [lost objects](background-work.md#lost-objects). Upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
+		do:    "list the [lost objects](background-work.md#lost-objects). If you still have a disk that you marked dead, it may restore them: mount it at a free path, and run `partctl drive in ID` and `partctl drive add NODE:PATH`. Otherwise upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
 		found: func(s *Status) string {
 			return s.Upkeep.PartsLost.message("objects are lost; unreadable parts were found by")
 		},

@@ -78,6 +78,8 @@ type Store struct {
 	Unchecked bool `json:"unchecked,omitempty"`
 	// MissingChunks is at least how many chunks the drive was found to lack, and has not healed yet.
 	MissingChunks int `json:"missing_chunks,omitempty"`
+	// DamagedChunks is at least how many chunks on the drive have failed a check, and are not healed yet.
+	DamagedChunks int `json:"damaged_chunks,omitempty"`
 
 	Duty     string `json:"duty"`             // drive state: in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // for that, if it was decided

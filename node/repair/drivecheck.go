@@ -3,7 +3,6 @@ package repair
 import (
 	"time"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -41,14 +40,6 @@ func (h *Healer) Check() Check {
 	defer h.notes.mu.Unlock()
 	c := h.notes.check
 	return Check{Unchecked: c.checked != c.returns, Missing: c.missing}
-}
-
-// MayBeDamaged reports whether a chunk on the drive has failed a check, and is not healed yet. If too many
-// have failed to remember them all, that may be any chunk.
-func (h *Healer) MayBeDamaged(id layout.ChunkID) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.doubted[id] || len(h.doubted) >= maxHealItems
 }
 
 // Recheck marks the drive as unchecked and starts a walk immediately. Call it when the drive comes back.

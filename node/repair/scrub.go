@@ -266,6 +266,7 @@ func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 		s.cfg.Healer.Doubt(info.ID)
 		return ctx.Err()
 	}
+	s.cfg.Healer.doubt(info.ID) // Mend waits while healing is paused
 	err = s.cfg.Healer.Mend(ctx, Suspect{upload, number, info.ID})
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Logger.Log(ctx, levelOf(err), "damaged chunk not healed", "chunk", info.ID, "err", err)

@@ -182,8 +182,19 @@ func (s *site) pull(d drive) {
 
 func (s *site) putBack(d drive) {
 	s.pulled.Delete(d.dir)
-	s.Must(os.RemoveAll(d.dir)) // a restart leaves an empty mount point
 	s.Must(os.Rename(d.dir+"-pulled", d.dir))
+	s.settle()
+}
+
+// start lends a node its pulled drives, because it may not start without them.
+func (s *site) start(i int) {
+	for _, d := range s.drives {
+		if d.node == i && s.pulled.covers(d.dir) {
+			s.putBack(d)
+			defer s.pull(d)
+		}
+	}
+	s.Must(s.Start(i))
 	s.settle()
 }
 

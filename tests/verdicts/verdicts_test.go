@@ -3,8 +3,10 @@
 package verdicts
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,6 +74,32 @@ func TestADriveThatIsMarkedOutIsStillProtected(t *testing.T) {
 	}
 }
 
+// Healing is paused, so only a download knows of the damage.
+func TestDamageThatAReadHasMetCounts(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, shape{3, 1, layout.Scheme{Data: 2, Parity: 1}}, 1)
+	body := bytes.Repeat([]byte("the only object."), 40_000)
+	s.objects["only"] = body
+	s.Must(s.Client(1).PutObject(t.Context(), bucket, "only", bytes.NewReader(body), int64(len(body))))
+	report, err := s.admin().InspectObject(t.Context(), bucket, "only")
+	s.Must(err)
+	at := slices.IndexFunc(s.drives, func(d drive) bool { return d.id == report.Parts[0].Chunks[0].Store })
+	damaged, other := s.drives[at], s.drives[(at+1)%3]
+	s.Damage(damaged.node, body[:64])
+	s.pull(other)
+	if s.unreadable() != 1 {
+		t.Fatal("the object does not need the drive")
+	}
+	s.AwaitStatus(1, "status says so", func(status admin.Status) bool { return strings.Contains(status.FaultTolerance(), "cannot be read") })
+	s.tryGivingUp(other)
+	s.putBack(other)
+	s.tryStop(other.node)
+
+	s.Must(s.admin().ChangeRepair(t.Context(), metadata.RepairResume, 0))
+	s.Eventually("the chunk is healed", func() bool { return s.state(damaged).DamagedChunks == 0 })
+	s.tryStop(other.node)
+}
+
 func TestNotCleanBeforeANewDriveHasItsShare(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, shapes[0], 1)
@@ -133,15 +161,15 @@ func (s *site) disturb() {
 
 // switchNode starts the node that is stopped, or else stops node i.
 func (s *site) switchNode(i int) {
-	defer s.settle()
 	for stopped := 1; stopped <= s.Nodes; stopped++ {
 		if !s.Running(stopped) {
-			s.Must(s.Start(stopped))
+			s.start(stopped)
 			return
 		}
 	}
 	if s.Nodes > 1 {
 		s.Must(s.Stop(i))
+		s.settle()
 	}
 }
 
@@ -203,8 +231,7 @@ func (s *site) tryStop(i int) {
 		if acceptsUploads && len(got.Problems) == 0 && s.upload(1) == 0 {
 			s.T.Errorf("node %d was safe to stop, but an upload fails without it\n%s", i, s.Describe())
 		}
-		s.Must(s.Start(i))
-		s.settle()
+		s.start(i)
 		return with, without
 	})
 }

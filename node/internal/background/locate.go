@@ -29,12 +29,15 @@ func (w *Work) HandleLocate(_ context.Context, _ layout.NodeID, request chunkLis
 	if !open || !d.Present() {
 		return nil, fmt.Errorf("drive %s: %w", request.Store, chunkstore.ErrUnavailable)
 	}
+	damaged, allKnown := d.Workers().Healer.Damaged()
 	response := make([]plan.Presence, len(request.Chunks))
 	for i, id := range request.ids() {
 		switch size, found := d.Size(id); {
 		case !found:
 			response[i] = plan.Absent
-		case size < 0 || d.Workers().Healer.MayBeDamaged(id):
+		case damaged[id]:
+			response[i] = plan.Damaged
+		case size < 0 || !allKnown:
 			response[i] = plan.Unknown
 		default:
 			response[i] = plan.Present

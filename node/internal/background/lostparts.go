@@ -18,7 +18,8 @@ func (w *Work) openLostParts() *lost.Parts {
 	file := filepath.Join(w.cfg.DataDir, lostFile)
 	return lost.New(lost.Config{
 		Registry: w.cfg.Registry, Engine: w.cfg.Engine, Holders: w.cfg.View.Holders, Interval: w.cfg.HealInterval, Heal: w.cfg.Suspects.read.Add, Logger: w.cfg.Logger,
-		Save: func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
+		Corrupt: w.cfg.Suspects.corrupt.Add,
+		Save:    func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
 	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
 }
 

@@ -29,27 +29,36 @@ const (
 
 // Suspects holds the queues of chunks to report and to heal. The type Work processes the queues.
 type Suspects struct {
-	read *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
-	own  *repair.Suspects // chunks that belong on this node's drives and may need healing; processed by healSuspect
+	read    *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
+	corrupt *repair.Suspects // like read, for the chunks that exist but are corrupt
+	own     *repair.Suspects // chunks that belong on this node's drives and may need healing; processed by healSuspect
 }
 
 // NewSuspects returns empty queues.
 func NewSuspects() *Suspects {
-	return &Suspects{read: repair.NewSuspects(maxSuspects, suspectAgain), own: repair.NewSuspects(maxSuspects, suspectAgain)}
+	queue := func() *repair.Suspects { return repair.NewSuspects(maxSuspects, suspectAgain) }
+	return &Suspects{read: queue(), corrupt: queue(), own: queue()}
 }
 
 // Unreadable is called when reading chunk i of part p failed with err. It queues the chunk if it is corrupt, or if
 // it is missing although the part's record says that it was stored durably.
 func (q *Suspects) Unreadable(upload layout.UploadID, p metadata.Part, i int, err error) {
-	missing := errors.Is(err, chunkstore.ErrNotFound) && p.Layout.IsDurable(i)
-	if missing || errors.Is(err, chunkstore.ErrCorrupt) {
-		q.read.Add(repair.Suspect{Upload: upload, Number: p.Number, Chunk: p.Layout.Chunk(i)})
+	switch x := (repair.Suspect{Upload: upload, Number: p.Number, Chunk: p.Layout.Chunk(i)}); {
+	case errors.Is(err, chunkstore.ErrCorrupt):
+		q.corrupt.Add(x)
+	case errors.Is(err, chunkstore.ErrNotFound) && p.Layout.IsDurable(i):
+		q.read.Add(x)
 	}
+}
+
+// reportSuspects processes the queue Suspects.read or Suspects.corrupt until ctx ends.
+func (w *Work) reportSuspects(ctx context.Context, queue *repair.Suspects) error {
+	return queue.Run(ctx, func(ctx context.Context, x repair.Suspect) { w.reportSuspect(ctx, x, queue == w.cfg.Suspects.corrupt) })
 }
 
 // reportSuspect reports a suspect chunk to the node that owns its drive. It does not retry. If the report is lost,
 // that node's scrub or a later read detects the problem again.
-func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
+func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect, corrupt bool) {
 	parts, err := w.cfg.Registry.PartRows(x.Upload, int(x.Number)-1, 1)
 	if err != nil || len(parts) == 0 || parts[0].Layout.Attempt != x.Chunk.Attempt || int(x.Chunk.Index) >= len(parts[0].Layout.Slots) {
 		return
@@ -59,12 +68,12 @@ func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 		return
 	}
 	if _, ours := w.cfg.Drives.Get(holder); ours {
-		w.cfg.Suspects.own.Add(x)
+		w.acceptSuspect(x, corrupt)
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
 	defer cancel()
-	b, err := json.Marshal(suspectReport{Suspect: x, Attempt: x.Chunk.Attempt, Index: x.Chunk.Index})
+	b, err := json.Marshal(suspectReport{Suspect: x, Attempt: x.Chunk.Attempt, Index: x.Chunk.Index, Corrupt: corrupt})
 	if err == nil {
 		_, err = w.cfg.Calls.Peers.Call(ctx, w.cfg.View.Current().Stores[holder].Node, calls.Suspect, b)
 	}
@@ -79,6 +88,7 @@ type suspectReport struct {
 	repair.Suspect
 	Attempt layout.AttemptID `json:"attempt"`
 	Index   uint8            `json:"index"`
+	Corrupt bool             `json:"corrupt,omitempty"` // releases before 0.6 omit it
 }
 
 // HandleSuspect serves calls.Suspect. It decodes a suspectReport from b and queues the chunk for healing.
@@ -88,8 +98,25 @@ func (w *Work) HandleSuspect(_ context.Context, _ layout.NodeID, b []byte) ([]by
 		return nil, fmt.Errorf("suspect chunk: %w", err)
 	}
 	report.Chunk = layout.ChunkID{Attempt: report.Attempt, Index: report.Index}
-	w.cfg.Suspects.own.Add(report.Suspect)
+	w.acceptSuspect(report.Suspect, report.Corrupt)
 	return nil, nil
+}
+
+// acceptSuspect queues a chunk of this node for healing. Healing may be paused or busy, so a corrupt chunk is marked
+// at once: no safety check may count it meanwhile.
+func (w *Work) acceptSuspect(x repair.Suspect, corrupt bool) {
+	var marked []*repair.Healer
+	for _, d := range w.cfg.Drives.List() {
+		if h := d.Workers().Healer; corrupt && h.MarkDamaged(x) {
+			marked = append(marked, h)
+		}
+	}
+	if w.cfg.Suspects.own.Add(x) {
+		return
+	}
+	for _, h := range marked {
+		h.RequestPass()
+	}
 }
 
 // healSuspect passes a suspect chunk to the healer of each open drive. Only the healer of the drive that should

@@ -97,7 +97,8 @@ func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("schedule", w.saveTasks)
 	spawn("lost parts", w.lostParts.Run)
 	spawn("drive audit", w.walker.Run)
-	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.read.Run(ctx, w.reportSuspect) })
+	spawn("read-repair", func(ctx context.Context) error { return w.reportSuspects(ctx, w.cfg.Suspects.read) })
+	spawn("read-repair", func(ctx context.Context) error { return w.reportSuspects(ctx, w.cfg.Suspects.corrupt) })
 	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.own.Run(ctx, w.healSuspect) })
 }
 

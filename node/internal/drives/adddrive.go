@@ -186,7 +186,8 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	d, open := dm.Get(found.ID)
 	switch {
 	case found.ID == req.Replaces:
-		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path; or run "partctl drive replace %[1]s", unmount the old drive, mount the new one, and run this command again`, found.ID)
+		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path. If there is no free bay, and "partctl status" shows that a drive may fail, `+
+			`detach the old drive with "umount -l", mount the new one, and run this command again`, found.ID)
 	case t.Duty(found.ID).State == metadata.DutyDead:
 		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
 	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:

@@ -45,6 +45,8 @@ type Status struct {
 	// should have but lacks. Releases before 0.5 report neither field, so their drives count as checked.
 	Unchecked     bool `json:"unchecked,omitempty"`
 	MissingChunks int  `json:"missing_chunks,omitempty"`
+
+	DamagedChunks int `json:"damaged_chunks,omitempty"` // as in admin.Store
 }
 
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
@@ -76,6 +78,10 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		s.Unfence = unlessOutdated(unfencing[d.ID()], d.Fenced() != nil)
 		check := d.Workers().Healer.Check()
 		s.Unchecked, s.MissingChunks = check.Unchecked, check.Missing
+		damaged, _ := d.Workers().Healer.Damaged()
+		if s.DamagedChunks = len(damaged); s.DamagedChunks > 0 && dm.repairPaused() { // no pass heals or reports them
+			s.MissingChunks = max(s.MissingChunks, s.DamagedChunks)
+		}
 		all = append(all, s)
 	}
 	for _, d := range drives.closed {
@@ -88,6 +94,11 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		all = append(all, s)
 	}
 	return all, fenced
+}
+
+func (dm *Manager) repairPaused() bool {
+	policy, err := dm.open.Registry.RepairPolicy()
+	return err == nil && policy.Paused
 }
 
 // Missing returns the IDs of this node's drives that are not open, for any reason.

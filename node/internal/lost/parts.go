@@ -46,6 +46,7 @@ type Config struct {
 	Holders  *holders.Lookup
 	Interval time.Duration             // between two attempts to read a lost part
 	Heal     func(repair.Suspect) bool // gets the chunks of a part that is readable again
+	Corrupt  func(repair.Suspect) bool // gets the chunks that a check finds corrupt
 	Save     func([]Part) error        // must be durable
 	Logger   *slog.Logger
 }
@@ -97,7 +98,7 @@ func (p *Parts) Check(ctx context.Context, part metadata.OwnedPart) {
 	p.mu.Lock()
 	skip := p.parts[id] || len(p.parts) >= MaxParts
 	p.mu.Unlock()
-	if skip || p.probe(ctx, part.Layout) != unreadable {
+	if skip || p.probe(ctx, part) != unreadable {
 		return
 	}
 	// A lagging copy of the registry still has parts whose chunks were freed.

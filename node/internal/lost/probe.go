@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/repair"
 )
 
 // verdict is the result of reading a part.
@@ -23,14 +24,18 @@ const (
 
 // probe reads a whole part as a client would. Counting damaged chunks is not enough: a part is
 // readable if they are damaged in different stripes.
-func (p *Parts) probe(ctx context.Context, l layout.Layout) verdict {
+func (p *Parts) probe(ctx context.Context, part metadata.OwnedPart) verdict {
+	l := part.Layout
 	var unsure atomic.Bool
 	r, err := p.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: l.Scheme, Size: l.Size,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			return p.open(ctx, l, i, first, count)
 		},
-		Report: func(_ int, err error) {
+		Report: func(i int, err error) {
+			if errors.Is(err, chunkstore.ErrCorrupt) {
+				p.cfg.Corrupt(repair.Suspect{Upload: part.Upload, Number: part.Number, Chunk: l.Chunk(i)})
+			}
 			if !isGone(err) && !errors.Is(err, erasure.ErrSlow) { // a slow chunk is asked again if it is needed
 				unsure.Store(true)
 			}

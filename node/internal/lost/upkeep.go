@@ -81,7 +81,7 @@ func (p *Parts) logNew(ctx context.Context) {
 func (p *Parts) retry(ctx context.Context) {
 	for _, id := range p.all() {
 		began := time.Now()
-		if part, found, _ := p.record(id); found && p.probe(ctx, part.Layout) == readable {
+		if part, found, _ := p.record(id); found && p.probe(ctx, part) == readable {
 			p.remove(id)
 			for i := range part.Layout.Slots {
 				p.cfg.Heal(repair.Suspect{Upload: id.Upload, Number: id.Number, Chunk: part.Layout.Chunk(i)})

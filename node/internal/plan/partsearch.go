@@ -21,6 +21,7 @@ const (
 	Absent  Presence = iota
 	Unknown          // the chunk may be damaged, or the drive did not say
 	Present
+	Damaged // at least one block has failed a check
 )
 
 // MaxLocated is the most chunks that a Locator is asked for at a time.
@@ -44,9 +45,10 @@ type partSearch struct {
 	now, left  *layout.View // the proven drives before and after the loss
 	mayBeWorse bool         // according to the tallies
 
-	complete   bool // every part was examined
-	unreadable int64
-	undecided  int64
+	complete    bool // every part was examined
+	unreadable  int64
+	recoverable int64
+	undecided   int64
 
 	// These describe only the parts that depend on the lost drives.
 	lost        int64
@@ -80,7 +82,7 @@ func (s *partSearch) run(ctx context.Context) error {
 }
 
 func (s *partSearch) finished() bool {
-	return s.complete || s.lost > 0 || !s.mayBeWorse && s.unreadable > 0
+	return s.complete || s.lost > 0 || !s.mayBeWorse && s.recoverable > 0
 }
 
 // provenReadable is also true for a part in a group that is newer than the question.
@@ -159,9 +161,11 @@ func (s *partSearch) presence(id layout.StoreID, chunk layout.ChunkID, located l
 
 // chunkCount sorts the chunks of one part.
 type chunkCount struct {
-	left    int // on a drive that remains
-	unknown int // perhaps on a drive that remains
-	gone    int // not known to remain, and perhaps on a lost drive
+	left    int  // on a drive that remains
+	unknown int  // perhaps on a drive that remains
+	gone    int  // not known to remain, and perhaps on a lost drive
+	away    int  // perhaps on another drive that is offline
+	damaged bool // one of the unknown chunks lacks a block
 
 	offline, unconfirmed []string // names of drives
 	unhealed             bool
@@ -183,7 +187,7 @@ func (s *partSearch) count(l layout.Layout, located locations) (c chunkCount) {
 
 func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders []layout.StoreID, located locations) {
 	var offline, unconfirmed []string
-	gone := false
+	gone, away, damaged := false, false, 0
 	for _, id := range holders {
 		switch d, p := s.drives[id], s.presence(id, chunk, located); {
 		case s.loss.has(id):
@@ -192,13 +196,21 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 			c.left++
 			return
 		case p != Absent:
-			unconfirmed = append(unconfirmed, d.name)
-		case d.offline() && d.Duty != "dead":
-			offline = append(offline, d.name)
+			if unconfirmed = append(unconfirmed, d.name()); p == Damaged {
+				damaged++
+			}
+		case d.offline():
+			if away = true; d.Duty != "dead" {
+				offline = append(offline, d.name())
+			}
 		}
 	}
 	if len(unconfirmed) > 0 {
 		c.unknown++
+		c.damaged = c.damaged || damaged == len(unconfirmed)
+	}
+	if away {
+		c.away++
 	}
 	if gone {
 		c.gone++
@@ -209,20 +221,28 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 
 func (s *partSearch) examine(l layout.Layout, located locations) {
 	c, needed := s.count(l, located), int(l.Scheme.Data)
-	// A stop takes nothing from a part that cannot be read now. A permanent loss may take its way back.
-	depends := c.gone > 0 && (s.loss.Permanent || c.left+c.unknown+c.gone >= needed)
+	// `most` is how many shards of the worst stripe can remain. Damage to several chunks may be in different stripes.
+	most := c.left + c.unknown
+	if c.damaged {
+		most--
+	}
+	// A stop takes nothing from a part that cannot be read now. A permanent loss does, if the part could come back.
+	recoverable := most+c.gone+c.away >= needed
+	depends := c.gone > 0 && (most+c.gone >= needed || s.loss.Permanent && recoverable)
 	switch {
 	case c.left >= needed:
-	case c.left+c.unknown >= needed:
+	case most >= needed:
 		s.undecided++
 		if depends {
 			addAll(s.unconfirmed, c.unconfirmed)
 		}
 	default:
-		s.unreadable++
+		if s.unreadable++; recoverable {
+			s.recoverable++
+		}
 		if depends {
 			s.lost++
-			s.unhealed = s.unhealed || c.unhealed
+			s.unhealed = s.unhealed || c.unhealed || c.damaged
 			addAll(s.offline, c.offline)
 		}
 	}
@@ -238,7 +258,7 @@ func addAll(set map[string]bool, names []string) {
 const notChecked = "not checked yet: "
 
 func (s *partSearch) outlook() Outlook {
-	o := Outlook{Unreadable: s.unreadable, AllReadable: s.complete && s.unreadable+s.undecided == 0}
+	o := Outlook{Unreadable: s.unreadable, Recoverable: s.recoverable, AllReadable: s.complete && s.unreadable+s.undecided == 0}
 	switch {
 	case s.lost > 0:
 		o.Problem = s.describeLost()

@@ -55,6 +55,8 @@ type Outlook struct {
 	AllReadable bool
 	// Unreadable is how many parts were found to be unreadable without the drives, whether or not they are now.
 	Unreadable int64
+	// Recoverable is how many of those may be readable with drives that are offline or would go.
+	Recoverable int64
 	// Problem is empty if the loss is known to make no part unreadable.
 	Problem string
 	// Unchecked is true if the Problem is only that this is not known.
@@ -116,7 +118,7 @@ func (s Safety) leastSpare(v *layout.View, selected func(layout.Group) bool) spa
 func (s Safety) proven(loss Loss) *layout.View {
 	v := WithoutIncomplete(ViewWithout(s.Groups, s.Nodes, loss.Drives), s.Nodes)
 	for id, d := range s.drives() {
-		if d.AwaitsCheck() || d.mayBeDamaged || d.unreliable(loss) {
+		if d.AwaitsCheck() || d.mayBeDamaged || d.DamagedChunks > 0 || d.unreliable(loss) {
 			delete(v.Stores, id)
 		}
 	}
@@ -129,10 +131,12 @@ func (s Safety) proven(loss Loss) *layout.View {
 // drive is a drive as its node reports it.
 type drive struct {
 	admin.Store
-	name         string // NODE:PATH
+	node, path   string // the path is the ID if the node has not reported it
 	unresponsive bool
 	mayBeDamaged bool // its node has chunks that it could not heal
 }
+
+func (d drive) name() string { return d.node + ":" + d.path }
 
 // offline is false for a fenced drive, which can be read.
 func (d drive) offline() bool { return d.State != admin.StoreUp && d.State != admin.StoreFenced }
@@ -147,7 +151,7 @@ func (s Safety) drives() map[layout.StoreID]drive {
 	for _, node := range s.Nodes {
 		for _, d := range node.Stores {
 			drives[d.ID] = drive{
-				Store: d, name: node.Name + ":" + cmp.Or(d.Dir, d.ID.String()),
+				Store: d, node: node.Name, path: cmp.Or(d.Dir, d.ID.String()),
 				unresponsive: slices.Contains(s.Unresponsive, d.ID), mayBeDamaged: node.Heal != nil && node.Heal.Left > 0,
 			}
 		}

@@ -115,6 +115,13 @@ func healingBlocked(node int) change {
 	return func(b *bench) { b.Nodes[node].Heal = &admin.Heal{Left: 3} }
 }
 
+func corrupt(chunk int) change {
+	return func(b *bench) {
+		b.Nodes[chunk].Stores[0].DamagedChunks = 1
+		stores(chunk, chunk, Damaged)(b)
+	}
+}
+
 func hung(drive int) change {
 	return func(b *bench) { b.Unresponsive = append(b.Unresponsive, driveID(drive)) }
 }
@@ -170,6 +177,9 @@ func TestWhatStaysReadable(t *testing.T) {
 		{"a drive came back whole", []change{unchecked(4)}, []int{0, 1}, 0, ""},
 		{"a drive came back empty", []change{unchecked(4), stores(4, 4, Absent)}, []int{0, 1}, -1, unreadable},
 		{"a damaged chunk", []change{healingBlocked(4), stores(4, 4, Unknown)}, []int{0, 1}, 0, notChecked},
+		{"a corrupt chunk", []change{corrupt(4)}, []int{0, 1}, -1, unreadable},
+		{"a corrupt chunk, and one to spare", []change{corrupt(4)}, []int{0}, 0, ""},
+		{"two corrupt chunks, perhaps in different stripes", []change{corrupt(4), corrupt(5)}, []int{0}, 0, notChecked},
 		{"damage to other parts", []change{healingBlocked(4)}, []int{0, 1}, 0, ""},
 	} {
 		var loss Loss

@@ -87,7 +87,7 @@ func evaluateStop(ctx context.Context, s Safety, view *layout.View, members []ad
 	if len(v.Problems) > 0 && len(s.Unresponsive) > 0 {
 		names, drives := map[string]bool{}, s.drives()
 		for _, id := range s.Unresponsive {
-			names[drives[id].name] = true
+			names[drives[id].path+" on "+drives[id].node] = true
 		}
 		v.Problems = append(v.Problems, "these drives do not respond; try again if they are spinning up: "+listDrives(names))
 	}

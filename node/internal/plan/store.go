@@ -111,7 +111,11 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	case !drains && len(offline) == len(gone): // no fault tolerance is lost
 	case homeless+narrow > 0 && stores < widest(t.Groups):
 		plan.Problem = fmt.Sprintf("a placement group needs %d drives, and %d would be left", widest(t.Groups), stores)
-		if stores >= t.Scheme().Total() {
+		switch {
+		case stores < t.Scheme().Total():
+		case drives[d.Store].offline(): // its garbage is never freed
+			plan.Problem += `; the group uses a previous scheme and waits for this drive, so mark it dead with "partctl drive replace"`
+		default:
 			plan.Problem += "; the group uses a previous scheme and is retired once it is empty and gc_grace has passed"
 		}
 	case narrow > 0:

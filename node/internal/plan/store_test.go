@@ -73,6 +73,7 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"down with two others", []change{down(1, 4, 5)}, replace, -1, "unreadable"},
 		{"down with two others", []change{down(1, 4, 5)}, drain, -1, "unreadable"},
 		{"down with two others", []change{down(1, 4, 5)}, metadata.DutyIn, -1, ""},
+		{"down, and the part is lost anyway", []change{down(1), skipped(0), skipped(2), skipped(3)}, replace, -2, ""},
 		{"down with three others", []change{down(1, 3, 4, 5)}, replace, -2, "unreadable"},
 		{"marked out, and not rebuilt", []change{down(1, 4, 5), moving(1, 6)}, replace, -1, "unreadable"},
 		{"marked out, and rebuilt", []change{down(1, 4, 5), moving(1, 6), stores(6, 1, Present)}, replace, 0, ""},

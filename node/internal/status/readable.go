@@ -19,7 +19,7 @@ const confirmTimeout = 500 * time.Millisecond
 func (cl *Cluster) confirmUnreadable(ctx context.Context, s *admin.Status, view *layout.View, nodes []admin.Node) {
 	at := slices.IndexFunc(s.Margins.BySpare, func(c admin.SpareCount) bool { return c.Spare < 0 })
 	unreadable, unprotected := &s.Margins.BySpare[at], &s.Margins.BySpare[at+1]
-	if unreadable.Parts == 0 && plan.WithoutIncomplete(view, nodes).GroupsBySpare()[-1] == 0 {
+	if unreadable.Parts == 0 && !damageMeetsOutage(view, nodes) && plan.WithoutIncomplete(view, nodes).GroupsBySpare()[-1] == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
@@ -39,8 +39,15 @@ func (cl *Cluster) confirmUnreadable(ctx context.Context, s *admin.Status, view 
 		s.Groups.WithoutMargin, s.Groups.Unreadable = s.Groups.WithoutMargin+s.Groups.Unreadable, 0
 		unprotected.Groups, unreadable.Groups = unprotected.Groups+unreadable.Groups, 0
 		unprotected.Parts, unreadable.Parts = unprotected.Parts+unreadable.Parts, 0
-	case outlook.Unreadable > unreadable.Parts:
-		unprotected.Parts = max(unprotected.Parts-(outlook.Unreadable-unreadable.Parts), 0)
-		unreadable.Parts = outlook.Unreadable
+	case outlook.Recoverable > unreadable.Parts: // the others are reported as lost objects
+		unprotected.Parts = max(unprotected.Parts-(outlook.Recoverable-unreadable.Parts), 0)
+		unreadable.Parts = outlook.Recoverable
 	}
+}
+
+func damageMeetsOutage(view *layout.View, nodes []admin.Node) bool {
+	damaged := slices.ContainsFunc(nodes, func(n admin.Node) bool {
+		return slices.ContainsFunc(n.Stores, func(d admin.Store) bool { return d.DamagedChunks > 0 })
+	})
+	return damaged && view.Unreached() > 0
 }
