@@ -20,7 +20,8 @@ func newObjectLost(e *env) *cobra.Command {
 part, including older versions, copies and open uploads. Objects that only wait
 for an offline drive are not listed. To check all data, run "partctl scrub run".
 
-Upload each object again from a backup, or delete it. In a versioned bucket,
+A disk that you marked dead may still restore them; see "partctl health". If
+not, upload each again from a backup, or delete it. In a versioned bucket,
 also delete the listed version. The exit status is 3 if an object is lost or
 the list may be incomplete.`,
 		Example: "  partctl object lost\n  partctl object lost -o json",

@@ -71,6 +71,9 @@ func (c Cluster) Rebuilding() Rebuilding {
 
 	r := Rebuilding{Forecast: fleet.Forecast(c.Topology.Groups, c.Rebalance)}
 	for _, s := range r.Forecast.Steps {
+		if s.Cause >= layout.CauseSpread && (fleet.Offline[s.From] || fleet.Offline[s.To]) {
+			continue // the forecast expects an offline drive back, but the controller balances without it
+		}
 		in := all.of(s.To)
 		in.planned += bytes[s.Group][s.Slot]
 		in.moves = true

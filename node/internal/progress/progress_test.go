@@ -131,3 +131,16 @@ func TestHealingAfterAnOutageCounts(t *testing.T) {
 		t.Errorf("narrow parts: %q, want %q", got, want)
 	}
 }
+
+func TestNoDataIsBalancedOffAnOfflineDrive(t *testing.T) {
+	c := mirrored()
+	c.Rebalance = true
+	if r := c.Rebuilding(); len(r.Drives) != 1 {
+		t.Fatalf("while the empty drive is online: %+v", r.Drives)
+	}
+	c.Nodes[0].Stores[0].State = admin.StoreDown
+	c.Nodes[1].Stores[0].State = admin.StoreDown
+	if r := c.Rebuilding(); len(r.Drives) > 0 {
+		t.Errorf("while the others are offline: %+v", r.Drives)
+	}
+}
