@@ -167,8 +167,11 @@ func (s *site) unreadable() (failed int) {
 func (s *site) addDrive(i int) drive {
 	dir := fmt.Sprint(s.Dir(i), "-added", len(s.drives))
 	s.Must(os.Mkdir(dir, 0o700))
-	added, err := admin.AddDrive.Call(s.T.Context(), s.admin(), admin.DriveAddition{Node: s.describe(i).ID, Path: dir, AllowUnmounted: true})
-	s.Must(err)
+	var added admin.AddedDrive
+	s.Await("the node accepts the drive", func() (err error) { // it may still be starting
+		added, err = admin.AddDrive.Call(s.T.Context(), s.admin(), admin.DriveAddition{Node: s.describe(i).ID, Path: dir, AllowUnmounted: true})
+		return err
+	})
 	d := drive{added.ID, i, dir}
 	s.drives = append(s.drives, d)
 	return d
@@ -182,6 +185,7 @@ func (s *site) pull(d drive) {
 
 func (s *site) putBack(d drive) {
 	s.pulled.Delete(d.dir)
+	s.Must(os.RemoveAll(d.dir)) // the settings create an empty mount point
 	s.Must(os.Rename(d.dir+"-pulled", d.dir))
 	s.settle()
 }
