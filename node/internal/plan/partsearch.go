@@ -196,11 +196,13 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 			c.left++
 			return
 		case p != Absent:
-			if unconfirmed = append(unconfirmed, d.name()); p == Damaged {
+			unconfirmed = append(unconfirmed, d.name())
+			if p == Damaged {
 				damaged++
 			}
 		case d.offline():
-			if away = true; d.Duty != "dead" {
+			away = true
+			if d.Duty != "dead" {
 				offline = append(offline, d.name())
 			}
 		}
@@ -237,7 +239,8 @@ func (s *partSearch) examine(l layout.Layout, located locations) {
 			addAll(s.unconfirmed, c.unconfirmed)
 		}
 	default:
-		if s.unreadable++; recoverable {
+		s.unreadable++
+		if recoverable {
 			s.recoverable++
 		}
 		if depends {
