@@ -61,8 +61,12 @@ func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint6
 // to move, or the drives are unevenly filled.
 func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) error {
 	began := c.cfg.Now()
-	s := &schedule{Schedule: f.Plan(t.Groups).Schedule(c.cfg.Rebalance), fleet: f, groups: len(t.Groups), scheme: t.Scheme(), topology: version, arrivals: len(c.arrivals)}
-	if len(s.Steps)+len(s.Waiting) > 0 || c.cfg.Rebalance && f.Uneven() {
+	s := &schedule{fleet: f, groups: len(t.Groups), scheme: t.Scheme(), topology: version, arrivals: len(c.arrivals)}
+	uneven := c.cfg.Rebalance && f.Uneven()
+	if !uneven {
+		s.Schedule = f.Plan(t.Groups).Schedule(c.cfg.Rebalance)
+	}
+	if uneven || len(s.Steps)+len(s.Waiting) > 0 {
 		if err := c.measure(ctx, t, &f); err != nil {
 			return err
 		}
