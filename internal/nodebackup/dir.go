@@ -23,6 +23,7 @@ import (
 const (
 	markerName     = "partstore-backup"
 	chunksName     = "chunks"
+	partsName      = "parts"
 	manifestSuffix = ".json"
 	registrySuffix = ".registry"
 	copySuffix     = ".registry.copy"
@@ -50,6 +51,7 @@ type Dir struct {
 	path   string
 	marker marker
 	chunks *chunkstore.Disk // nil until Lock
+	parts  *chunkstore.Disk // nil until Lock; in Create, also while the directory has only backups of a single node
 
 	markerLost bool                    // it is damaged, so the number of backups to keep is not known
 	to         Destination             // zero except in Create
@@ -119,10 +121,22 @@ func (d *Dir) setKeep(keep int) error {
 	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(d.marker) })
 }
 
-// Lock opens the chunks for reading, and keeps other processes out until Close. It works on a drive
+// Lock opens the chunks and parts for reading, and keeps other processes out until Close. It works on a drive
 // that is read-only or full.
 func (d *Dir) Lock() error {
-	return d.useChunks(chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: d.file(chunksName), Type: chunkstore.DriveHDD, OpenSegments: openSegments}))
+	if err := d.useChunks(d.openForReading(chunksName)); err != nil {
+		return err
+	}
+	parts, err := d.openForReading(partsName)
+	if err != nil {
+		return errors.Join(err, d.Close())
+	}
+	d.parts = parts
+	return nil
+}
+
+func (d *Dir) openForReading(name string) (*chunkstore.Disk, error) {
+	return chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: d.file(name), Type: chunkstore.DriveHDD, OpenSegments: openSegments})
 }
 
 // lockForWriting is like Lock, but also repairs the chunk store's own files.
@@ -191,7 +205,11 @@ func (d *Dir) Close() error {
 	if d.chunks == nil {
 		return nil
 	}
-	return d.chunks.Close()
+	var err error
+	if d.parts != nil {
+		err = d.parts.Close()
+	}
+	return errors.Join(err, d.chunks.Close())
 }
 
 func (d *Dir) file(name string) string { return filepath.Join(d.path, name) }

@@ -24,11 +24,21 @@ type Manifest struct {
 	Summary
 	Base  int              `json:"base"` // the backup with the whole registry; Number if this is one
 	Index uint64           `json:"log_index"`
-	Node  admin.BackupNode `json:"node"`
+	Node  admin.BackupNode `json:"node"` // in a cluster, the one that served the backup
+
+	// Others are the other nodes of a cluster, except for those that no backup in the directory has reached.
+	Others []OtherNode `json:"other_nodes,omitempty"`
 
 	identity datadir.Identity
 	// download is set while a new backup has no registry file. It gets the node's current registry instead.
 	download func(io.Writer) error
+}
+
+// OtherNode has the settings of a node that did not serve the backup.
+type OtherNode struct {
+	Name string           `json:"name"`
+	AsOf time.Time        `json:"as_of"` // earlier than the backup if the node was offline
+	Node admin.BackupNode `json:"node"`
 }
 
 // Summary is the part of a Manifest that has no secrets.
@@ -36,6 +46,7 @@ type Summary struct {
 	Number   int       `json:"number"`
 	Created  time.Time `json:"created"`
 	NodeName string    `json:"node_name"`
+	Nodes    int       `json:"nodes,omitempty"` // of a cluster; 0 in a backup of a single node
 	Buckets  int       `json:"buckets"`
 	Objects  int       `json:"objects"`
 	Versions int       `json:"versions"` // noncurrent versions and delete markers
@@ -52,6 +63,9 @@ type Summary struct {
 
 // Complete reports whether the backup had all objects and settings when it was made.
 func (s Summary) Complete() bool { return s.LostParts == 0 && len(s.Omissions) == 0 }
+
+// OfCluster reports whether the backup has the parts of a cluster, and not the chunks of a single node.
+func (s Summary) OfCluster() bool { return s.Nodes > 0 }
 
 // origin is the same for a cluster and all that were restored from it.
 func (m *Manifest) origin() layout.ClusterID {
