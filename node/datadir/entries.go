@@ -23,7 +23,7 @@ func IsOwnFolder(name string) bool {
 func IsOwnEntry(name string) bool {
 	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
 	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
-		name == TakeoverNote || name == TakeoverList || name == freedNote
+		name == TakeoverNote || name == TakeoverList || name == freedNote || name == TokensName
 }
 
 // ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix

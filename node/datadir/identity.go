@@ -94,6 +94,11 @@ type Identity struct {
 	Released []layout.ClusterID `json:"released,omitempty"`
 	// Predecessors lists the clusters that Cluster was restored from, oldest first.
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
+	// LeftBehind lists the predecessors whose drives were given up, because a backup was restored to other machines.
+	LeftBehind []layout.ClusterID `json:"left_behind,omitempty"`
+	// FromBackup is true from CreateFromBackup until the node's first start. The directory then has a registry
+	// although Registry is zero, and Name may be empty.
+	FromBackup bool `json:"from_backup,omitempty"`
 	// Successor, if not nil, is the restored cluster that the directory is being moved into. The node does not
 	// start until the move is finished.
 	Successor *Successor `json:"successor,omitempty"`
@@ -154,7 +159,7 @@ func Load(dir, name string) (Identity, error) {
 		return newIdentity(name), nil
 	case err != nil:
 		return Identity{}, err
-	case name != "" && id.Name != name:
+	case name != "" && id.Name != "" && id.Name != name:
 		return Identity{}, fmt.Errorf("directory %s belongs to node %q (ID %s), not to %q; check data_dir and the node name, and that two drives were not swapped", dir, id.Name, id.Node, name)
 	case id.Successor != nil:
 		return Identity{}, fmt.Errorf("directory %s %w", dir, id.Successor.unfinishedError())

@@ -106,6 +106,9 @@ func NewSecrets() Secrets {
 // token is configured.
 const TokenName = "admin-token"
 
+// TokensName is the name of the file in which a restore saves the admin tokens from the old cluster's settings.
+const TokensName = "admin-tokens"
+
 // Token returns the admin token stored in the data directory dir. Call it only once the node's identity has been
 // saved in dir. If there is no valid token, Token generates a new token and saves it in a file that only the
 // file's owner can read.
