@@ -73,8 +73,7 @@ func (c *Client) send(ctx context.Context, route string, params url.Values, body
 	if err == nil || c.next == nil || ctx.Err() != nil {
 		return resp, err
 	}
-	var unsent *net.OpError
-	again := errors.As(err, &unsent) && unsent.Op == "dial"
+	again := isUnsent(err)
 	if strings.HasPrefix(route, http.MethodGet) {
 		again = errors.Is(err, ErrUnavailable) || errors.Is(err, ErrNotReady)
 	}
@@ -88,19 +87,33 @@ func (c *Client) send(ctx context.Context, route string, params url.Values, body
 	return resp, other
 }
 
+// isUnsent reports whether a request failed before it reached the node.
+func isUnsent(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial"
+}
+
 // sendHere makes one request to the node of c.
 func (c *Client) sendHere(ctx context.Context, route string, params url.Values, body []byte) (*http.Response, error) {
+	if body == nil {
+		return c.request(ctx, route, params, nil, "")
+	}
+	return c.request(ctx, route, params, bytes.NewReader(body), "application/json")
+}
+
+// request is sendHere for a body of any type.
+func (c *Client) request(ctx context.Context, route string, params url.Values, body io.Reader, contentType string) (*http.Response, error) {
 	method, path, _ := strings.Cut(route, " ")
 	target := c.base + path
 	if len(params) > 0 {
 		target += "?" + params.Encode()
 	}
-	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
+		req.Header.Set("Content-Type", contentType)
 	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)

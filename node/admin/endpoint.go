@@ -77,6 +77,12 @@ func (e Endpoint[Q, R]) beforeStart() Endpoint[Q, R] {
 	return e
 }
 
+// withToken makes the endpoint need a token, even on a node that lets local users make changes without one.
+func (e Endpoint[Q, R]) withToken() Endpoint[Q, R] {
+	e.token = true
+	return e
+}
+
 // Call sends a request and returns the response.
 func (e Endpoint[Q, R]) Call(ctx context.Context, c *Client, q Q) (response R, err error) {
 	resp, err := e.send(ctx, c, q)
@@ -84,10 +90,14 @@ func (e Endpoint[Q, R]) Call(ctx context.Context, c *Client, q Q) (response R, e
 		return response, err
 	}
 	defer resp.Body.Close()
+	return e.receive(ctx, resp.Body)
+}
+
+func (e Endpoint[Q, R]) receive(ctx context.Context, body io.Reader) (response R, _ error) {
 	if _, empty := any(response).(None); empty {
 		return response, nil
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&response); err != nil {
+	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(&response); err != nil {
 		return response, fmt.Errorf("response from %s: %w", e.pattern, unreachable(ctx, err))
 	}
 	return response, nil
@@ -117,15 +127,16 @@ func (e Endpoint[Q, R]) send(ctx context.Context, c *Client, q Q) (*http.Respons
 type Binding struct {
 	route  *route
 	answer answerFunc
+	upload bool // the request has a binary body
 }
 
 // Handle binds the endpoint to a function. The function is not called if the request has anything
 // that Q cannot hold, such as an unknown or repeated parameter.
 func (e Endpoint[Q, R]) Handle(f func(context.Context, Q) (R, error)) Binding {
 	if f == nil {
-		return Binding{e.route, noRoute}
+		return Binding{route: e.route, answer: noRoute}
 	}
-	return Binding{e.route, func(r *http.Request) (any, error) {
+	return Binding{route: e.route, answer: func(r *http.Request) (any, error) {
 		q := e.defaults
 		if err := e.decode(r, &q); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)

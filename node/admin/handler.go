@@ -157,6 +157,12 @@ func NewHandler(cfg Config) http.Handler {
 		if served[b.route] = h.answer(h.audited(b)); !b.route.early {
 			served[b.route] = h.started(served[b.route])
 		}
+		if b.upload {
+			served[b.route] = withTimedBody(served[b.route])
+		}
+		if b.route.token {
+			served[b.route] = h.withToken(served[b.route])
+		}
 	}
 	mux := http.NewServeMux()
 	for _, r := range routes {
@@ -189,6 +195,27 @@ func (h *handler) started(next http.Handler) http.Handler {
 	})
 }
 
+// RequireToken refuses a request that was admitted without a token.
+func RequireToken(ctx context.Context) error {
+	if ActorOf(ctx).Token != "" {
+		return nil
+	}
+	return fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; "+
+		"run partctl as root or as the user that runs partd", ErrUnauthorized)
+}
+
+func (h *handler) withToken(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := RequireToken(r.Context()); err != nil {
+			h.log.WarnContext(r.Context(), "refused an admin request without a token", "route", r.Pattern)
+			w.Header().Set("WWW-Authenticate", "Bearer")
+			h.writeError(w, r, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // answerFunc returns what a request is answered, as JSON.
 type answerFunc func(*http.Request) (any, error)
 
@@ -197,9 +224,11 @@ type answerFunc func(*http.Request) (any, error)
 func (h *handler) answer(f answerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v, err := f(r)
-		switch {
+		switch write, binary := v.(download); {
 		case err != nil:
 			h.writeError(w, r, err)
+		case binary:
+			h.serveDownload(w, r, write)
 		case v == nil:
 			w.WriteHeader(http.StatusNoContent)
 		default:

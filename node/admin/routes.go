@@ -14,6 +14,7 @@ type route struct {
 	needs      Right
 	console    policy.AdminActions
 	early      bool // served while the node is starting
+	token      bool // needs a token even where other routes do not
 	audit      auditRule
 	request    reflect.Type
 	parameters []parameter

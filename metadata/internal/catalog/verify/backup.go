@@ -140,9 +140,20 @@ func CheckBackup(r io.Reader) error {
 	return ReadBackupRows(r, func(_, _ []byte) error { return nil })
 }
 
-// ReadBackupRows passes every row of a backup to visit. The caller must have read the header from r. key and value
-// are valid only until visit returns.
+// ReadBackupRows passes every row of a backup's registry to visit. The caller must have read the header from r. key
+// and value are valid only until visit returns.
 func ReadBackupRows(r io.Reader, visit func(key, value []byte) error) error {
+	r, hasInventory := findInventory(r)
+	return readAllRows(r, func(key, value []byte) error {
+		if hasInventory && isInventoryRow(key) {
+			return nil
+		}
+		return visit(key, value)
+	})
+}
+
+// readAllRows is like ReadBackupRows, but includes the rows of the inventory.
+func readAllRows(r io.Reader, visit rowVisitor) error {
 	var (
 		rows   uint32
 		header [frameHeader]byte

@@ -111,7 +111,7 @@ type mergedRow struct {
 func mergeRows(left, right io.Reader, visit func(key []byte, left, right mergedRow) error) error {
 	var leftErr error
 	next, stop := iter.Pull2(func(yield func(key, value []byte) bool) {
-		leftErr = ReadBackupRows(left, func(key, value []byte) error {
+		leftErr = readAllRows(left, func(key, value []byte) error {
 			if !yield(key, value) {
 				return txn.ErrStop
 			}
@@ -120,7 +120,7 @@ func mergeRows(left, right io.Reader, visit func(key []byte, left, right mergedR
 	})
 	defer stop()
 	leftKey, leftValue, more := next()
-	err := ReadBackupRows(right, func(key, value []byte) error {
+	err := readAllRows(right, func(key, value []byte) error {
 		for ; more && bytes.Compare(leftKey, key) < 0; leftKey, leftValue, more = next() {
 			if err := visit(leftKey, mergedRow{leftValue, true}, mergedRow{}); err != nil {
 				return err

@@ -27,6 +27,8 @@ type BackupVisitor struct {
 	// values are the data keys of SSE-S3, the secrets of access keys and of KMS keys, and the credentials for
 	// targets, which are external servers for notifications, replication or migration.
 	Secret func(encrypted []byte)
+	// Record is called for the same parts as Part, with the whole record.
+	Record func(upload layout.UploadID, p objects.Part) error
 }
 
 // ScanBackup reads a whole backup and passes its contents to v. It verifies the checksums. Unlike VerifyBackup, it
@@ -35,8 +37,7 @@ func ScanBackup(r io.Reader, v BackupVisitor) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err
 	}
-	s := backupScan{visitor: v, discarded: map[layout.UploadID]bool{}, partlyKept: map[layout.UploadID]*objects.Garbage{}}
-	return ReadBackupRows(r, s.row)
+	return ReadBackupRows(r, newBackupScan(v).row)
 }
 
 // backupScan is the state of ScanBackup. To handle a part, the scan must already know the placement groups and the
@@ -52,15 +53,21 @@ type backupScan struct {
 	partlyKept map[layout.UploadID]*objects.Garbage
 }
 
+func newBackupScan(v BackupVisitor) *backupScan {
+	return &backupScan{visitor: v, discarded: map[layout.UploadID]bool{}, partlyKept: map[layout.UploadID]*objects.Garbage{}}
+}
+
+func (s *backupScan) wantsParts() bool { return s.visitor.Part != nil || s.visitor.Record != nil }
+
 func (s *backupScan) row(key, value []byte) error {
 	if len(key) == 0 {
 		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
 	}
 	switch kind, key := key[0], key[1:]; {
-	case kind == txn.RowGroup:
+	case kind == txn.RowGroup && s.visitor.Part != nil:
 		s.groups = append(s.groups, layout.Group{})
 		return codec.Decode(value, func(c *codec.Coder) { topology.CodeGroup(&s.groups[len(s.groups)-1], c) })
-	case kind == txn.RowMoves || kind == txn.RowPurpose:
+	case (kind == txn.RowMoves || kind == txn.RowPurpose) && s.visitor.Part != nil:
 		if len(key) != 4 || int64(binary.BigEndian.Uint32(key)) >= int64(len(s.groups)) {
 			return fmt.Errorf("%w: row of an unknown group", codec.ErrMalformed)
 		}
@@ -69,9 +76,9 @@ func (s *backupScan) row(key, value []byte) error {
 			return codec.Decode(value, topology.CodeMoves(g))
 		}
 		return codec.Decode(value, topology.CodePurposeRow(g, len(s.groups)))
-	case kind == txn.RowGarbage:
+	case kind == txn.RowGarbage && s.wantsParts():
 		return s.garbage(value)
-	case kind == txn.RowPart && s.visitor.Part != nil:
+	case kind == txn.RowPart && s.wantsParts():
 		return s.part(key, value)
 	case (kind == txn.RowObject || kind == txn.RowVersion) && (s.visitor.Version != nil || s.visitor.Secret != nil):
 		var v objects.VersionRow
@@ -148,6 +155,11 @@ func (s *backupScan) part(key, value []byte) error {
 	}
 	if rest := s.partlyKept[upload]; len(p.Layout.Slots) == 0 || s.discarded[upload] || rest != nil && !rest.Kept.Has(p.Number) {
 		return nil
+	}
+	if s.visitor.Record != nil {
+		if err := s.visitor.Record(upload, p); err != nil || s.visitor.Part == nil {
+			return err
+		}
 	}
 	if int64(p.Layout.Group) >= int64(len(s.groups)) {
 		return fmt.Errorf("%w: attempt %s is in an unknown group", codec.ErrMalformed, p.Layout.Attempt)

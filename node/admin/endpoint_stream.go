@@ -1,0 +1,101 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"time"
+)
+
+const binaryContent = "application/octet-stream"
+
+// streamStall is how long a client may neither send nor receive before its stream ends, and frees the node's memory.
+const streamStall = 5 * time.Minute
+
+// download is an answer that writes a binary response.
+type download func(io.Writer) error
+
+// HandleDownload is like Handle for an endpoint with a binary response. An error of f after its first write cuts the
+// connection, so that the response lacks its end.
+func (e Endpoint[Q, R]) HandleDownload(f func(context.Context, Q, io.Writer) error) Binding {
+	return Binding{route: e.route, answer: func(r *http.Request) (any, error) {
+		q := e.defaults
+		if err := e.decode(r, &q); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		return download(func(w io.Writer) error { return f(r.Context(), q, w) }), nil
+	}}
+}
+
+// Download sends a request, and returns its binary response, which the caller must close.
+func (e Endpoint[Q, R]) Download(ctx context.Context, c *Client, q Q) (io.ReadCloser, error) {
+	resp, err := e.send(ctx, c, q)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, write download) {
+	conn := http.NewResponseController(w)
+	h.stream(w, r, func(out io.Writer) Binding {
+		return Binding{answer: func(*http.Request) (any, error) { return nil, write(timedWriter{out, conn}) }}
+	})
+}
+
+// HandleUpload is like Handle for an endpoint with a binary request body. Q must be None or have query parameters.
+func (e Endpoint[Q, R]) HandleUpload(f func(context.Context, Q, io.Reader) (R, error)) Binding {
+	return Binding{route: e.route, upload: true, answer: func(r *http.Request) (any, error) {
+		withoutBody := *r
+		withoutBody.Body = http.NoBody
+		return e.Handle(func(ctx context.Context, q Q) (R, error) { return f(ctx, q, r.Body) }).answer(&withoutBody)
+	}}
+}
+
+// Upload is like Call, and sends body with the request. It does not close body.
+func (e Endpoint[Q, R]) Upload(ctx context.Context, c *Client, q Q, body io.Reader) (response R, _ error) {
+	for {
+		resp, err := c.request(ctx, e.pattern, e.encodeQuery(reflect.ValueOf(q)), io.NopCloser(body), binaryContent)
+		switch {
+		case err == nil:
+			defer resp.Body.Close()
+			return e.receive(ctx, resp.Body)
+		case c.next == nil || !isUnsent(err):
+			return response, err
+		}
+		c = c.next
+	}
+}
+
+// withTimedBody applies streamStall to the body of each request.
+func withTimedBody(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		timed := *r
+		timed.Body = timedReader{r.Body, http.NewResponseController(w)}
+		next.ServeHTTP(w, &timed)
+	})
+}
+
+// timedWriter and timedReader apply streamStall to each call, if the connection supports deadlines.
+type (
+	timedWriter struct {
+		io.Writer
+		conn *http.ResponseController
+	}
+	timedReader struct {
+		io.ReadCloser
+		conn *http.ResponseController
+	}
+)
+
+func (t timedWriter) Write(p []byte) (int, error) {
+	_ = t.conn.SetWriteDeadline(time.Now().Add(streamStall))
+	return t.Writer.Write(p)
+}
+
+func (t timedReader) Read(p []byte) (int, error) {
+	_ = t.conn.SetReadDeadline(time.Now().Add(streamStall))
+	return t.ReadCloser.Read(p)
+}
