@@ -40,6 +40,13 @@ func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupRepo
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
 
+// RestoreBackupElsewhere is like RestoreBackup, but for machines that have none of the old drives. The registry has no
+// nodes, drives or scheme, and every part awaits its data (see layout.AwaitsData) until RestorePart records it. The
+// cluster version is at least 10. The report describes the backup, including its nodes and drives.
+func RestoreBackupElsewhere(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
+	return restore(r, cfg, progress, func(s *snapshot.State) error { return catalog.LeaveMachines(s.DB()) })
+}
+
 // restore is like RestoreBackup, but passes the loaded rows to the callback `then`, which can apply further log
 // entries to them.
 func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapshot.State) error) (report BackupReport, err error) {

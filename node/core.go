@@ -21,6 +21,7 @@ import (
 	"github.com/partstore/partstore/node/internal/clock"
 	"github.com/partstore/partstore/node/internal/configured"
 	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/internal/groups"
 	"github.com/partstore/partstore/node/internal/keycheck"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/internal/links"
@@ -72,6 +73,7 @@ type core struct {
 	status     *status.Cluster
 	planner    *plan.Planner
 	upgrade    *upgrade.Raiser
+	keeper     *groups.Keeper
 	operator   *operator.Operator
 	adminAPI   http.Handler
 }
@@ -220,10 +222,15 @@ func (c *core) createManagement() {
 		Locate: c.background.Locate,
 	}
 	c.upgrade = upgrade.NewRaiser(upgrade.Config{Registry: c.registry, Member: c.member, Status: c.status, View: c.view, Gossip: c.gossip, Logger: c.log})
+	c.keeper = groups.NewKeeper(groups.Config{
+		Registry: c.registry, Member: c.member, View: c.view, Status: c.status, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
+		Gossip: c.gossip, Events: c.events, Logger: c.log,
+		Scheme: c.cfg.Scheme, BootstrapExpect: c.cfg.BootstrapExpect, Rebalance: c.cfg.Rebalance == "on", OutGrace: c.cfg.OutGrace, GCInterval: c.cfg.GCInterval,
+	})
 	c.operator = operator.New(c.local, operator.OpenConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
-		Manager: c.manager, Planner: c.planner, Upgrade: c.upgrade,
+		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
 	})
 	c.adminAPI = c.operator.Handler()
 }

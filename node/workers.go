@@ -7,7 +7,6 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/internal/calls"
-	"github.com/partstore/partstore/node/internal/groups"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/rollback"
 )
@@ -96,17 +95,12 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 // startLeaderWork starts the workers that manage the cluster. They run on every node, but act only while the node
 // is the Raft leader.
 func (c *core) startLeaderWork(w *workers) {
-	keeper := groups.NewKeeper(groups.Config{
-		Registry: c.registry, Member: c.member, View: c.view, Status: c.status, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
-		Gossip: c.gossip, Events: c.events, Logger: c.log,
-		Scheme: c.cfg.Scheme, BootstrapExpect: c.cfg.BootstrapExpect, Rebalance: c.cfg.Rebalance == "on", OutGrace: c.cfg.OutGrace, GCInterval: c.cfg.GCInterval,
-	})
 	restores := &rollback.Worker{Registry: c.registry, Leads: c.registry.Leads, Ring: c.ring, Logger: c.log.With("component", "bucket-restore")}
 	w.spawn("version", c.upgrade.Run)
-	w.spawn("groups", keeper.CreateFirst)
-	w.spawn("end groups", keeper.RetireOld)
-	w.spawn("scheme", keeper.FollowDrives)
-	w.spawn("controller", keeper.NewController().Run)
+	w.spawn("groups", c.keeper.CreateFirst)
+	w.spawn("end groups", c.keeper.RetireOld)
+	w.spawn("scheme", c.keeper.FollowDrives)
+	w.spawn("controller", c.keeper.NewController().Run)
 	w.spawn("bucket restore", restores.Run)
 	w.spawn("findings", c.status.WatchFindings)
 	w.spawn("usage", c.status.WatchUsage)

@@ -57,6 +57,17 @@ func (v Forecast) Remaining() Usable {
 	return v.usable(space, v.fleet.Bytes)
 }
 
+// RemainingOnHold is like Remaining for a cluster that deletes no chunks, in which moving a slot frees no space.
+func (v Forecast) RemainingOnHold() Usable {
+	space := map[StoreID]int64{}
+	for _, c := range v.fleet.Takers {
+		if !c.Refuses {
+			space[c.Store] = min(v.Free[c.Store], c.FreeBytes) - v.healReserve(c)
+		}
+	}
+	return fillGroups(v.Groups, space, v.shared, unlimited).Usable
+}
+
 // maxRescues limits how many rounds Forecast.usable simulates. In each round, it moves slots until a blocked group
 // accepts uploads again, and then fills that group. Each round adds less capacity than the previous one, so
 // further rounds matter little.

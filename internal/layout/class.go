@@ -40,6 +40,9 @@ type Purpose struct {
 	// BySize gives parts of up to BySizeLimit bytes fewer data chunks than Scheme has, so that reading them costs
 	// fewer seeks. Like Scheme, it never changes. It may be set only at cluster version 9 or later.
 	BySize bool
+	// AwaitsData marks a group of a backup that was restored onto other machines. The group has ended, but records
+	// reference it until their data has been stored again. It may be set only at cluster version 10 or later.
+	AwaitsData bool
 }
 
 // Level is a kind of failure domain: a drive, node, rack or zone. Data that survives the loss of one domain at

@@ -89,8 +89,9 @@ func placeOn(v *View, attempt AttemptID, size int64, fit func(StoreID) bool) (Pl
 // already have both drives, and so get two copies.
 func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, bestSlots []uint8) {
 	seed = v.startAt(seed)
-	for i := range v.Groups {
-		g := v.Groups[(seed+uint64(i))%uint64(len(v.Groups))]
+	groups := v.Groups[firstOwnGroup(v.Groups):]
+	for i := range groups {
+		g := groups[(seed+uint64(i))%uint64(len(groups))]
 		if g.Old || best.Slots != nil && len(bestSlots) == len(best.Slots) && g.HasEmpty() {
 			continue
 		}
@@ -114,13 +115,15 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 // groups, is the index of a group that accepts new parts, and returns that seed. It gives up after 64 tries.
 // Without rehashing, all searches that start in a run of consecutive old groups (Group.Old) would choose the first
 // group after that run, which would then get too many parts. It also rehashes if v.Steering rejects the group.
+// Groups that await their data do not count, because they may outnumber the others by far.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
-	if len(v.Groups) == 0 {
+	first := firstOwnGroup(v.Groups)
+	if first == len(v.Groups) {
 		return seed
 	}
 	for range tries {
-		if g := GroupID(seed % uint64(len(v.Groups))); !v.Groups[g].Old && v.Steering.accepts(g, seed) {
+		if g := GroupID(first) + GroupID(seed%uint64(len(v.Groups)-first)); !v.Groups[g].Old && v.Steering.accepts(g, seed) {
 			break
 		}
 		seed = mix(seed)

@@ -49,12 +49,13 @@ type Lookup struct {
 	Encrypted bool
 }
 
-// ID returns which store holds chunk i, zero if its slot has none yet; known is false if
-// this node has not heard of the chunk's group yet.
+// ID returns which store holds chunk i, zero if its slot has none yet or the part awaits its data;
+// known is false if this node has not heard of the chunk's group yet.
 func (f *Lookup) ID(l layout.Layout, i int) (id layout.StoreID, known bool) {
-	group, known := f.View().GroupOf(l)
+	view := f.View()
+	group, known := view.GroupOf(l)
 	if !known || int(l.Slots[i]) >= len(group.Slots) {
-		return id, false
+		return id, layout.AwaitsData(view.Groups, l)
 	}
 	return group.Slots[l.Slots[i]], true
 }
@@ -64,6 +65,9 @@ func (f *Lookup) Holder(l layout.Layout, i int) (chunkstore.Store, error) {
 	id, known := f.ID(l, i)
 	if !known {
 		return nil, fmt.Errorf("placement group %d is not known to this node yet: %w", l.Group, chunkstore.ErrUnavailable)
+	}
+	if id.IsZero() && layout.AwaitsData(f.View().Groups, l) {
+		return nil, fmt.Errorf("the data has not been restored from the backup yet: %w", chunkstore.ErrUnavailable)
 	}
 	if id.IsZero() {
 		return nil, fmt.Errorf("slot %d of group %d has no drive yet: %w", l.Slots[i], l.Group, chunkstore.ErrNotFound)

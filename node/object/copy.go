@@ -100,6 +100,9 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 		if source.Appendable || source.Stub != metadata.NoStub || mode.Encrypts() != sourceMode.Encrypts() || c.Encryption != nil || c.SourceKey != nil || !summed {
 			return s.copyBytes(ctx, source, Draft{Bucket: c.Bucket, Key: c.Key, Attributes: a, Optional: optional, If: c.If, SSE: mode}, c)
 		}
+		if err := s.checkSourceRestored(ctx, source, c.SourceByID); err != nil {
+			return source, err
+		}
 		if optional.DataKey, err = s.reseal(ctx, source, mode); err != nil {
 			return source, err
 		}
@@ -203,21 +206,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 		return source, err
 	}
 	d.MaxSize = c.MaxSize
-	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
-	if c.SourceByID {
-		from.VersionID = source.Version()
-	}
-	opened, err := s.Read(ctx, from)
-	if IsAbsent(err) {
-		// The source was deleted after it was looked up. Make findAndCommit call c.Source again, which decides whether
-		// the client is told "not found" or "access denied".
-		err = metadata.ErrObjectChanged
-	}
+	opened, err := s.openSource(ctx, source, c.SourceByID)
 	if err != nil {
 		return metadata.Object{}, err
-	}
-	if now := opened.Info(); now.ID != source.ID || now.VersionID != source.VersionID || now.ETag != source.ETag || !maps.Equal(now.Tags, source.Tags) {
-		return metadata.Object{}, metadata.ErrObjectChanged
 	}
 	if err := opened.Unlock(c.SourceKey); err != nil {
 		return metadata.Object{}, err
@@ -241,6 +232,27 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 		ctx = metadata.WithOrigin(ctx, origin)
 	}
 	return s.Put(ctx, d, p)
+}
+
+// openSource opens the source of a copy. It returns metadata.ErrObjectChanged if that has changed since it was looked up.
+func (s *Service) openSource(ctx context.Context, source metadata.Object, byID bool) (*Reader, error) {
+	from := Target{Bucket: source.Bucket, Key: source.Key, Judge: s.NewJudge(ctx)}
+	if byID {
+		from.VersionID = source.Version()
+	}
+	opened, err := s.Read(ctx, from)
+	if IsAbsent(err) {
+		// The source was deleted after it was looked up. Make findAndCommit call Copy.Source again, which decides whether
+		// the client is told "not found" or "access denied".
+		err = metadata.ErrObjectChanged
+	}
+	if err != nil {
+		return nil, err
+	}
+	if now := opened.Info(); now.ID != source.ID || now.VersionID != source.VersionID || now.ETag != source.ETag || !maps.Equal(now.Tags, source.Tags) {
+		return nil, metadata.ErrObjectChanged
+	}
+	return opened, nil
 }
 
 // CopyPart is like UploadPartCopy, but looks up the upload first.

@@ -173,6 +173,9 @@ func (s *Service) openPiece(ctx context.Context, p piece) (payload, error) {
 // openPlain reads the stored bytes of a piece without decrypting them. Drives that appear to be down are tried
 // last. They are not skipped, because they may be up again.
 func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, error) {
+	if layout.AwaitsData(s.cfg.Holders.View().Groups, p.part.Layout) {
+		return nil, errReadTooEarly
+	}
 	return s.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: p.part.Layout.Scheme,
 		Size:   p.part.Layout.Size,

@@ -284,6 +284,9 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 // If too few drives remain, place therefore calls Config.Recheck to test the failed drives, and tries once more.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
 	place, err := layout.Place(s.cfg.Holders.View(), id, size)
+	if err != nil && layout.AwaitsGroups(s.cfg.Holders.View().Groups) {
+		return place, errWriteTooEarly
+	}
 	if errors.Is(err, layout.ErrTooFewDrives) {
 		s.cfg.Recheck(ctx)
 		place, err = layout.Place(s.cfg.Holders.View(), id, size)

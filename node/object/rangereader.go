@@ -50,6 +50,9 @@ func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved b
 	if !o.holds(offset, length) {
 		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)
 	}
+	if err := o.checkRestored(offset, length); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, sent: fastAfterBytes, widest: o.widest, reserved: reserved}
 	r.sse = sse.Of(o.info.DataKey)

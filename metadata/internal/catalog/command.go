@@ -162,6 +162,9 @@ var kinds = [256]struct {
 
 	txn.KindRecordAudit: {empty: func() txn.Command { return &maintenance.RecordAudit{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindRecount:     {empty: func() txn.Command { return &verify.CorrectCount{} }, since: txn.Version7, allowOneCopy: true},
+
+	txn.KindRestorePart:  {empty: func() txn.Command { return &maintenance.RestorePart{} }, since: txn.Version10, grows: true},
+	txn.KindRecordBackup: {empty: func() txn.Command { return &maintenance.RecordBackup{} }, since: txn.Version10, allowOneCopy: true},
 }
 
 // kindSince returns the cluster version that a kind of command requires, or txn.Never if kinds lists none.

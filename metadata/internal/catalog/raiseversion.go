@@ -35,12 +35,17 @@ func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 	if x.To > txn.Known {
 		return txn.Result{}, fmt.Errorf("%w: the cluster is moving to version %d, but this release supports only up to %d", txn.ErrNewer, x.To, txn.Known)
 	}
+	return txn.Result{}, m.raiseVersion(x.To)
+}
+
+// raiseVersion raises the cluster version, unless it is that high already.
+func (m *Machine) raiseVersion(to txn.Version) error {
 	before := m.Meta.Version()
-	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(x.To))
-	if before < txn.Version7 && x.To >= txn.Version7 {
+	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(to))
+	if before < txn.Version7 && to >= txn.Version7 {
 		// start to build the secondary index, which version 7 adds; in a new or small cluster, this one call
 		// completes it
-		return txn.Result{}, maintenance.StepIndex(m.Machine)
+		return maintenance.StepIndex(m.Machine)
 	}
-	return txn.Result{}, nil
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
@@ -47,4 +48,19 @@ func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	}
 	err = m.Commit(m.Meta.Index, firstTerm)
 	return m.Position(), err
+}
+
+// LeaveMachines prepares a database that was restored from a backup for other machines. It removes the nodes and
+// drives, which leaves every part awaiting its data, and forgets the last backup, which protected the old cluster.
+func LeaveMachines(db *pebble.DB) error {
+	m, err := OpenMachine(db)
+	if err != nil {
+		return err
+	}
+	m.Begin()
+	err = errors.Join(m.raiseVersion(txn.Version10), topology.ForgetMachines(m.Machine.Machine.Machine), m.DeleteKind(txn.RowLastBackup))
+	if err != nil {
+		return errors.Join(err, m.Abandon())
+	}
+	return m.Commit(m.Meta.Index, m.Meta.Term)
 }

@@ -42,6 +42,8 @@ type Counter struct {
 
 	recounting sync.Mutex              // held by Pending
 	recounted  atomic.Pointer[recount] // nil before the first call of Pending
+
+	awaiting atomic.Pointer[awaitingCount] // nil unless the cluster was restored onto other machines
 }
 
 // NewCounter returns a Counter that has no census until Run or TakeNow takes the first.
@@ -151,7 +153,7 @@ func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 	c.began, c.basis, c.backlog = began, basis, backlog.end(c.backlog)
 	ct.last.Store(&c)
 	ct.cfg.View.Steer(c.tallies)
-	return nil
+	return ct.countAwaiting(ctx)
 }
 
 // censusRecords is the subset of the registry's methods that a census uses.

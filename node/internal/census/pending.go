@@ -106,7 +106,7 @@ func countNarrow(index *pendingIndex, groups []layout.Group, tallies []layout.Ta
 	var estimate int64
 	found := false
 	for _, t := range tallies {
-		if int(t.Layout.Group) >= len(groups) {
+		if int(t.Layout.Group) >= len(groups) || layout.AwaitsData(groups, t.Layout) {
 			continue
 		}
 		g, typical := groups[t.Layout.Group], t.Layout

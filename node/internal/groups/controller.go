@@ -15,7 +15,7 @@ import (
 // On the leader, the controller marks drives in or out, and moves the slots of placement groups between drives.
 func (k *Keeper) NewController() *control.Controller {
 	return control.New(control.Config{
-		Registry: k.cfg.Registry, Leads: k.cfg.Registry.Leads,
+		Registry: k.cfg.Registry, Leads: k.controls,
 		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
 			s, err := k.cfg.Status.Of(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
@@ -43,6 +43,12 @@ func (k *Keeper) NewController() *control.Controller {
 		Grace:   k.cfg.OutGrace, Pace: controlPace, Moves: layout.LeastMoves, Rebalance: k.cfg.Rebalance,
 		Logger: k.cfg.Logger.With("component", "controller"),
 	})
+}
+
+// controls reports whether this node's controller should work. It has nothing to decide before there are groups.
+func (k *Keeper) controls() bool {
+	t, _ := k.cfg.Registry.LocalTopology()
+	return k.cfg.Registry.Leads() && !layout.AwaitsGroups(t.Groups)
 }
 
 // controlPace is the pause between two decisions of the controller.

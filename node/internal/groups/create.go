@@ -13,14 +13,14 @@ import (
 )
 
 // CreateFirst runs until the cluster has its first placement groups, or until ctx is done. While this node is the
-// leader, it tries to create them.
+// leader, it tries to create them. A cluster that was restored onto other machines gets its groups from PrepareRestore.
 func (k *Keeper) CreateFirst(ctx context.Context) error {
 	ticker := time.NewTicker(groupsInterval)
 	defer ticker.Stop()
 	var complete time.Time // when the expected number of members was reached
 	for {
 		topology, version := k.cfg.Registry.LocalTopology()
-		if topology.Scheme() != (layout.Scheme{}) {
+		if topology.Scheme() != (layout.Scheme{}) || layout.RestoredElsewhere(topology.Groups) {
 			return nil
 		}
 		if complete.IsZero() || len(topology.Members) < max(k.cfg.BootstrapExpect, 1) {

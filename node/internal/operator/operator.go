@@ -27,6 +27,7 @@ import (
 	"github.com/partstore/partstore/node/internal/clock"
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/events"
+	"github.com/partstore/partstore/node/internal/groups"
 	"github.com/partstore/partstore/node/internal/holds"
 	"github.com/partstore/partstore/node/internal/keycheck"
 	"github.com/partstore/partstore/node/internal/manage"
@@ -130,6 +131,7 @@ type OpenConfig struct {
 
 	Manager *manage.Operator
 	Planner *plan.Planner
+	Groups  *groups.Keeper
 	Upgrade *upgrade.Raiser
 }
 

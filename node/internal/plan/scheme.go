@@ -78,16 +78,16 @@ func survived(groups []layout.Group, scheme layout.Scheme, fleet *layout.Fleet) 
 // ChangeScheme implements admin.Service. All its effects are recorded in the registry, so repeating the request
 // completes a change that was interrupted.
 func (p *Planner) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
-	err = retryOnConflict(func() error {
+	err = RetryOnConflict(func() error {
 		plan, err = p.TryScheme(ctx, c, false)
 		return err
 	})
 	return plan, err
 }
 
-// retryOnConflict repeats a change whose view of the topology was outdated by the leader's
+// RetryOnConflict repeats a change whose view of the topology was outdated by the leader's
 // background work: closing the class, ending empty groups or splitting groups.
-func retryOnConflict(change func() error) (err error) {
+func RetryOnConflict(change func() error) (err error) {
 	const tries = 5
 	for range tries {
 		if err = change(); !errors.Is(err, metadata.ErrClassChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
@@ -110,6 +110,9 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return admin.SchemePlan{}, err
+	}
+	if layout.AwaitsGroups(t.Groups) {
+		return admin.SchemePlan{}, errNoSchemeYet
 	}
 	class := t.Class(layout.StandardClass)
 	nodes := p.Nodes(ctx)
@@ -246,6 +249,9 @@ func CountReencoding(tallies []layout.Tally, groups []layout.Group, plan *admin.
 		if int(l.Group) >= len(groups) || groups[l.Group].Scheme == plan.To { // a split group keeps its scheme
 			continue
 		}
+		if layout.AwaitsData(groups, l) {
+			continue
+		}
 		write := t.BytesUnder(plan.To)
 		plan.Parts += t.Parts
 		plan.Bytes += t.Bytes + write
@@ -257,7 +263,7 @@ func CountReencoding(tallies []layout.Tally, groups []layout.Group, plan *admin.
 
 // PauseScheme implements admin.Service.
 func (p *Planner) PauseScheme(ctx context.Context, pause bool) error {
-	return retryOnConflict(func() error { return p.tryPause(ctx, pause) })
+	return RetryOnConflict(func() error { return p.tryPause(ctx, pause) })
 }
 
 func (p *Planner) tryPause(ctx context.Context, pause bool) error {
@@ -268,6 +274,9 @@ func (p *Planner) tryPause(ctx context.Context, pause bool) error {
 	class := t.Class(layout.StandardClass)
 	if class.Paused == pause {
 		return nil
+	}
+	if layout.AwaitsGroups(t.Groups) {
+		return errNoSchemeYet
 	}
 	class.Paused = pause
 	return p.Registry.SetClass(ctx, class)

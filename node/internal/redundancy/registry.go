@@ -54,6 +54,11 @@ func (r *Registry) AppendObject(ctx context.Context, a metadata.AppendObject) (o
 	return o, err
 }
 
+// RestorePart records a part that was stored again from a backup.
+func (r *Registry) RestorePart(ctx context.Context, p metadata.RestoredPart) error {
+	return r.commit(ctx, p.Upload, metadata.Part{Number: p.Number, Layout: p.Layout}, func() error { return r.Raft.RestorePart(ctx, p) })
+}
+
 // commit proposes a new part. It refuses an outdated layout with ErrSlotsMoved, so that the
 // object service writes the part again from its chunks. A drive may also arrive while the
 // proposal is under way, so a part that began without its drives is checked again afterwards.

@@ -30,8 +30,13 @@ const garbageSample = 4096
 //
 // While the index is incomplete or damaged, PartTallies scans all parts, as ScanPartTallies does.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
+	return r.partTallies(ctx, garbageSample)
+}
+
+// partTallies is PartTallies with another limit than garbageSample.
+func (r *Catalog) partTallies(ctx context.Context, garbageLimit int) (tallies []layout.Tally, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
-		counts, err := indexedShapes(rows)
+		counts, err := indexedShapes(ctx, rows, garbageLimit)
 		if errors.Is(err, objects.ErrIndexDamaged) || errors.Is(err, codec.ErrMalformed) || err == nil && counts == nil {
 			counts, err = scanShapes(ctx, rows)
 		}
@@ -69,7 +74,7 @@ func CountersUsable(rows pebble.Reader) (bool, error) {
 
 // indexedShapes returns the tallies in the index minus the parts that sampleGarbage visits. It returns nil if
 // CountersUsable is false.
-func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
+func indexedShapes(ctx context.Context, rows pebble.Reader, garbageLimit int) (objects.TallySet, error) {
 	if usable, err := CountersUsable(rows); !usable || err != nil {
 		return nil, err
 	}
@@ -77,22 +82,22 @@ func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
 	if err := objects.EachShape(rows, func(s objects.Shape, t objects.Tally) { *counts.Of(s) = t }); err != nil {
 		return nil, err
 	}
-	return counts, sampleGarbage(rows, func(p *objects.Part) error {
+	return counts, sampleGarbage(rows, garbageLimit, func(p *objects.Part) error {
 		t := counts.Of(objects.ShapeOf(p.Layout))
 		if t.Subtract(objects.TallyOf(p)); t.Count < 0 || t.Bytes < 0 || t.ChunkBytes < 0 || t.Count == 0 && *t != (objects.Tally{}) {
 			return objects.ErrIndexDamaged
 		}
-		return nil
+		return ctx.Err()
 	})
 }
 
 // sampleGarbage visits the part records that the oldest entries of the garbage queue will delete. It visits each
 // record at most once.
-func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
+func sampleGarbage(rows pebble.Reader, limit int, visit func(*objects.Part) error) error {
 	entries, parts := 0, 0
 	seen := map[layout.UploadID]bool{}
 	return txn.Scan(rows, []byte{txn.RowGarbage}, func(key, value []byte) error {
-		if entries++; entries > garbageSample || parts == garbageSample {
+		if entries++; entries > limit || parts == limit {
 			return txn.ErrStop
 		}
 		var g objects.Garbage
@@ -108,7 +113,7 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 				return false, err
 			}
 			parts++
-			return parts < garbageSample, visit(&p)
+			return parts < limit, visit(&p)
 		})
 	})
 }

@@ -154,7 +154,7 @@ func (m *Machine) uploadIDInUse(id layout.UploadID) (bool, error) {
 // ETag is a hash of the previous ETag and the part's ETag.
 func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	if x.Part.Size > 0 {
-		if err := m.putNewPart(o.ID, &x.Part); err != nil {
+		if err := m.PutNewPart(o.ID, &x.Part); err != nil {
 			return err
 		}
 		o.Parts++

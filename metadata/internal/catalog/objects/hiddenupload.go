@@ -144,7 +144,7 @@ func (b *BucketState) AdoptContent(x *Content) error {
 	if x.Parts == 0 {
 		part := x.Part
 		part.Checksum = Checksum{} // the checksum is stored with the version instead
-		return m.putNewPart(x.ID, &part)
+		return m.PutNewPart(x.ID, &part)
 	}
 	var u UploadRow
 	if err := txn.Find(m.Batch, UploadKey(x.ID), u.Code, codec.ErrMalformed); err != nil {

@@ -186,7 +186,7 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	err = errors.Join(m.putNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
+	err = errors.Join(m.PutNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
 	done := m.donePut(digest, &o) // must follow Push, which assigns the version ID that the DoneRow stores
 	return ObjectResult(&o, err, m.PutFor(txn.AttemptLifetime, DoneKey(x.ID), done.Code))
 }

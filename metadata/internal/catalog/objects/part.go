@@ -200,7 +200,7 @@ func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
 	if replaces {
 		err = m.DiscardPart(x.Upload, old)
 	}
-	return txn.Result{}, errors.Join(err, m.putNewPart(x.Upload, &x.Part))
+	return txn.Result{}, errors.Join(err, m.PutNewPart(x.Upload, &x.Part))
 }
 
 // countPart updates the upload's PartCount and the bucket's usage for a new or replaced part. bytes is the net
@@ -334,8 +334,8 @@ type Displaced struct {
 	Holder layout.StoreID // the drive that holds the slot now
 }
 
-// putNewPart writes the record of a newly uploaded part, and notes its displaced chunks and its shortfalls.
-func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
+// PutNewPart writes the record of a newly uploaded part, and notes its displaced chunks and its shortfalls.
+func (m *Machine) PutNewPart(id layout.UploadID, p *Part) error {
 	l := p.Layout
 	for i, slot := range l.Slots {
 		if g := m.GroupOf(l); topology.MovedSince(g, slot, l.Attempt) {

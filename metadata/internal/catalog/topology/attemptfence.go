@@ -64,5 +64,5 @@ func (m *Machine) IsClosed(class string) bool {
 // an old group, until the class is closed.
 func (m *Machine) isLate(l *layout.Layout) bool {
 	g := *m.GroupOf(*l)
-	return m.IsOld(g) && (m.IsClosed(g.Class) || l.Attempt.Began() > m.Class(g.Class).Since)
+	return g.AwaitsData || m.IsOld(g) && (m.IsClosed(g.Class) || l.Attempt.Began() > m.Class(g.Class).Since)
 }

@@ -107,14 +107,21 @@ func codePurpose(p *layout.Purpose, c *codec.Coder) {
 	if p.BySize {
 		flags |= flagBySize
 	}
-	if c.Byte(&flags); flags > flagEnded|flagBySize {
+	if p.AwaitsData {
+		flags |= flagAwaitsData
+	}
+	if c.Byte(&flags); flags > flagEnded|flagBySize|flagAwaitsData || flags&(flagAwaitsData|flagEnded) == flagAwaitsData {
 		c.Fail("group flags %#x", flags)
 	}
 	if flags&flagBySize != 0 {
 		txn.Needs(c, txn.Version9)
 	}
+	if flags&flagAwaitsData != 0 {
+		txn.Needs(c, txn.Version10)
+	}
 	if c.Decoding {
 		p.Ended, p.BySize = flags&flagEnded != 0, flags&flagBySize != 0
+		p.AwaitsData = flags&flagAwaitsData != 0
 	}
 }
 
@@ -122,6 +129,7 @@ func codePurpose(p *layout.Purpose, c *codec.Coder) {
 const (
 	flagEnded = 1 << iota
 	flagBySize
+	flagAwaitsData // only together with flagEnded
 )
 
 func codeLevel(l *layout.Level, c *codec.Coder) { codec.Uint(c, l, layout.LevelZone) }

@@ -164,6 +164,9 @@ const (
 	KindAddStore Kind = 186
 
 	KindDeleteKMSKey Kind = 195
+
+	KindRestorePart  Kind = 200
+	KindRecordBackup Kind = 201
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A

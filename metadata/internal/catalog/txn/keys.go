@@ -90,6 +90,8 @@ const (
 
 	RowComparisons = 'Z' // bucket: the result of its last comparison with each target
 
+	RowLastBackup = '3' // single row: the last complete backup
+
 	// The next four kinds belong to the index, which lets background tasks find their work without a scan; see
 	// objects/indexrows.go.
 	//

@@ -280,6 +280,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowAudit: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.AuditResult).Code)
 	},
+	txn.RowLastBackup: func(_ *rowCheck, _, value []byte) error {
+		return codec.Decode(value, new(maintenance.CompletedBackup).Code)
+	},
 }
 
 func (k *rowCheck) nothing(_, value []byte) error {
@@ -346,7 +349,11 @@ func (k *rowCheck) layout(p *objects.Part) {
 		}
 		group = k.groups[layout.Resolve(k.groups, *l)]
 	}
-	if err := group.Check(*l); err != nil || !p.SizesAgree() {
+	check := group.Check
+	if group.AwaitsData { // it has no slots to compare with
+		check = layout.Layout.Validate
+	}
+	if err := check(*l); err != nil || !p.SizesAgree() {
 		k.unsafeProblem("attempt %s: %v", l.Attempt, err)
 	}
 }

@@ -1,0 +1,50 @@
+package object
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
+)
+
+// After a backup is restored onto other machines, objects exist before their data does. This file refuses the requests
+// that need the data.
+
+// ErrAwaitsData reports a read of a part whose data has yet to be restored. It is no evidence of damage.
+var ErrAwaitsData = fmt.Errorf("%w: the data has not been restored yet", erasure.ErrTooFewShards)
+
+var (
+	errReadTooEarly = Refuse(ErrAwaitsData,
+		"The data of this object has not been restored from the backup yet. Try again after partctl backup repair has finished.")
+	errWriteTooEarly = Refuse(layout.ErrTooFewDrives,
+		"The cluster is being restored from a backup. It accepts data once partctl backup repair has started.")
+)
+
+// checkRestored refuses a range if any of its parts awaits its data, so that the response does not fail halfway.
+func (o *Reader) checkRestored(offset, length int64) error {
+	groups := o.service.cfg.Holders.View().Groups
+	if !layout.RestoredElsewhere(groups) {
+		return nil
+	}
+	for i := range o.parts {
+		overlaps := o.starts[i] < offset+length && offset < o.starts[i]+o.parts[i].Size
+		if overlaps && layout.AwaitsData(groups, o.parts[i].Layout) {
+			return errReadTooEarly
+		}
+	}
+	return nil
+}
+
+// checkSourceRestored refuses a copy that would share parts that await their data, because the copy could not be read.
+func (s *Service) checkSourceRestored(ctx context.Context, source metadata.Object, byID bool) error {
+	if !layout.RestoredElsewhere(s.cfg.Holders.View().Groups) {
+		return nil
+	}
+	opened, err := s.openSource(ctx, source, byID)
+	if err != nil {
+		return err
+	}
+	return opened.checkRestored(0, source.Size)
+}
