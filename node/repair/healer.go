@@ -42,6 +42,8 @@ type HealerConfig struct {
 	// KeepsChunks, if not nil, reports whether this drive must keep its copies of chunks that have moved to other
 	// drives.
 	KeepsChunks func() bool
+	// RestoreHold, if not nil, reports whether the registry was restored, and an operator has yet to check it.
+	RestoreHold func() bool
 	// Lost, if not nil, is called with the upload of a part that has too few intact chunks although all its drives
 	// respond. It is called again on every attempt to heal the part.
 	Lost func(context.Context, layout.UploadID) error

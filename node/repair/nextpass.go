@@ -27,6 +27,7 @@ type passRequests struct {
 	wake   chan struct{}
 	now    atomic.Bool
 	narrow atomic.Bool // there are narrow parts, so a pass is due once they can be re-encoded
+	strays atomic.Bool // a stray could not be reported to the registry
 }
 
 // RequestPass makes the Healer look for work in the registry's index soon. Call it if Notice may have missed some
@@ -66,7 +67,7 @@ func (t *passTimer) end(healed Healed, err error) {
 		t.pause = 0
 	}
 	last, _ := t.Last() // healed is empty if the pass was put off
-	undone := err != nil || last.Left > 0 || t.Check().Missing > 0
+	undone := t.requests.strays.Swap(false) || err != nil || last.Left > 0 || t.Check().Missing > 0
 	switch {
 	case last.Narrow == 0:
 	case healed.Widened > 0 || !canReencode(t.view) || !canReencode(t.cfg.View()):

@@ -70,8 +70,8 @@ type UnsettledSlot struct {
 // that drive has chunks of the slot although the registry records no move from it. This happens after the registry
 // is restored from a backup that predates a move.
 //
-// UnsettleSlot returns ErrSlotChanged if the group's epoch is not s.Epoch, or if the slot already has a former
-// holder that is neither out nor dead.
+// UnsettleSlot returns ErrSlotChanged if the group's epoch is not s.Epoch. Before cluster version 10, it also
+// does if the slot already has a former holder that is neither out nor dead.
 func (r *Catalog) UnsettleSlot(ctx context.Context, s UnsettledSlot) error {
 	return r.db.Do(ctx, &UnsettleSlot{layout.NewRequestID(), s})
 }
@@ -265,8 +265,7 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 		return txn.Refuse(txn.ErrInvalid), nil
 	}
 	g := m.Groups[x.Group]
-	serves := func(s layout.StoreID) bool { return m.Duties[s].State < DutyOut }
-	if g.Epoch != x.Epoch || g.Slots[x.Slot] == x.With || g.Slots[x.Slot].IsZero() || g.Filling(x.Slot) || slices.ContainsFunc(g.Formers(x.Slot), serves) {
+	if g.Epoch != x.Epoch || g.Slots[x.Slot] == x.With || g.Slots[x.Slot].IsZero() || g.Filling(x.Slot) || !m.mayAddFormer(g, x.Slot, x.With) {
 		return txn.Refuse(txn.ErrSlotChanged), nil
 	}
 	if g.Moves = slices.Clone(g.Moves); g.Moves == nil {
@@ -275,6 +274,16 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	g.Past = m.pastHolders(g, x.Slot, x.With)
 	g.Moves[x.Slot].Former, g.Moves[x.Slot].Settled = x.With, 0
 	return txn.Result{}, m.putGroup(g)
+}
+
+// mayAddFormer reports whether a drive may join the former holders of a slot. Those that a restored registry lists
+// may be long gone, or have only some of the chunks.
+func (m *Machine) mayAddFormer(g layout.Group, slot uint8, drive layout.StoreID) bool {
+	formers := g.Formers(slot)
+	if m.Meta.Version() >= txn.Version10 && len(g.Past) < MaxPast && !slices.Contains(formers, drive) {
+		return true
+	}
+	return !slices.ContainsFunc(formers, func(s layout.StoreID) bool { return m.Duties[s].State < DutyOut })
 }
 
 // putGroup stores a group and its moves. g.Moves must not be nil.
