@@ -57,7 +57,7 @@ x-monitoring: &monitoring
 
 services:
   # Writes the secrets that .secrets/compose lacks, for the owner of this directory, and exits. It fails
-  # if node1 has data whose secrets are missing.
+  # if node1 has data whose secrets are missing. After a restore, it writes those of the backup.
   secrets:
     image: partstore:local
     pull_policy: never
@@ -77,6 +77,27 @@ services:
     security_opt: ["no-new-privileges:true"]
     healthcheck: {disable: true}
     volumes: ["./.secrets:/secrets", ".:/checkout:ro", "node1:/data:ro"]
+
+  # Runs "partctl backup" with BACKUP_DIR at /backup, as in "docker compose run --rm backup create /backup".
+  # A restore writes to the volume of node1. See docs/guides/back-up-and-restore.md.
+  backup:
+    image: partstore:local
+    pull_policy: never
+    profiles: [backup]
+    depends_on: *after-secrets
+    entrypoint: [/partctl, backup]
+    environment:
+      PARTSTORE_ADMIN: http://node1:7073,http://node2:7073,http://node3:7073
+      PARTSTORE_ADMIN_TOKEN_FILE: /secrets/admin_token
+    user: "0:0"
+    working_dir: /backup
+    read_only: true
+    tmpfs: [/tmp]
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    security_opt: ["no-new-privileges:true"]
+    healthcheck: {disable: true}
+    volumes: ["${BACKUP_DIR:-./.backup}:/backup", "node1:/data", *secrets]
 
   # PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
   node1:

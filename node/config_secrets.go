@@ -58,7 +58,7 @@ func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	if c.usesSavedKeys() {
 		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, saved.SealingKeys)
 	}
-	return c, unsaved, nil
+	return c.withRestoredTokens(), unsaved, nil
 }
 
 // usesSavedKeys reports whether the node decrypts with the key-encryption keys in secrets.json even if SealingKeys

@@ -41,7 +41,7 @@ func (c Config) Validate() error {
 	}
 	need("data directory", c.DataDir)
 	if err == nil {
-		errs = append(errs, c.checkProvision())
+		errs = append(errs, c.checkProvision(), c.checkRestoredSecrets())
 	}
 	if len(c.StoreDirs) >= cluster.MaxCompactStores {
 		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxCompactStores))

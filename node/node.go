@@ -148,7 +148,9 @@ func (n *Node) openDir() error {
 		Standalone: n.cfg.isStandalone(), ForgetDeleted: configured.isStandalone(),
 		Mirror: func() { n.drives.MirrorFiles() },
 		Announce: func(id datadir.Identity) error {
-			return n.gossip.Update(func(self *cluster.Member) { self.Cluster, self.Formed = id.Cluster, id.Formed })
+			return n.gossip.Update(func(self *cluster.Member) {
+				self.Cluster, self.Formed, self.Predecessor = id.Cluster, id.Formed, id.Predecessor()
+			})
 		},
 	})
 	if err != nil {

@@ -26,21 +26,32 @@ type nodeRestore struct {
 	*env
 	to                              nodebackup.Target
 	replace, noStart, allowDataLoss bool
+	newCluster                      bool
+	from, name                      string
 }
 
 func newBackupRestore(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore DIR",
-		Short: "Restore a single node from a backup",
-		Long: `Restore a node with its objects, users, secrets and settings, and set the owner of
-its files. Everything written after the backup is lost, and keys that were revoked
-since work again. The command ends with a list of what is still paused or held.
+		Short: "Restore a node, or the first node of a cluster, from a backup",
+		Long: `Restore a backup on this machine. Everything written after the backup is lost, and
+keys that were revoked since work again. With the package, the command stops and
+starts the service. Otherwise, stop the node yourself. The command ends with the
+next steps, and a list of what is still paused or held.
 
-The node goes to the paths that it had; mount its drives first. With the package,
-the command stops and starts the service. Otherwise, stop the node yourself. With
-other paths, nothing outside them changes, so you can try a restore beside the
+A cluster is restored onto any number of nodes and drives, in three steps:
+  1. Run this command on the first new machine. It restores the metadata and the
+     secrets. The node takes its name, drives and addresses from its own settings.
+  2. Join the other nodes, if any; see "partctl node invite".
+  3. Store the object data with "partctl backup repair".
+
+A single node is restored in one step, with its objects and settings, to the paths
+that it had; mount its drives first. With --new-cluster, it is restored like a
+cluster instead.
+
+With other paths, nothing outside them changes, so you can try a restore beside a
 running node. Start such a copy only on an isolated network, because it has the
-node's identity and targets.
+original's secrets and targets.
 
 Nothing is deleted: existing data moves to before-restore-TIME in its directory,
 so the drives need space for both. If the command is interrupted, run it again.
@@ -48,15 +59,19 @@ The exit status is 3 if some objects, keys or settings could not be restored, or
 if the service is not healthy or has a listen address that this machine lacks.`,
 		Example: `  partctl backup restore /mnt/backup/node1
   partctl backup restore /mnt/backup/node1 --backup 12 --replace
-  partctl backup restore /mnt/backup/node1 --data-dir /srv/trial`,
+  partctl backup restore /mnt/backup/node1 --data-dir /srv/trial
+  partctl backup restore /mnt/backup/node1 --new-cluster`,
 	}
 	r := &nodeRestore{env: e}
 	flags := cmd.Flags()
-	flags.StringVar(&r.to.DataDir, "data-dir", "", "`directory` to restore to (env: "+dataDirEnv+") (default: the node's data directory)")
+	flags.StringVar(&r.to.DataDir, "data-dir", "", "`directory` to restore to (env: "+dataDirEnv+") (default: the node's data directory; for a new cluster, first that of this machine's service)")
 	flags.StringSliceVar(&r.to.Drives, "drive-dirs", nil, "comma-separated `directories` for the node's additional drives (default: its store_dirs)")
 	flags.BoolVar(&r.replace, "replace", false, "move the data of an existing node aside without asking; required in scripts")
-	flags.BoolVar(&r.allowDataLoss, "allow-data-loss", false, "replace an existing node even if the backup is damaged, or the node is now part of a cluster")
+	flags.BoolVar(&r.allowDataLoss, "allow-data-loss", false, "replace an existing node even if the backup is damaged, or the node is part of a cluster or already restored")
 	flags.BoolVar(&r.noStart, "no-start", false, "do not start the service afterwards")
+	flags.BoolVar(&r.newCluster, "new-cluster", false, "restore a single node's backup like a cluster's, onto any nodes and drives")
+	flags.StringVar(&r.name, "name", "", "`name` of a new cluster's first node (default: its name setting, or the host name)")
+	cmd.PreRun = func(_ *cobra.Command, args []string) { r.from = args[0] }
 	return e.onBackup(cmd, r.run)
 }
 
@@ -85,6 +100,17 @@ type restoredNode struct {
 }
 
 func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
+	switch {
+	case m.OfCluster() || r.newCluster:
+		return r.restoreFirstNode(ctx, d, m)
+	case r.name != "":
+		return fmt.Errorf("%w: a single node is restored with the name that it had; to choose another, add --new-cluster", errUsage)
+	}
+	return r.restoreNode(ctx, d, m)
+}
+
+// restoreNode restores a single node as it was.
+func (r *nodeRestore) restoreNode(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
 	to, err := r.target(m.Node.DataDir)
 	if err != nil {
 		return err
@@ -99,16 +125,9 @@ func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.
 		return err
 	}
 	packaged := plan.InPlace() && m.Node.SettingsFile == systemd.SettingsFile && hasService(ctx)
-	wasRunning := packaged && systemd.Run(ctx, "is-active", systemd.Unit) == nil
-	if packaged {
-		if err := systemd.Run(ctx, "stop", systemd.Unit); err != nil {
-			return err
-		}
-	}
-	plan.AllowDataLoss = r.allowDataLoss
-	done, err := plan.Run(ctx)
+	done, err := r.runStopped(ctx, plan, packaged)
 	if progress.end(); err != nil {
-		return afterFailedRestore(context.WithoutCancel(ctx), err, to.DataDir, wasRunning)
+		return err
 	}
 	result := restoredNode{Restored: done, Start: startCommand(plan, m, packaged), Pending: pendingAfter(plan.Report, done.UpgradeHeld)}
 	warnings, canStart := checkAddresses(m.Node)
@@ -127,6 +146,21 @@ func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.
 	return degradedIf(done.Damage.LostParts > 0 || len(done.Omissions) > 0 || starts && result.Health != admin.HealthOK, err)
 }
 
+// runStopped runs the restore, after it has stopped the service of a packaged node.
+func (r *nodeRestore) runStopped(ctx context.Context, plan *nodebackup.Restore, packaged bool) (done nodebackup.Restored, err error) {
+	wasRunning := packaged && systemd.Run(ctx, "is-active", systemd.Unit) == nil
+	if packaged {
+		if err := systemd.Run(ctx, "stop", systemd.Unit); err != nil {
+			return done, err
+		}
+	}
+	plan.AllowDataLoss = r.allowDataLoss
+	if done, err = plan.Run(ctx); err != nil {
+		err = afterFailedRestore(context.WithoutCancel(ctx), err, plan.DataDir, wasRunning)
+	}
+	return done, err
+}
+
 func (r *nodeRestore) approve(ctx context.Context, plan *nodebackup.Restore, m *nodebackup.Manifest, inCluster bool) error {
 	if len(plan.Occupied) == 0 {
 		return nil
@@ -137,7 +171,11 @@ func (r *nodeRestore) approve(ctx context.Context, plan *nodebackup.Restore, m *
 			return fmt.Errorf("%w. %s. To restore a copy beside it, add --data-dir. To replace it anyway, stop the other nodes and add --allow-data-loss", errDeclined, there)
 		}
 	}
-	ok, err := r.approved(ctx, r.replace, fmt.Sprintf("%s.\nThis moves that data aside, and restores node %s as of %s. Later changes are lost.", there, m.NodeName, timestamp(m.Created)))
+	what := "node " + m.NodeName
+	if m.OfCluster() {
+		what = "the cluster"
+	}
+	ok, err := r.approved(ctx, r.replace, fmt.Sprintf("%s.\nThis moves that data aside, and restores %s as of %s. Later changes are lost.", there, what, timestamp(m.Created)))
 	if err == nil && !ok {
 		err = fmt.Errorf("%w. %s. To move that data aside and restore the backup of %s, add --replace", errDeclined, there, timestamp(m.Created))
 	}
@@ -193,12 +231,18 @@ func volumeStartCommand(to nodebackup.Target, driveInDataDir bool) []string {
 	return slices.Concat([]string{"env"}, variables, command)
 }
 
+// owner is the name or the ID of the account that has the restored files.
+func (r *restoredNode) owner() string {
+	uid := strconv.Itoa(r.UID)
+	if account, err := user.LookupId(uid); err == nil {
+		return account.Username
+	}
+	return uid
+}
+
 func (r *restoredNode) write(w io.Writer, plan *nodebackup.Restore) {
 	writeBackupSummary(w, r.Summary)
-	owner := strconv.Itoa(r.UID)
-	if account, err := user.LookupId(owner); err == nil {
-		owner = account.Username
-	}
+	owner := r.owner()
 	fmt.Fprintf(w, "Restored to %s. The files belong to user %s.\n", terminal.Command(append([]string{r.DataDir}, r.Drives...)), owner)
 	if r.Damage.LostParts > 0 {
 		writeDamage(w, r.Damage, "")

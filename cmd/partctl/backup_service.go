@@ -29,16 +29,24 @@ func hasService(ctx context.Context) bool {
 }
 
 func (r *nodeRestore) startService(ctx context.Context, node admin.BackupNode, cluster layout.ClusterID) (health admin.Health, err error) {
-	if err = systemd.Run(ctx, "daemon-reload"); err == nil {
-		err = systemd.Run(ctx, "enable", "--now", systemd.Unit)
-	}
-	if err == nil {
+	if err = enableService(ctx); err == nil {
 		health, err = r.awaitHealth(ctx, node, cluster)
 	}
 	if err != nil {
-		err = fmt.Errorf(`the node is restored, but its service is not ready; check "journalctl -u %s": %w`, systemd.Unit, err)
+		err = serviceNotReady(err)
 	}
 	return health, err
+}
+
+func enableService(ctx context.Context) error {
+	if err := systemd.Run(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	return systemd.Run(ctx, "enable", "--now", systemd.Unit)
+}
+
+func serviceNotReady(err error) error {
+	return fmt.Errorf(`the node is restored, but its service is not ready; check "journalctl -u %s": %w`, systemd.Unit, err)
 }
 
 // awaitHealth waits until the node is ready, and returns the health that it then settles on.

@@ -56,9 +56,6 @@ cluster's secrets.`,
 			if i.SealingKeysInSettings {
 				fmt.Fprintln(w, "\nSet sealing_keys_file or primary_sealing_key_file on the new machine first, as on this one, or joining saves the key-encryption keys on its data drive.")
 			}
-			if countNodes(ctx, c) == 1 {
-				fmt.Fprintln(w, "\n\"partctl backup create\" works only for a single node, so change your backups when you add one.")
-			}
 		})
 	})
 	return cmd

@@ -26,8 +26,9 @@ func newComposeSecrets(environ []string) *cobra.Command {
 		Use:   "compose-secrets DIRECTORY CHECKOUT",
 		Short: "Generate the missing secrets of the Compose cluster",
 		Long: `Generate the secrets that DIRECTORY/compose lacks, and give them to the owner of
-the directory CHECKOUT. Existing secrets never change. If PARTSTORE_DATA_DIR holds
-a cluster whose secret is missing, the command fails and generates nothing.`,
+the directory CHECKOUT. If PARTSTORE_DATA_DIR holds a cluster whose secret is
+missing, the command fails and generates nothing. Existing secrets change only if
+a backup has just been restored there: they are renamed, and replaced by its own.`,
 		Example: "  partd compose-secrets .secrets .",
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -62,7 +63,9 @@ type secretFiles struct {
 
 func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
 	_, missing := os.Stat(filepath.Join(dir, composeSecretsDir, "cluster_secret"))
-	if data := givenSetting(environ, "data_dir"); data != "" && datadir.HasCluster(data) &&
+	data := givenSetting(environ, "data_dir")
+	restored := data != "" && datadir.AwaitsFirstStart(data)
+	if data != "" && datadir.HasCluster(data) && !restored &&
 		errors.Is(missing, fs.ErrNotExist) && givenSetting(environ, "cluster_secret") == "" {
 		return errSecretsLost
 	}
@@ -81,6 +84,11 @@ func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
 	// The outer directory keeps other users of the host out. The containers' users see only the inner one.
 	if err := cmp.Or(root.MkdirAll(composeSecretsDir, 0o755), files.adopt(".", 0o700), files.adopt(composeSecretsDir, 0o755)); err != nil {
 		return err
+	}
+	if restored {
+		if err := files.restore(data); err != nil {
+			return err
+		}
 	}
 	fresh, secrets := datadir.NewSecrets(), map[string]string{}
 	for name, value := range map[string]string{

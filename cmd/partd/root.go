@@ -87,7 +87,7 @@ Exit status: 0 success, 1 error, 2 invalid command line.`,
 		withPackagedFile(newHealthcheck(environ), environ),
 		newInspect(),
 		newVersion(),
-		newComposeSecrets(environ),
+		newComposeSecrets(environ), newServicePaths(environ),
 	)
 	root.SetVersionTemplate("{{.Version}}\n")
 	return root

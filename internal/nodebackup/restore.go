@@ -29,6 +29,8 @@ type Restore struct {
 	Target
 	Report   metadata.BackupReport
 	Occupied []string // the directories whose contents Run moves aside
+	// AwaitedBytes is the size of the parts that a new cluster lacks until a repair stores them.
+	AwaitedBytes int64
 
 	// AllowDataLoss lets Run replace a node although the backup has lost data since it was made.
 	AllowDataLoss bool
@@ -36,6 +38,7 @@ type Restore struct {
 	from     *Dir
 	manifest *Manifest
 	drives   []admin.BackupDrive // with their new directories
+	newNode  *datadir.Identity   // nil if the backed-up node itself is restored
 	owner    datadir.Owner
 	aside    string // the name of what is moved aside
 	progress Progress
@@ -57,11 +60,11 @@ type Restored struct {
 // PlanRestore checks the registry of a backup and the target, whose paths are absolute. Without
 // drives, a node that keeps its data directory also keeps those. It changes nothing.
 func (d *Dir) PlanRestore(ctx context.Context, m *Manifest, to Target, progress Progress) (_ *Restore, err error) {
-	r := &Restore{
-		Target: to, from: d, manifest: m, progress: progress, owner: chooseOwner(to.DataDir, m.Node),
-		aside: datadir.ReplacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"),
+	if m.OfCluster() {
+		return d.PlanNewCluster(ctx, m, NewCluster{Target: to}, progress)
 	}
-	if err := cmp.Or(m.identity.CheckVersion(), r.placeDrives()); err != nil {
+	r := d.newRestore(m, to, progress)
+	if err := r.placeDrives(); err != nil {
 		return nil, err
 	}
 	if err := r.findOld(); err != nil {
@@ -70,11 +73,21 @@ func (d *Dir) PlanRestore(ctx context.Context, m *Manifest, to Target, progress 
 	if r.Report, err = d.VerifyRegistry(ctx, m, progress); err != nil {
 		return nil, err
 	}
+	if err := m.identity.CheckVersion(); err != nil {
+		return nil, err
+	}
 	bytes, _, err := d.measure(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	return r, r.checkSpace(bytes)
+}
+
+func (d *Dir) newRestore(m *Manifest, to Target, progress Progress) *Restore {
+	return &Restore{
+		Target: to, from: d, manifest: m, progress: progress, owner: chooseOwner(to.DataDir, m.Node),
+		aside: datadir.ReplacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"),
+	}
 }
 
 // Run restores the node, which must be stopped. Unless datadir.Swapping is true after an error,
@@ -98,7 +111,12 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 	if done.Settings, err = r.restoreSettings(); err != nil {
 		return done, err
 	}
-	done.Warnings = append(r.prepareUnit(), r.reportSavedKeys()...)
+	if r.newNode != nil {
+		if done.Warnings, err = r.restoreTokens(); err != nil {
+			return done, err
+		}
+	}
+	done.Warnings = slices.Concat(done.Warnings, r.prepareUnit(), r.reportSavedKeys())
 	for _, path := range r.manifest.Node.Omitted {
 		done.Warnings = append(done.Warnings, fmt.Sprintf("the backup has no Vault credentials; the node needs %s for the KMS keys in Vault or OpenBao", path))
 	}
@@ -162,15 +180,27 @@ func (r *Restore) build(ctx context.Context) (damage Damage, cluster layout.Clus
 			return damage, cluster, err
 		}
 	}
+	if r.newNode != nil {
+		return damage, r.newNode.Cluster, r.buildNewNode(ctx)
+	}
 	if damage, err = r.copyChunks(ctx); err != nil {
 		return damage, cluster, err
 	}
-	if lost := damage.LostParts - r.manifest.LostParts; lost > 0 && len(r.Occupied) > 0 && !r.AllowDataLoss {
-		return damage, cluster, fmt.Errorf(`backup %d is damaged and has lost %d parts; "partctl backup verify" lists their objects. To replace the node anyway, add --allow-data-loss`, r.manifest.Number, lost)
+	if err := r.checkDamage(damage); err != nil {
+		return damage, cluster, err
 	}
 	r.progress(Status{Stage: "Restoring metadata"})
 	cluster, err = r.buildDataDir(ctx)
 	return damage, cluster, err
+}
+
+// checkDamage refuses to replace a node with a backup that has lost data since it was made.
+func (r *Restore) checkDamage(damage Damage) error {
+	if lost := damage.LostParts - r.manifest.LostParts; lost > 0 && len(r.Occupied) > 0 && !r.AllowDataLoss {
+		return fmt.Errorf(`backup %d is damaged and has lost %d parts; "partctl backup verify" lists their objects. `+
+			"To replace the node anyway, add --allow-data-loss", r.manifest.Number, lost)
+	}
+	return nil
 }
 
 func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
@@ -227,7 +257,7 @@ func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 // buildDataDir writes the node's identity and secrets, and then restores the registry as
 // "partctl registry restore" does. It returns the ID of the restored cluster.
 func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, err error) {
-	dir, node, id := staged(r.DataDir), r.manifest.Node, r.manifest.identity
+	dir, id := staged(r.DataDir), r.manifest.identity
 	id.Gossip = "" // or else the node would gossip with the old machine, which has the same ID
 	id.Stores = slices.Clone(id.Stores)
 	for i, k := range id.Stores {
@@ -237,17 +267,8 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 			id.Stores[i].Added = false // its directory may be the original node's
 		}
 	}
-	var secrets datadir.Secrets
-	if err := json.Unmarshal(r.secrets(), &secrets); err != nil {
+	if err := errors.Join(r.writeSecrets(), datadir.Save(dir, id)); err != nil {
 		return cluster, err
-	}
-	if err := errors.Join(datadir.SaveSecrets(dir, secrets), datadir.Save(dir, id), datadir.SaveNotes(dir, node.Notes)); err != nil {
-		return cluster, err
-	}
-	if node.AdminToken != "" {
-		if err := writeBytes(filepath.Join(dir, datadir.TokenName), []byte(node.AdminToken+"\n")); err != nil {
-			return cluster, err
-		}
 	}
 	link := filepath.Join(dir, datadir.StoreDir) // that drive is staged by itself, because it may be a mount point
 	if err := os.Symlink(filepath.Join("..", "..", datadir.StoreDir, datadir.RestoringDir, filepath.Base(dir)), link); err != nil {
@@ -264,9 +285,38 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 	return d.Identity().Cluster, errors.Join(err, d.Close(), os.Remove(link))
 }
 
+// writeSecrets stages the node's secrets, notes and generated admin token.
+func (r *Restore) writeSecrets() error {
+	dir, node := staged(r.DataDir), r.manifest.Node
+	var secrets datadir.Secrets
+	if err := json.Unmarshal(r.secrets(), &secrets); err != nil {
+		return err
+	}
+	if r.newNode != nil {
+		secrets.Seeds, secrets.Host = nil, "" // these are addresses of the old cluster
+		secrets.Told = true                   // or else the node would print the root key
+	}
+	if err := errors.Join(datadir.SaveSecrets(dir, secrets), datadir.SaveNotes(dir, node.Notes)); err != nil || node.AdminToken == "" {
+		return err
+	}
+	return writeBytes(filepath.Join(dir, datadir.TokenName), []byte(node.AdminToken+"\n"))
+}
+
+func (r *Restore) swapMarker() string {
+	return filepath.Join(r.DataDir, datadir.RestoringDir, datadir.SwapMarker)
+}
+
+// markSwap records that the swap has begun. For a new node, it also records the drives; see swappedDrives.
+func (r *Restore) markSwap() error {
+	if r.newNode == nil {
+		return writeBytes(r.swapMarker(), nil)
+	}
+	return writeFile(r.swapMarker(), func(w io.Writer) error { return json.NewEncoder(w).Encode(r.drives) })
+}
+
 // swap moves the old contents of each directory aside, and the staged ones into their place.
 func (r *Restore) swap() (moved []string, _ error) {
-	if err := writeBytes(filepath.Join(r.DataDir, datadir.RestoringDir, datadir.SwapMarker), nil); err != nil {
+	if err := r.markSwap(); err != nil {
 		return nil, err
 	}
 	for _, dir := range r.dirs() {

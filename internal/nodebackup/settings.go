@@ -70,17 +70,37 @@ type RestoredSettings struct {
 	Environment string `json:"environment,omitempty"`
 }
 
-// restoreSettings installs the files of a node that is restored to where it was. A file that
+// restoreSettings installs or saves the settings in the backup. A new cluster gets a folder for each old node.
+func (r *Restore) restoreSettings() (RestoredSettings, error) {
+	if r.newNode == nil {
+		return r.restoreSettingsOf(r.manifest.Node, "")
+	}
+	all, err := r.restoreSettingsOf(r.manifest.Node, r.manifest.NodeName)
+	if err != nil {
+		return all, err
+	}
+	for _, other := range r.manifest.Others {
+		s, err := r.restoreSettingsOf(other.Node, other.Name)
+		if err != nil {
+			return all, err
+		}
+		if all.Saved = append(all.Saved, s.Saved...); s.Environment != "" {
+			all.Saved = append(all.Saved, s.Environment)
+		}
+	}
+	return all, nil
+}
+
+// restoreSettingsOf installs the files of a node that is restored to where it was. A file that
 // exists is replaced only if it overrides the unit or is in the directory of the settings file.
 // Others, such as a certificate, may belong to another program and be newer.
-func (r *Restore) restoreSettings() (s RestoredSettings, _ error) {
-	node := r.manifest.Node
+func (r *Restore) restoreSettingsOf(node admin.BackupNode, folder string) (s RestoredSettings, _ error) {
 	for _, f := range node.Files {
 		if r.InPlace() && r.install(f, &s) == nil {
 			s.Installed = append(s.Installed, f.Path)
 			continue
 		}
-		saved, err := r.save(f.Path, f.Data)
+		saved, err := r.save(folder, f.Path, f.Data)
 		if err != nil {
 			return s, err
 		}
@@ -94,12 +114,17 @@ func (r *Restore) restoreSettings() (s RestoredSettings, _ error) {
 		fmt.Fprintf(&text, "%s=%s\n", name, terminal.Word(node.Environment[name]))
 	}
 	var err error
-	s.Environment, err = r.save("environment", text.Bytes())
+	s.Environment, err = r.save(folder, "environment", text.Bytes())
 	return s, err
 }
 
-func (r *Restore) save(name string, data []byte) (string, error) {
-	path := filepath.Join(r.DataDir, datadir.RestoredSettingsDir, name)
+// savedPath is below datadir.RestoredSettingsDir even if folder or name contains "..".
+func (r *Restore) savedPath(folder, name string) string {
+	return filepath.Join(r.DataDir, datadir.RestoredSettingsDir, filepath.Join("/", folder, name))
+}
+
+func (r *Restore) save(folder, name string, data []byte) (string, error) {
+	path := r.savedPath(folder, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
@@ -41,7 +42,7 @@ func (m *Manifest) HasDriveInDataDir() bool { return !m.identity.Store.IsZero() 
 // InPlace reports whether the node is restored to the paths that its settings name.
 func (r *Restore) InPlace() bool {
 	was := r.manifest.Target()
-	return r.DataDir == was.DataDir && slices.Equal(r.Drives, was.Drives)
+	return r.newNode == nil && r.DataDir == was.DataDir && slices.Equal(r.Drives, was.Drives)
 }
 
 // placeDrives assigns a directory to each drive of the backup.
@@ -54,7 +55,8 @@ func (r *Restore) placeDrives() error {
 	}
 	r.Drives = append([]string{}, r.Drives...) // [] in JSON
 	if was := r.manifest.Target().Drives; len(r.Drives) != len(was) {
-		return fmt.Errorf("the node had %d drives besides its data directory %q, but --drive-dirs names %d", len(was), was, len(r.Drives))
+		return fmt.Errorf("the node had %d drives besides its data directory %q, but --drive-dirs names %d; "+
+			"to restore to other drives or to several nodes, add --new-cluster", len(was), was, len(r.Drives))
 	}
 	next := r.Drives
 	for _, d := range r.manifest.Node.Drives {
@@ -65,6 +67,11 @@ func (r *Restore) placeDrives() error {
 		}
 		r.drives = append(r.drives, d)
 	}
+	return r.checkDirs()
+}
+
+// checkDirs refuses directories that cannot hold a node.
+func (r *Restore) checkDirs() error {
 	dirs := r.dirs()
 	for i, dir := range dirs {
 		switch resolved := vfs.Resolve(dir); {
@@ -155,7 +162,7 @@ func (r *Restore) findOld() error {
 		switch {
 		case err != nil:
 			return err
-		case len(names) == 0:
+		case len(names) == 0, r.isUnstarted(dir):
 		case slices.ContainsFunc(names, func(name string) bool { return slices.Contains(ofNode, name) }):
 			r.Occupied = append(r.Occupied, dir)
 		default:
@@ -163,6 +170,16 @@ func (r *Restore) findOld() error {
 		}
 	}
 	return nil
+}
+
+// isUnstarted reports whether dir only has what an earlier restore wrote for a new node that has never run.
+func (r *Restore) isUnstarted(dir string) bool {
+	if !datadir.AwaitsFirstStart(r.DataDir) {
+		return false
+	}
+	id, err := datadir.Load(r.DataDir, "")
+	_, cluster, _ := chunkstore.Identify(vfs.OS{}, dir) // zero unless dir is a drive
+	return err == nil && id.Predecessor() == r.manifest.identity.Cluster && (dir == r.DataDir || cluster == id.Cluster)
 }
 
 // checkSpace refuses a target that is certainly too small.

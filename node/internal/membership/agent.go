@@ -147,7 +147,10 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 		// The sender has no cluster yet, and asks only for the cluster ID. Accept the request only if this cluster
 		// has a quorum. The call to Members tests that, because it is a linearizable read.
 		_, err := member.registry.Members(ctx)
-		return formReply{Accepted: err == nil, Cluster: a.cfg.Dir.Cluster()}, err
+		id := a.cfg.Dir.Identity()
+		return formReply{
+			Accepted: err == nil, Cluster: id.Cluster, Predecessors: id.Predecessors, LeftBehind: id.LeftBehind, RestoreHold: id.RestoreHold,
+		}, err
 	case req.Generation > 1 && a.sentByDuplicate(ctx, req):
 		return formReply{}, errDuplicate
 	}

@@ -109,7 +109,7 @@ func (f *formation) step(ctx context.Context, members []cluster.Member) error {
 	case id.Formed:
 		return nil
 	case id.Cluster.IsZero():
-		return f.findCluster(ctx, members)
+		return f.findCluster(ctx, withoutReplaced(members))
 	case id.Proposer == f.self:
 		return f.collectPromises(ctx, id.Cluster, members)
 	default:

@@ -67,6 +67,9 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
+	if id.Name == "" {
+		id.Name = d.nameOfRestored(id.Node)
+	}
 	d.hostNamed = d.nameAfterHost(&id)
 	d.identityStore, d.self = &identityStore{id: id, save: d.saveIdentity}, id.Node
 	if id.Formed {

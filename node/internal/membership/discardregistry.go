@@ -64,7 +64,7 @@ func EndsGeneration(err error) bool {
 // makeRegistry durably creates an empty registry for a new node or a new generation (steps 2 to 4). It does
 // nothing if node.json says that the registry was already created, so a registry that has gone missing is never
 // silently replaced. firstDrive is the ID of the drive inside the data directory. If the node is new, makeRegistry
-// records that ID in node.json.
+// records that ID in node.json. A new node that was created from a backup keeps the registry that it has.
 func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) error {
 	f := a.formation
 	f.mu.Lock()
@@ -72,13 +72,16 @@ func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) err
 	if f.id.Made() {
 		return nil
 	}
-	if err := datadir.MoveRegistryAside(a.cfg.Dir.cfg.Path, f.id.CurrentGeneration()); err != nil {
-		return fmt.Errorf("quarantine registry: %w", err)
-	}
-	if err := metadata.Format(cfg); err != nil {
-		return err
+	if restored := f.id.FromBackup && f.id.CurrentGeneration() == 1; !restored {
+		if err := datadir.MoveRegistryAside(a.cfg.Dir.cfg.Path, f.id.CurrentGeneration()); err != nil {
+			return fmt.Errorf("quarantine registry: %w", err)
+		}
+		if err := metadata.Format(cfg); err != nil {
+			return err
+		}
 	}
 	return f.set(func(id *datadir.Identity) {
+		id.FromBackup = false
 		if id.Registry = id.CurrentGeneration(); id.Store.IsZero() {
 			id.Store = firstDrive
 		}

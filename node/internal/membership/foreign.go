@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -29,7 +30,7 @@ func (f *formation) checkForeignCluster(ctx context.Context) error {
 	defer tick.Stop()
 	started, foreignSince := time.Now(), time.Time{}
 	for {
-		own, foreign := f.countMembers()
+		own, foreign := f.countMembers(f.Identity().Predecessors) // an old node that has survived a restore must not stop this one
 		switch {
 		case foreign != nil && foreign.Predecessor == f.Cluster():
 			return fmt.Errorf("%w: this data directory belongs to cluster %s, which was restored as cluster %s (seen on node %s); %s",
@@ -59,7 +60,7 @@ const foreignInterval = time.Minute
 // affect this cluster, but an operator may believe that the two clusters are one.
 func (f *formation) logForeignClusters(ctx context.Context) error {
 	return tick.Every(ctx, foreignInterval, func() error {
-		if _, m := f.countMembers(); m != nil {
+		if _, m := f.countMembers(nil); m != nil {
 			f.log.Warn("found a node of another cluster; check the seeds setting in both clusters", "peer", m.Name, "addr", m.PeerAddr(), "its_cluster", m.Cluster, "cluster", f.Cluster())
 		}
 		return nil
@@ -68,12 +69,12 @@ func (f *formation) logForeignClusters(ctx context.Context) error {
 
 // countMembers returns the number of other nodes of this cluster that gossip shows. It also returns one node of
 // another cluster, or nil if gossip shows no such node. Among several foreign nodes, it prefers a node whose
-// cluster was restored from this cluster.
-func (f *formation) countMembers() (own int, foreign *cluster.Member) {
+// cluster was restored from this cluster. It skips the nodes of the clusters in `ignored`.
+func (f *formation) countMembers(ignored []layout.ClusterID) (own int, foreign *cluster.Member) {
 	mine := f.Cluster()
 	for _, m := range f.gossip.Members() {
 		switch {
-		case m.ID == f.self || !m.Formed:
+		case m.ID == f.self || !m.Formed || slices.Contains(ignored, m.Cluster):
 		case m.Cluster == mine:
 			own++
 		case foreign == nil || m.Predecessor == mine:
@@ -83,9 +84,20 @@ func (f *formation) countMembers() (own int, foreign *cluster.Member) {
 	return own, foreign
 }
 
+// withoutReplaced returns the members except those of a cluster from which another member's cluster was restored.
+// Both clusters have the same secret, and so meet in gossip if the new nodes reuse the old addresses.
+func withoutReplaced(members []cluster.Member) []cluster.Member {
+	return slices.DeleteFunc(slices.Clone(members), func(old cluster.Member) bool {
+		return old.Formed && slices.ContainsFunc(members, func(m cluster.Member) bool {
+			return !m.Predecessor.IsZero() && m.Predecessor == old.Cluster
+		})
+	})
+}
+
 // adoptHint tells the operator how to move this node from its cluster to the restored cluster.
 func adoptHint(from, to layout.ClusterID) string {
-	return fmt.Sprintf("run \"partctl registry adopt\" with %s and %s to move this node to the restored cluster", from, to)
+	return fmt.Sprintf("run \"partctl registry adopt\" with %s and %s to move this node to the restored cluster. "+
+		"If \"partctl backup restore\" created that cluster, move this node's data aside and join it as a new node instead", from, to)
 }
 
 var (

@@ -46,7 +46,10 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 			problems = append(problems, fmt.Sprintf("%s: %v", m.Name, err))
 		case reply.Accepted:
 			f.log.Info("joining the cluster", "cluster", reply.Cluster)
-			return f.change(layout.ClusterID{}, func(id *datadir.Identity) { id.Cluster, id.Formed = reply.Cluster, true })
+			return f.change(layout.ClusterID{}, func(id *datadir.Identity) {
+				id.Cluster, id.Formed = reply.Cluster, true
+				id.Predecessors, id.LeftBehind, id.RestoreHold = reply.Predecessors, reply.LeftBehind, reply.RestoreHold
+			})
 		case f.mustRename(reply):
 			return f.rename()
 		case !reply.Known.IsZero():

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"regexp"
@@ -62,6 +63,12 @@ func (d *Dir) nameAfterHost(id *datadir.Identity) bool {
 		id.Name = name
 	}
 	return id.Name == name
+}
+
+// nameOfRestored chooses the name of a node that a restore has created without one.
+func (d *Dir) nameOfRestored(node layout.NodeID) string {
+	host, _ := os.Hostname() // host is empty after an error
+	return cmp.Or(d.cfg.Name, nameOfHost(host), "node-"+node.String()[:nameSuffix])
 }
 
 // mustRename reports whether this node is named after its host, and a member's reply says that another node has or

@@ -82,6 +82,11 @@ type formReply struct {
 	// Because is the responder's reason for refusing a formPromise request. It is empty if the responder refuses
 	// because it is bound to another cluster or proposal.
 	Because string `json:"because,omitempty"`
+
+	// Predecessors, LeftBehind and RestoreHold are those of the responder's identity. A new node takes them over.
+	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
+	LeftBehind   []layout.ClusterID `json:"left_behind,omitempty"`
+	RestoreHold  bool               `json:"restore_hold,omitempty"`
 }
 
 // release adds withdrawn proposals to r.Released, without duplicates.
