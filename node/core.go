@@ -16,12 +16,14 @@ import (
 	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/background"
+	"github.com/partstore/partstore/node/internal/backupsend"
 	"github.com/partstore/partstore/node/internal/census"
 	"github.com/partstore/partstore/node/internal/clientload"
 	"github.com/partstore/partstore/node/internal/clock"
 	"github.com/partstore/partstore/node/internal/configured"
 	"github.com/partstore/partstore/node/internal/drives"
 	"github.com/partstore/partstore/node/internal/groups"
+	"github.com/partstore/partstore/node/internal/holds"
 	"github.com/partstore/partstore/node/internal/keycheck"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/internal/links"
@@ -53,6 +55,7 @@ type core struct {
 
 	view         *view.Tracker
 	loadMonitor  *clientload.Monitor
+	clusterHolds *holds.Cluster
 	background   *background.Work
 	census       *census.Counter
 	driveManager *drives.Manager
@@ -118,8 +121,12 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 			return links.InterfaceSpeed(net.ParseIP(self.Host))
 		},
 	})
+	c.clusterHolds = holds.NewCluster(c.holds, holds.ClusterConfig{
+		Self: c.id, DataDir: cfg.DataDir, Ask: holds.AskWith(c.calls), Lifetime: c.servers.Lifetime, Logger: c.log,
+		Servers: func() []metadata.Server { return c.registry.Status().Servers },
+	})
 	c.background = background.New(background.Config{
-		Self: c.id, Registry: c.registry, Dir: c.dir, Member: c.member, Drives: c.drives, View: c.view, Holds: c.holds, Suspects: suspects,
+		Self: c.id, Registry: c.registry, Dir: c.dir, Member: c.member, Drives: c.drives, View: c.view, Holds: c.clusterHolds, Suspects: suspects,
 		Load: c.loadMonitor, Calls: c.calls, Events: c.events, Engine: c.engine, Attempts: c.attempts, Memory: c.memory, Now: cfg.Now, Logger: c.log,
 		DataDir: cfg.DataDir, GCGrace: cfg.GCGrace, GCInterval: cfg.GCInterval, OrphanInterval: cfg.OrphanInterval, HealInterval: cfg.HealInterval,
 		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory,
@@ -231,6 +238,10 @@ func (c *core) createManagement() {
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
 		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
+		Holds: c.clusterHolds,
+		BackupSender: &backupsend.Sender{
+			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,
+		},
 	})
 	c.adminAPI = c.operator.Handler()
 }

@@ -44,7 +44,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
-		calls.Unfence: starting, calls.SkipGrace: starting,
+		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting,
 	}
 }
 
@@ -67,6 +67,8 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Backups:         calls.Handler(c.status.HandleBackups),
 		calls.Clients:         calls.Handler(c.loadMonitor.HandleClients),
 		calls.Hold:            calls.Handler(c.background.HandleHold),
+		calls.BackupHolds:     calls.Handler(c.clusterHolds.HandleBackups),
+		calls.Describe:        calls.Handler(c.operator.HandleDescribe),
 		calls.Drop:            calls.Handler(c.background.HandleDrop),
 		calls.Sweep:           calls.Handler(c.background.HandleSweep),
 		calls.Suspect:         c.background.HandleSuspect,

@@ -34,8 +34,8 @@ const (
 	maxReasonSize  = 1 << 10
 )
 
-// BufferSize is the memory that a Writer or a Reader uses. It is less than a block, so that blocks bypass the buffer.
-const BufferSize = 32 << 10
+// BufferSize is the memory that a Writer or a Reader uses.
+const BufferSize = 256 << 10
 
 // Sum is the SHA-256 of a part's stored bytes.
 type Sum = [sha256.Size]byte

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
+	"regexp"
 	"sync"
 	"time"
 
@@ -14,56 +15,133 @@ const (
 	// HoldTime is how long a node keeps its chunks for a backup that has stopped responding.
 	HoldTime = 2 * time.Minute
 	maxHolds = 16
+	// maxLeases limits the holds that a node knows of, including those that ended within HoldTime.
+	maxLeases = 1024
+
+	clusterHoldPrefix = "cluster-"
 )
 
-var errHoldEnded = fmt.Errorf("%w: the node restarted, or did not hear from the backup for %s, so it may have freed chunks; run the backup again", admin.ErrRefused, HoldTime)
+var (
+	errHoldEnded = fmt.Errorf("%w: the node restarted, or did not hear from the backup for %s, so it may have freed chunks; run the backup again", admin.ErrRefused, HoldTime)
+	errReleased  = fmt.Errorf("%w: the backup has ended; run it again", admin.ErrRefused)
+	errManyHolds = fmt.Errorf("%w: %d backups are running already", admin.ErrRefused, maxHolds)
 
-// Holds are the running backups of a node. They are only in memory, so a backup that was killed
-// leaves nothing paused. A hold that has expired cannot be renewed. The zero Holds is ready to use.
+	clusterHoldName = regexp.MustCompile("^" + clusterHoldPrefix + "[A-Z2-7]{26,64}$")
+)
+
+// IsClusterHold reports whether a hold belongs to the backup of several nodes.
+func IsClusterHold(name string) bool { return clusterHoldName.MatchString(name) }
+
+// Holds are the running backups of a node. They expire, so a backup that was killed leaves nothing paused.
+// The zero Holds is ready to use.
+//
+// The hold of a single node cannot be renewed once it has expired, because its backup could not tell a freed chunk
+// from a damaged one. That of a cluster can, on any node, because its backup has each part whole or not at all.
 type Holds struct {
-	mu      sync.Mutex
-	expires map[string]time.Time
+	mu    sync.Mutex
+	holds map[string]holdState
 }
 
-// Begin starts a hold and returns its name.
-func (h *Holds) Begin() (string, error) {
+type holdState struct {
+	expires time.Time
+	ended   bool // it is remembered so that a node that missed the end does not bring it back
+}
+
+// Lease is the hold of a cluster, as nodes tell each other of it.
+type Lease struct {
+	Name  string        `json:"name"`
+	Left  time.Duration `json:"left"`
+	Ended bool          `json:"ended,omitempty"`
+}
+
+// Begin starts the hold of a single node and returns its name.
+func (h *Holds) Begin() (string, error) { return h.begin(rand.Text()) }
+
+// BeginCluster starts the hold of a cluster on this node and returns its name.
+func (h *Holds) BeginCluster() (string, error) { return h.begin(clusterHoldPrefix + rand.Text()) }
+
+func (h *Holds) begin(name string) (string, error) {
 	defer h.lock()()
-	if len(h.expires) >= maxHolds {
-		return "", fmt.Errorf("%w: %d backups are running already", admin.ErrRefused, maxHolds)
+	if h.running() >= maxHolds {
+		return "", errManyHolds
 	}
-	if h.expires == nil {
-		h.expires = map[string]time.Time{}
-	}
-	name := rand.Text()
-	h.expires[name] = time.Now().Add(HoldTime)
+	h.holds[name] = holdState{expires: time.Now().Add(HoldTime)}
 	return name, nil
 }
 
-// Renew extends a hold. It returns nil only if the hold has been in effect since it began.
+// Renew extends a hold. For a single node, it returns nil only if the hold has been in effect since it began.
 func (h *Holds) Renew(name string) error {
 	defer h.lock()()
-	if _, found := h.expires[name]; !found {
+	switch state, found := h.holds[name]; {
+	case state.ended:
+		return errReleased
+	case !found && !IsClusterHold(name):
 		return errHoldEnded
+	case !found && h.running() >= maxHolds:
+		return errManyHolds
 	}
-	h.expires[name] = time.Now().Add(HoldTime)
+	h.holds[name] = holdState{expires: time.Now().Add(HoldTime)}
 	return nil
 }
 
 // End ends a hold, if it is in effect.
 func (h *Holds) End(name string) {
 	defer h.lock()()
-	delete(h.expires, name)
+	delete(h.holds, name)
+	if IsClusterHold(name) && len(h.holds) < maxLeases {
+		h.holds[name] = holdState{expires: time.Now().Add(HoldTime), ended: true}
+	}
+}
+
+// Leases returns the holds of the cluster.
+func (h *Holds) Leases() (leases []Lease) {
+	defer h.lock()()
+	for name, state := range h.holds {
+		if IsClusterHold(name) {
+			leases = append(leases, Lease{name, time.Until(state.expires), state.ended})
+		}
+	}
+	return leases
+}
+
+// Adopt adds the leases that another node had at the time asOf, and reports whether that changed anything.
+func (h *Holds) Adopt(leases []Lease, asOf time.Time) (changed bool) {
+	defer h.lock()()
+	for _, l := range leases {
+		theirs := holdState{asOf.Add(min(l.Left, HoldTime)), l.Ended}
+		ours, found := h.holds[l.Name]
+		if ours.ended || !IsClusterHold(l.Name) || !found && len(h.holds) >= maxLeases {
+			continue
+		}
+		if theirs.ended || theirs.expires.After(ours.expires) {
+			h.holds[l.Name] = theirs
+			changed = true
+		}
+	}
+	return changed
 }
 
 // Active reports whether the node must keep its chunks.
 func (h *Holds) Active() bool {
 	defer h.lock()()
-	return len(h.expires) > 0
+	return h.running() > 0
+}
+
+func (h *Holds) running() (count int) {
+	for _, state := range h.holds {
+		if !state.ended {
+			count++
+		}
+	}
+	return count
 }
 
 // lock also drops the holds that have expired.
 func (h *Holds) lock() (unlock func()) {
 	h.mu.Lock()
-	maps.DeleteFunc(h.expires, func(_ string, at time.Time) bool { return !time.Now().Before(at) })
+	if h.holds == nil {
+		h.holds = map[string]holdState{}
+	}
+	maps.DeleteFunc(h.holds, func(_ string, state holdState) bool { return !time.Now().Before(state.expires) })
 	return h.mu.Unlock
 }

@@ -92,7 +92,9 @@ type (
 
 func (t timedWriter) Write(p []byte) (int, error) {
 	_ = t.conn.SetWriteDeadline(time.Now().Add(streamStall))
-	return t.Writer.Write(p)
+	n, err := t.Writer.Write(p)
+	_ = t.conn.Flush() // callers have their own buffer; the next write reports an error
+	return n, err
 }
 
 func (t timedReader) Read(p []byte) (int, error) {

@@ -23,7 +23,8 @@ type BackupStart struct {
 	Version metadata.Version `json:"cluster_version"`
 
 	Others   []BackupPeer `json:"others,omitempty"`   // the other members that described themselves
-	Warnings []string     `json:"warnings,omitempty"` // about the remaining ones
+	Offline  []NodeRef    `json:"offline,omitempty"`  // the remaining ones
+	Warnings []string     `json:"warnings,omitempty"` // one for each of those
 }
 
 // BackupPeer is another member of the cluster.

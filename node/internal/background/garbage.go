@@ -100,7 +100,10 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 // during a hold, or while the metadata has diverged.
 func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader checks both conditions too, but may not know that they apply to this node.
+	if len(chunks) == 0 { // the collector only checks that the drive responds
+		return gone
+	}
+	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Confirm()); err != nil { // The leader checks both conditions too, but may not know that they apply to this node.
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
 		return gone
 	}
@@ -149,8 +152,8 @@ const sweepTime = 3 * time.Second
 // HandleSweep serves calls.Sweep, with which an operator runs garbage collection immediately. It refuses during a
 // hold, and sets Unfinished in the result if it stops after sweepTime.
 func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
-	if err := w.cfg.Holds.Reason(); err != nil {
-		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	if err := w.refuseDuringHold(); err != nil {
+		return admin.GarbageSwept{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)
 	defer cancel()
@@ -167,8 +170,11 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 // HandleSkipGrace serves calls.SkipGrace. It is like HandleSweep, but first ends the grace period of all data that
 // has been deleted so far.
 func (w *Work) HandleSkipGrace(ctx context.Context, from layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil {
+	if err := w.cfg.Member.Diverged(); err != nil {
 		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	}
+	if err := w.refuseDuringHold(); err != nil {
+		return admin.GarbageSwept{}, err
 	}
 	if _, err := w.cfg.Registry.Topology(ctx); err != nil { // a new leader may not have applied every acknowledged delete yet
 		return admin.GarbageSwept{}, err
@@ -177,14 +183,29 @@ func (w *Work) HandleSkipGrace(ctx context.Context, from layout.NodeID, _ struct
 	return w.HandleSweep(ctx, from, struct{}{})
 }
 
+// refuseDuringHold returns the error for an operator who wants to free chunks now, or nil if that is allowed.
+func (w *Work) refuseDuringHold() error {
+	err := w.cfg.Holds.Confirm()
+	if err == nil || errors.Is(err, metadata.ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", admin.ErrRefused, err)
+}
+
 // keepDuringHold wraps the function `needs`, which reports whether an orphan (a chunk that no record references)
 // must be kept. During a hold, the returned function reports that every orphan must be kept. It calls `needs` even
 // then, for its side effect: if a part's recorded chunks are gone, `needs` stores the part again from its orphans
 // (see repair.Salvage).
 func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
-		needed, err := needs(ctx, info)
-		return needed || w.cfg.Holds.Active(), err
+		if needed, err := needs(ctx, info); needed || err != nil {
+			return needed, err
+		}
+		hold := w.cfg.Holds.Confirm()
+		if errors.Is(hold, metadata.ErrUnavailable) { // the scan tries again soon
+			return true, hold
+		}
+		return hold != nil, nil
 	}
 }
 

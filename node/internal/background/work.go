@@ -38,7 +38,7 @@ type Config struct {
 	Member   *membership.Member
 	Drives   *drives.Set
 	View     *view.Tracker
-	Holds    *holds.Holds
+	Holds    *holds.Cluster
 	Suspects *Suspects
 	Load     *clientload.Monitor
 	Calls    *calls.Client
@@ -94,6 +94,7 @@ func New(cfg Config) *Work {
 // goroutine. The workers of each drive are run by drives.Manager instead.
 func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("garbage", w.Garbage.Run)
+	spawn("backup holds", w.cfg.Holds.CatchUp)
 	spawn("schedule", w.saveTasks)
 	spawn("lost parts", w.lostParts.Run)
 	spawn("drive audit", w.walker.Run)

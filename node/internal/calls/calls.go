@@ -31,6 +31,8 @@ const (
 	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
 	SkipGrace     = "gc/skip-grace"     // like Sweep, but also frees the garbage whose grace period has not passed
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
+	BackupHolds   = "backup/holds"      // exchanges the holds of running backups
+	Describe      = "backup/describe"   // returns the node's identity, settings and secrets for a backup
 	Scrub         = "scrub"             // starts the scrub of a drive
 	AddDrive      = "drive/add"         // adds a drive to the node
 	Unfence       = "drive/unfence"     // starts to lift the fence of a drive

@@ -4,7 +4,7 @@
 //   - The restore hold begins when the registry (the metadata store) is restored from a backup, because a newer
 //     backup may reference chunks that the restored registry does not. It lasts until an operator releases it.
 //   - An operator can pause garbage collection, usually while an external backup is copying the drives.
-//   - A backup hold lasts while "partctl backup create" is backing up the node.
+//   - A backup hold lasts while "partctl backup create" is backing up the node or its cluster; see cluster.go.
 //
 // The first two are recorded in node.json, the node's identity file, and not in the registry. Each node therefore
 // protects its own drives, whatever the cluster version is and whichever node is the leader.
@@ -35,7 +35,7 @@ import (
 
 // Holds tracks the holds of one node. It is safe for concurrent use.
 type Holds struct {
-	Backups nodebackup.Holds // one hold for each running backup of this node
+	Backups nodebackup.Holds // one hold for each running backup of this node or its cluster
 
 	dir *membership.Dir
 	now func() time.Time

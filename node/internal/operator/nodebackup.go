@@ -31,26 +31,41 @@ func (o *Operator) BeginBackupEndpoint() admin.Binding {
 // RenewBackupEndpoint returns the route that renews a backup's hold, which otherwise expires after
 // nodebackup.HoldTime.
 func (o *Operator) RenewBackupEndpoint() admin.Binding {
-	return admin.RenewBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
-		return admin.None{}, o.cfg.Holds.Backups.Renew(hold)
+	return admin.RenewBackup.Handle(func(ctx context.Context, hold string) (admin.None, error) {
+		if err := authorizeHold(ctx, hold); err != nil {
+			return admin.None{}, err
+		}
+		return admin.None{}, o.open.Holds.Renew(ctx, hold)
 	})
 }
 
 // EndBackupEndpoint returns the route that releases a backup's hold.
 func (o *Operator) EndBackupEndpoint() admin.Binding {
-	return admin.EndBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
-		o.cfg.Holds.Backups.End(hold)
+	return admin.EndBackup.Handle(func(ctx context.Context, hold string) (admin.None, error) {
+		if err := authorizeHold(ctx, hold); err != nil {
+			return admin.None{}, err
+		}
+		o.open.Holds.End(ctx, hold)
 		return admin.None{}, nil
 	})
 }
 
+// authorizeHold requires the token for the hold of a cluster, because renewing one takes it. The name of any other
+// hold proves that its owner had the token.
+func authorizeHold(ctx context.Context, hold string) error {
+	if nodebackup.IsClusterHold(hold) {
+		return admin.RequireToken(ctx)
+	}
+	return nil
+}
+
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if admin.ActorOf(ctx).Token == "" { // a backup always needs an admin token, even if this node lets local users make changes without one
-		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
+	if err := admin.RequireToken(ctx); err != nil {
+		return b, err
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {
-		return b, fmt.Errorf(`%w: this command backs up a single node, but the cluster has %d. Use "partctl registry backup" for the metadata and replicate the buckets; see docs/guides/back-up-and-restore.md`,
-			admin.ErrRefused, members)
+		return b, fmt.Errorf("%w: this partctl backs up only a single node, but the cluster has %d; upgrade partctl to %s",
+			admin.ErrRefused, members, version.String())
 	}
 	if b.Node, err = o.describeForBackup(); err != nil {
 		return b, err
@@ -100,6 +115,9 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 
 // backupChunks writes the requested chunks from this node's drives to w. It also renews the backup's hold.
 func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest, w io.Writer) (err error) {
+	if err := authorizeHold(ctx, q.Hold); err != nil {
+		return err
+	}
 	if len(q.Chunks) > admin.MaxBackupChunks {
 		return fmt.Errorf("%w: a request can name at most %d chunks", admin.ErrInvalid, admin.MaxBackupChunks)
 	}

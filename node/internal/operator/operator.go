@@ -23,6 +23,7 @@ import (
 	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/background"
+	"github.com/partstore/partstore/node/internal/backupsend"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/clock"
 	"github.com/partstore/partstore/node/internal/drives"
@@ -128,6 +129,9 @@ type OpenConfig struct {
 	IAM         *iam.Service
 	Provisioner provision.Service
 	GCGrace     time.Duration
+
+	Holds        *holds.Cluster
+	BackupSender *backupsend.Sender
 
 	Manager *manage.Operator
 	Planner *plan.Planner

@@ -54,6 +54,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(), o.RemoveDriveEndpoint(),
 		o.SkipGraceEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
+		o.StartBackupEndpoint(), o.BackupSnapshotEndpoint(), o.BackupPartsEndpoint(), o.ReportBackupEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
 		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),
 		o.ShowNotificationEndpoint(), o.SetNotificationEndpoint(), o.RemoveNotificationEndpoint(),
