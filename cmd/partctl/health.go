@@ -17,8 +17,10 @@ func newHealth(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health",
 		Short: "Show what is wrong with the cluster and how to fix it",
-		Long: `Show the health of the cluster (ok, degraded or unavailable) and its fault
-tolerance. Then list each cause, such as a missing drive, worst first. Under it
+		Long: `Show the health of the cluster (ok, degraded or unavailable), its fault
+tolerance, and the age of its last complete backup.
+
+Then list each cause, such as a missing drive, worst first. Under it
 are the findings that follow from it, their impact, and the steps that fix it.
 Run the command again after each step.
 The exit status is 3 unless health is ok.
@@ -47,6 +49,8 @@ type health struct {
 
 	Tolerance *admin.Tolerance    `json:"fault_tolerance,omitempty"`
 	Offline   []admin.OfflineNode `json:"offline,omitempty"`
+
+	LastBackup *admin.LastBackup `json:"last_backup,omitempty"`
 }
 
 func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
@@ -57,7 +61,8 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 	if ifLost {
 		s.AssumeLost()
 	}
-	if err := e.print(health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline}, func(w io.Writer) { printHealth(w, s) }); err != nil {
+	result := health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup}
+	if err := e.print(result, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}
 	if s.Health != admin.HealthOK {
@@ -68,6 +73,9 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 
 func printHealth(w io.Writer, s admin.Status) {
 	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, s.FaultTolerance())
+	if s.LastBackup != nil {
+		fmt.Fprintf(w, "Last complete backup: %s\n", terminal.Line(s.LastBackup.Describe()))
+	}
 	causes := s.Diagnosis()
 	for _, line := range offlineLines(withoutCause(s.Offline, causes)) {
 		fmt.Fprintln(w, line)

@@ -64,6 +64,7 @@ func printStatus(w io.Writer, s admin.Status) {
 		printField(w, "", s.Freeing.String())
 	}
 	printField(w, "can rebuild", s.CanRebuild())
+	printField(w, "last backup", s.LastBackup.Describe())
 	printActivity(w, s)
 	fmt.Fprintln(w)
 	printHardware(w, s)

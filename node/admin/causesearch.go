@@ -141,4 +141,5 @@ func (s causeSearch) addDrive(why, node, dir string) Remedy {
 // keepDrives takes the place of all advice that would give up an offline drive, while some data cannot be read.
 var keepDrives = Remedy{Text: "do not erase or replace any offline drive: some data cannot be read until enough of them are back"}
 
-var acceptLoss = Remedy{Text: `if nothing can be brought back, "Replace a drive" in docs/guides/drives.md shows how to give up that data`}
+var acceptLoss = Remedy{Text: `if nothing can be brought back, "Replace a drive" in docs/guides/drives.md shows how to give up that data. ` +
+	`"partctl backup repair DIR" then restores what a backup has`}

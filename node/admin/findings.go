@@ -105,6 +105,8 @@ const (
 
 	ReasonReplicaDiverged = "replica_diverged"
 
+	ReasonRestoreUnfinished = "restore_unfinished"
+
 	ReasonMigrating        = "bucket_migrating"
 	ReasonMigrationFailing = "migration_failing"
 	ReasonVolumeNotFreed   = "minio_volume_not_freed"
@@ -162,12 +164,19 @@ var findings = []finding{
 		cure:  recoverQuorum,
 	},
 	{
+		code: ReasonRestoreUnfinished, health: HealthUnavailable, severity: SeverityWarning,
+		means: "the cluster's metadata was restored from a backup, but the data of some objects is not back yet",
+		risk:  "downloads of these objects get 503, and the backup has their only copy",
+		do:    "when all nodes have joined, [copy the data](../guides/back-up-and-restore.md#restore-a-cluster) with `partctl backup repair DIR`, or wait if that is running. It lists any objects that the backup lacks: run it with another backup directory, or delete them",
+		found: (*Status).unfinishedRestore,
+	},
+	{
 		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "the cluster is still forming and has no placement groups yet",
 		risk:  "uploads are refused until the cluster has formed",
 		do:    "start the remaining nodes. If you set `scheme` to k+m, the cluster needs at least k+m drives",
 		found: func(s *Status) string {
-			return when(s.Groups.Total == 0 && s.Recovery == nil, "there are no placement groups yet")
+			return when(s.Groups.Total == 0 && s.Recovery == nil && s.AwaitingData == nil, "there are no placement groups yet")
 		},
 	},
 	{
@@ -293,7 +302,7 @@ var findings = []finding{
 		code: ReasonObjectsLost, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead",
 		risk:  "downloads of these objects fail",
-		do:    "list the [lost objects](background-work.md#lost-objects). If you still have a disk that you marked dead, it may restore them: mount it at a free path, and run `partctl drive in ID` and `partctl drive add NODE:PATH`. Otherwise upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
+		do:    "list the [lost objects](background-work.md#lost-objects). If you still have a disk that you marked dead, it may restore them: mount it at a free path, and run `partctl drive in ID` and `partctl drive add NODE:PATH`. If you have a backup, [bring them back](../guides/back-up-and-restore.md#repair-lost-objects) with `partctl backup repair DIR`. Otherwise upload each again, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
 		found: func(s *Status) string {
 			return s.Upkeep.PartsLost.message("objects are lost; unreadable parts were found by")
 		},
@@ -615,7 +624,12 @@ var findings = []finding{
 			return when(len(held) > 0, "the registry was restored, so no chunks are freed on: "+names(held))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.RestoreHolds.nodes() },
-		cure:  func(*Status) [][]string { return commands("partctl", "registry", "release") },
+		cure: func(s *Status) [][]string {
+			if s.AwaitingData != nil { // the objects cannot be checked yet
+				return nil
+			}
+			return commands("partctl", "registry", "release")
+		},
 	},
 	{
 		code: ReasonMigrating, health: HealthOK, severity: SeverityInfo,

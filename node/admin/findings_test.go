@@ -23,7 +23,7 @@ Prometheus gets the same codes in the metric 'partstore_finding'; see [Alerts](a
 code, start with [Troubleshooting](../guides/troubleshooting.md).
 
 Findings about nodes and drives are listed under their *cause* ('causes' in JSON), with advice for its present state in
-place of the general fixes below. In JSON, a finding's 'commands' are those of 'partctl' that need no new drive; the
+place of the general fixes below. In JSON, the 'commands' of a finding are those of 'partctl' that need no new drive; the
 'steps' of its cause have all.
 
 The worst finding sets the health of the cluster:

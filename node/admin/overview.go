@@ -36,6 +36,8 @@ type Overview struct {
 	Summary string    `json:"summary"` // one sentence
 	// FaultTolerance is what Status.FaultTolerance returns.
 	FaultTolerance string `json:"fault_tolerance,omitempty"`
+	// LastBackup is what LastBackup.Describe returns.
+	LastBackup string `json:"last_backup,omitempty"`
 	// Forecast is what Space.Forecast returns.
 	Forecast string `json:"forecast,omitempty"`
 	// CanRebuild is what Status.CanRebuild returns.
@@ -125,6 +127,7 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 		Work: list(work), Progress: progress, CanRebuild: l.Status.CanRebuild(), Space: drives, Answers: answers(&l.Minutes),
 		Events: list(recent), FaultTolerance: l.Status.FaultTolerance(), Forecast: drives.Forecast(),
 		S3URL: l.S3URL, Nodes: summaries, Stored: l.Stored, Throughput: throughput(&l.Minutes, now),
+		LastBackup: l.Status.LastBackup.Describe(),
 	}
 }
 
@@ -146,6 +149,8 @@ func (s *Status) summary() string {
 
 func (s *Status) consequence() string {
 	switch {
+	case s.Leader != nil && s.AwaitingData != nil:
+		return "some data is still only in the backup"
 	case s.Leader != nil && s.Groups.Total == 0:
 		return "the cluster is still forming"
 	case s.Leader != nil && s.unreadable():

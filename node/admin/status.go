@@ -94,6 +94,11 @@ type Status struct {
 
 	Upkeep Upkeep `json:"upkeep,omitzero"`
 
+	// LastBackup is absent below cluster version 10, which records no backups.
+	LastBackup *LastBackup `json:"last_backup,omitempty"`
+	// AwaitingData is set until a restore onto new drives has finished.
+	AwaitingData *AwaitingData `json:"awaiting_data,omitempty"`
+
 	Freeing Freeing `json:"freeing,omitzero"`
 
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`

@@ -153,6 +153,8 @@ func (s *Status) describeTolerance() string {
 	switch {
 	case s.Survives == "":
 		return "unknown."
+	case s.AwaitingData != nil:
+		return "none. Some data is still only in the backup."
 	case s.Groups.Total == 0:
 		return "none. The cluster is still forming."
 	case s.unreadable():

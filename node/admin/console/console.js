@@ -222,6 +222,7 @@ function show(overview) {
   const {status, time, summary} = shown = overview;
   say(...verdict(status), summary);
   fill('tolerance', overview.fault_tolerance && `Fault tolerance: ${overview.fault_tolerance}`);
+  fill('backup', overview.last_backup && `Last complete backup: ${overview.last_backup}`);
   const {traffic} = status;
   fill('traffic', traffic && `Traffic now: ${number(traffic.requests)} requests/s, ${size(traffic.bytes_in)}/s in, ${size(traffic.bytes_out)}/s out`);
   fill('findings', status.causes && el('ul', status.causes.map((one, i) => cause(one, time, i === 0))));

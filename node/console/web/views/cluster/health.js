@@ -40,10 +40,11 @@ export function healthCard() {
   const summary = el('div.verdict', {role: 'status'}), findings = el('div.findings'), jobs = el('div.stack.jobs');
   const element = el('section.card.flush', {'aria-label': 'Health'}, summary, findings, jobs);
   let shownAdvice;
-  element.update = ({status, time, summary: overall, fault_tolerance: tolerance, work, progress}) => {
+  element.update = ({status, time, summary: overall, fault_tolerance: tolerance, last_backup: backup, work, progress}) => {
     const [tone, title] = verdict(status);
     summary.className = `verdict ${tone}`;
-    patch(summary, icon(toneIcons[tone]), el('div', el('h2', title), el('p', visible(overall))),
+    const backupAge = backup && el('p.muted.backup', `Last complete backup: ${visible(backup)}`);
+    patch(summary, icon(toneIcons[tone]), el('div', el('h2', title), el('p', visible(overall)), backupAge),
       el('div.tolerance', el('p.muted', 'Fault tolerance'), el('p', capital(visible(tolerance)))));
     patch(jobs, work.filter(({kind}) => kind !== 'scrub').map(one => job(one, progress)));
 
