@@ -82,6 +82,8 @@ func printActivity(w io.Writer, s admin.Status) {
 	switch {
 	case len(s.Work) > 0:
 		printField(w, "background work", workLines(s)...)
+	case s.AwaitingData != nil:
+		printField(w, "background work", size(s.AwaitingData.Bytes)+` left for "partctl backup repair"`)
 	case s.Traffic == nil:
 		printField(w, "background work", `not reported by this node; see "partctl overview"`)
 	case s.PartsUncounted || s.NarrowParts > 0 || len(s.Upkeep.DrivesUnchecked)+len(s.Upkeep.DrivesIncomplete) > 0:

@@ -115,7 +115,9 @@
       lines: {"{{instance}}": 'histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{job="$job",do="log"}[$__rate_interval]))'}
     - title: Age of the newest backup
       unit: s
-      lines: {"{{instance}}": 'time() - (partstore_backup_timestamp_seconds{job="$job"} > 0)'}
+      lines:
+        "all data": 'time() - (max(partstore_last_complete_backup_timestamp_seconds{job="$job"}) > 0)'
+        "registry on {{instance}}": 'time() - (partstore_backup_timestamp_seconds{job="$job"} > 0)'
     - title: Replication lag in log entries
       unit: short
       lines: {"{{instance}}": 'scalar(max(partstore_registry_applied_index{job="$job"})) - partstore_registry_applied_index{job="$job"}'}

@@ -167,7 +167,7 @@ var findings = []finding{
 		code: ReasonRestoreUnfinished, health: HealthUnavailable, severity: SeverityWarning,
 		means: "the cluster's metadata was restored from a backup, but the data of some objects is not back yet",
 		risk:  "downloads of these objects get 503, and the backup has their only copy",
-		do:    "when all nodes have joined, [copy the data](../guides/back-up-and-restore.md#restore-a-cluster) with `partctl backup repair DIR`, or wait if that is running. It lists any objects that the backup lacks: run it with another backup directory, or delete them",
+		do:    "when all nodes have joined, [copy the data](../guides/back-up-and-restore.md#restore) with `partctl backup repair DIR`, or wait if that is running. It lists any objects that the backup lacks: run it with another backup directory, or delete them",
 		found: (*Status).unfinishedRestore,
 	},
 	{
@@ -663,7 +663,7 @@ var findings = []finding{
 	},
 	{
 		code: ReasonGCPaused, health: HealthOK, severity: SeverityInfo,
-		means: "an operator paused garbage collection, usually for a [file copy](../guides/back-up-and-restore.md#restore-a-plain-file-copy)",
+		means: "an operator paused garbage collection, usually for a [file copy](registry-backups.md#restore-a-plain-file-copy)",
 		risk:  "deleted and overwritten objects keep using space until the pause ends",
 		do:    "wait for the backup to finish, then resume garbage collection",
 		found: func(s *Status) string { return s.Upkeep.GCPauses.message("garbage collection is paused") },
@@ -736,7 +736,7 @@ var findings = []finding{
 		code: ReasonOneDrive, health: HealthOK, severity: SeverityInfo,
 		means: "a single-node cluster keeps its registry only on the drive that holds the data directory",
 		risk:  "if this drive fails, all objects are lost, unless you have a backup of the registry and their chunks are on other drives",
-		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the node](../guides/back-up-and-restore.md#back-up-a-single-node) with `partctl backup create DIR`, or at least the registry",
+		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the node](../guides/back-up-and-restore.md#back-up) with `partctl backup create DIR`, or at least the registry",
 		found: func(s *Status) string {
 			return when(s.registryOnOneDrive() && s.Groups.Total > 0,
 				"the registry is on only one drive, in the data directory of "+names(s.Voters)+
@@ -830,7 +830,7 @@ var findings = []finding{
 		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "a scheduled registry backup failed on the named nodes, or is an hour overdue. Earlier backups are kept",
 		risk:  "if every copy of the registry is lost, you lose all writes since the newest backup",
-		do:    "check that `backup_dir` is mounted, writable and has free space. The node retries within 15 minutes. Until then, [back up the registry manually](../guides/back-up-and-restore.md#back-up-the-registry)",
+		do:    "check that `backup_dir` is mounted, writable and has free space. The node retries within 15 minutes. Until then, [back up the registry manually](registry-backups.md#back-up-the-registry)",
 		found: func(s *Status) string {
 			return s.Upkeep.BackupsOld.message("scheduled registry backups are failing or overdue")
 		},

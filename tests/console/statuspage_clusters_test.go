@@ -69,8 +69,9 @@ func well(nodes, zones int) *cluster {
 	first := c.look.Nodes[0].Ref()
 	c.look.Status = admin.Status{
 		Cluster: layout.ClusterID{0x5e, 0x1f}, Scheme: layout.Scheme{Data: 4, Parity: 2}, Node: first, Leader: &first, Version: "devel", Survives: "zone",
-		Tolerance: &admin.Tolerance{Drives: 2, Nodes: 2, DataDrives: 2},
-		Nodes:     admin.NodeCounts{Total: nodes, Up: nodes}, Groups: admin.GroupCounts{Total: 32, Whole: 32},
+		Tolerance:  &admin.Tolerance{Drives: 2, Nodes: 2, DataDrives: 2},
+		LastBackup: &admin.LastBackup{Number: 12, Dir: "/mnt/backup/cluster", AgeSeconds: 3 * 3600},
+		Nodes:      admin.NodeCounts{Total: nodes, Up: nodes}, Groups: admin.GroupCounts{Total: 32, Whole: 32},
 		Margins: admin.Margins{BySpare: []admin.SpareCount{{Spare: -1}, {Spare: 0}, {Spare: 1}, {Spare: 2, Parts: parts}}},
 	}
 	c.look.Growth = admin.Growth{BytesPerDay: int64(nodes) * (5 << 40) / 210, Seconds: 14 * 86400}

@@ -47,6 +47,7 @@ func showsEveryCluster(b *browser) {
 		shows   []string
 	}{
 		{"well", well(6, 3), []string{"Healthy. All 6 nodes are up; all data can be read.", "Fault tolerance: 2 drives, 2 nodes or 1 zone.", "68% of 96 TiB", "Full in 210 days", "1,204,551", "5 days left", `Created key: user "usr-backup"`, "1,000 served",
+			"Last complete backup: 3 hours ago (backup 12 in /mnt/backup/cluster)",
 			"803,112 objects, 44 TiB stored", "S3 endpoint: https://s3.example.com", "node2 10.0.0.2:7071 /mnt/drive1 (5 TiB free", "MiB/s out"}},
 		{"young", young(), []string{"No forecast yet"}},
 		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "Last resort. Use this only if", "node4 is down or cut off", "19 groups with reduced redundancy", "docker compose start node4", "41 %, 472.0 GiB and 53 minutes left", "5 of 6 up"}},

@@ -43,6 +43,8 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	}
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
+	s.AwaitingData = pending.awaitingData(topology)
+	s.LastBackup = cl.lastBackup()
 	cl.confirmUnreadable(ctx, &s, view, nodes)
 	s.Digest, s.Audit, s.Room = cl.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
 	if !reg.Leader.IsZero() {

@@ -91,6 +91,7 @@ func (m *metrics) addPayloadMemory(rp *Reporter) {
 // never called. addCluster and the methods that it calls may therefore dereference cl only inside value functions.
 func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.addRegistry(cl, hasBackupDir)
+	m.addLastBackup(cl)
 	m.addDrives(cl)
 	m.addGarbageCollection(cl)
 	m.addHealing(cl)

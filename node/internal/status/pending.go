@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/census"
@@ -13,7 +14,8 @@ import (
 // pendingWork is what part records leave to the healers.
 type pendingWork struct {
 	census.Pending
-	current bool // it covers every write that was acknowledged before the request
+	awaiting metadata.Awaiting // the parts that a restore has yet to store
+	current  bool              // it covers every write that was acknowledged before the request
 }
 
 // pending counts that work. Status must respond without a quorum too, so pending waits only briefly for this node's
@@ -21,7 +23,16 @@ type pendingWork struct {
 func (cl *Cluster) pending(ctx context.Context) pendingWork {
 	caughtUp := cl.catchUp(ctx)
 	p, err := cl.open.Census.Pending(ctx)
-	return pendingWork{Pending: p, current: caughtUp && err == nil}
+	awaiting, awaitingErr := cl.open.Census.Awaiting(ctx)
+	return pendingWork{Pending: p, awaiting: awaiting, current: caughtUp && err == nil && awaitingErr == nil}
+}
+
+// awaitingData returns nil unless a restore onto new drives is unfinished.
+func (p pendingWork) awaitingData(t metadata.Topology) *admin.AwaitingData {
+	if p.awaiting.Parts == 0 && !layout.AwaitsGroups(t.Groups) {
+		return nil
+	}
+	return &admin.AwaitingData{Parts: p.awaiting.Parts, Bytes: p.awaiting.Bytes}
 }
 
 func (cl *Cluster) catchUp(ctx context.Context) bool {
