@@ -7,6 +7,16 @@ var registryMutants = []mutant{
 		new:   "r.refuseGrowth(commands)",
 		tests: "TestNothingNewerThanTheClusterReachesTheLog",
 	}, {
+		name: "a part is restored with other content", file: "metadata/internal/catalog/maintenance/restorepart.go",
+		old:   " || old.BackupRef(x.Upload).ID != x.ID",
+		new:   "",
+		tests: "TestInvalidRestoreOfAPartIsRefused",
+	}, {
+		name: "a part is restored into slots that have moved", file: "metadata/internal/catalog/maintenance/restorepart.go",
+		old:   "!m.ForgetMoved(&p.Layout)",
+		new:   "false",
+		tests: "TestInvalidRestoreOfAPartIsRefused",
+	}, {
 		name: "the version rises without minimum versions", file: "metadata/clusterversion.go",
 		old:   "		err = r.askMinimumVersion(ctx, members.Members, v)\n",
 		new:   "",

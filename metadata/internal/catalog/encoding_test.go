@@ -164,6 +164,12 @@ func samples() []txn.Command {
 		&maintenance.BuildIndex{From: objects.ObjectKey("photos", "k")},
 		&maintenance.ClearIndex{Request: testRequest(115)},
 		&maintenance.RecordAudit{Result: maintenance.AuditResult{Index: 118, Problems: []string{"a"}, IndexProblems: []string{"b", "c"}, Unsafe: true}},
+		restoreOf(testUpload(1), testPart(7, 5<<20, layout.NewAttemptID(3, 1000, 9)), layout.NewAttemptID(4, 2000, 1)),
+		&maintenance.RecordBackup{
+			Request: testRequest(201), Now: time.Unix(1700000060, 0).UTC(),
+			Backup: maintenance.CompletedBackup{Instant: time.Unix(1700000000, 0).UTC(), Directory: "/backup", Number: 300},
+		},
+		&topology.AddGroups{Groups: []layout.Group{{Purpose: layout.Purpose{Ended: true, AwaitsData: true}}}}, // for the flags of row P
 		&verify.CorrectCount{Upload: testUpload(1), Objects: 300},
 		&topology.ChangeRepair{Request: testRequest(16), Change: topology.RepairChange{Verb: topology.RepairThrottle, Limit: 64 << 20, Node: testNodeID(1)}},
 		&maintenance.RecordDurable{Chunks: []maintenance.DurableChunk{{
@@ -376,6 +382,7 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(objects.Garbage).Code },
 		func() func(*codec.Coder) { return new(objects.Object).Code },
 		func() func(*codec.Coder) { return new(objects.VersionRow).Code },
+		func() func(*codec.Coder) { return new(maintenance.CompletedBackup).Code },
 		func() func(*codec.Coder) { return new(objects.Bucket).Code },
 		func() func(*codec.Coder) { return new(objects.UsageRow).Code },
 		func() func(*codec.Coder) { return new(objects.Part).Code },

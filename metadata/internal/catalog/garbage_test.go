@@ -374,6 +374,8 @@ func (m *model) isLateReencode(cmd txn.Command) bool {
 		x = cmd.WidenedPart
 	case *maintenance.ReencodePart:
 		x = cmd.WidenedPart
+	case *maintenance.RestorePart:
+		x.PartRef = cmd.PartRef
 	default:
 		return false
 	}

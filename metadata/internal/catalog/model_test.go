@@ -144,6 +144,8 @@ func (m *model) apply(cmd txn.Command) error {
 		return m.reencode(x.WidenedPart, false)
 	case *maintenance.ReencodePart:
 		return m.reencode(x.WidenedPart, true)
+	case *maintenance.RestorePart:
+		return m.restorePart(x.RestoredPart)
 	}
 	return m.applySlots(cmd)
 }
@@ -653,6 +655,12 @@ func (g *generator) fresh() txn.Command {
 			p.Number++
 		}
 		x := reencodeOf(p.Upload, p.Part, g.attempt(1<<40+id)) // an attempt ID that no other command uses
+		if g.version >= txn.Version10 && id%2 == 0 {
+			if id%10 == 0 {
+				p.ETag[0]++
+			}
+			return restoreOf(p.Upload, p.Part, x.Layout.Attempt)
+		}
 		if g.version >= txn.Version3 && g.IntN(2) == 0 {
 			return &maintenance.ReencodePart{WidenedPart: x.WidenedPart}
 		}
@@ -807,6 +815,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	if report, err := verifyBytes(backupOf(t, one)); err != nil || len(report.Problems) > 0 {
 		t.Fatalf("a backup has problems: %v, %v", report.Problems, err)
 	}
+	one.leaveMachines()
 	return done
 }
 

@@ -55,6 +55,10 @@ const inspections = 8
 func (o *Operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admin.ChunkReport {
 	report := admin.ChunkReport{Index: i, Slot: int(l.Slots[i]), State: admin.ChunkUnavailable}
 	view := o.Holders.View()
+	if layout.AwaitsData(view.Groups, l) {
+		report.Detail = "not restored yet; run partctl backup repair"
+		return report
+	}
 	group, ok := view.GroupOf(l)
 	if !ok {
 		report.Detail = "the placement group is not known to this node yet"

@@ -99,6 +99,9 @@ func (c *comparison) readBoth(ctx context.Context, p *pair) (verdict, error) {
 		return unreadable(admin.FoundUnreadableHere, err), nil
 	}
 	ours, err := reader.Range(ctx, 0, o.Size)
+	if errors.Is(err, object.ErrAwaitsData) {
+		return equal, fmt.Errorf("%w: the data of %.200q has not been restored yet; finish partctl backup repair first", admin.ErrRefused, p.key)
+	}
 	if err != nil {
 		return unreadable(admin.FoundUnreadableHere, err), nil
 	}
