@@ -18,10 +18,9 @@ import (
 )
 
 func newBackup(e *env) *cobra.Command {
-	cmd := group("backup", "Back up and restore a single node with all its data", newBackupCreate(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e))
-	cmd.Long = `Back up and restore a single node with its objects, users, secrets and settings.
-For a cluster of several nodes, use "partctl registry backup" and replicate the
-buckets; see docs/guides/back-up-and-restore.md.`
+	cmd := group("backup", "Back up and restore a cluster with all its data", newBackupCreate(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e))
+	cmd.Long = `Back up and restore a cluster or a single node with its objects, users, secrets
+and settings; see docs/guides/back-up-and-restore.md.`
 	return cmd
 }
 
@@ -29,24 +28,28 @@ func newBackupCreate(e *env) *cobra.Command {
 	var o nodebackup.CreateOptions
 	cmd := &cobra.Command{
 		Use:   "create DIR",
-		Short: "Back up a running single node into a directory",
-		Long: `Back up a single node while it keeps serving clients. The backup has every object
+		Short: "Back up a running cluster or single node into a directory",
+		Long: `Back up a cluster while it keeps serving clients. The backup has every object
 as of one instant, with versions, locks, users, secrets and settings. Keep DIR
 private, because its secrets decrypt all data that does not use SSE-C or a key in
 Vault or OpenBao.
 
+Run it against any one node. A backup of several nodes has each part once, without
+parity, and works with as many nodes offline as reads do. A backup of a single
+node keeps that node's parity.
+
 Repeat the command with the same DIR to copy only what is new. Each run reads the
 whole backup to verify it, and copies damaged data again. If it is interrupted,
-earlier backups stay usable, and the next run continues the copy. The node frees
-no space while the command runs.
+earlier backups stay usable, and the next run continues the copy. The cluster
+frees no space while the command runs.
 
 The command fails before it copies if the drive of DIR is not mounted, or if the
 backup would fill a file system that the node uses.
 
 The exit status is 3 if the backup was written but lacks something, such as an
-object that the node cannot read.`,
-		Example: `  partctl backup create /mnt/backup/node1
-  partctl backup create /mnt/backup/node1 --keep 30 --quick`,
+object that the cluster cannot read. An offline node is only a warning.`,
+		Example: `  partctl backup create /mnt/backup/partstore
+  partctl backup create /mnt/backup/partstore --keep 30 --quick`,
 		Args: exactly("DIR"),
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, fmt.Sprintf("keep this `number` of backups in DIR from now on, and delete older ones (default: as before, at first %d)", nodebackup.DefaultKeep))
@@ -74,7 +77,11 @@ func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
 	writeBackupSummary(w, b.Summary)
 	fmt.Fprintf(w, "Copied %s.\n", size(b.Copied))
 	if b.Repaired > 0 {
-		fmt.Fprintf(w, "Warning: %d chunks were damaged in the backup directory, and were copied again. Check its drive.\n", b.Repaired)
+		unit := "chunks"
+		if b.OfCluster() {
+			unit = "parts"
+		}
+		fmt.Fprintf(w, "Warning: %d %s were damaged in the backup directory, and were copied again. Check its drive.\n", b.Repaired, unit)
 	}
 	for _, n := range b.Deleted {
 		fmt.Fprintf(w, "Deleted the old backup %d.\n", n)
@@ -96,13 +103,20 @@ func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
 func writeBackupSummary(w io.Writer, s nodebackup.Summary) {
 	t := newTable(w)
 	t.AppendRow(row("backup", s.Number))
-	t.AppendRow(row("node", s.NodeName))
+	if s.OfCluster() {
+		t.AppendRow(row("cluster", fmt.Sprintf("%d nodes, read through %s", s.Nodes, s.NodeName)))
+	} else {
+		t.AppendRow(row("node", s.NodeName))
+	}
 	t.AppendRow(row("as of", timestamp(s.Created)))
 	t.AppendRow(row("buckets", s.Buckets))
 	t.AppendRow(row("objects", fmt.Sprintf("%d, and %d noncurrent versions and delete markers", s.Objects, s.Versions)))
 	t.AppendRow(row("size", size(s.Bytes)))
 	t.Render()
 	writeBackupWarnings(w, s.Omissions)
+	if s.OfLaterVersion() {
+		fmt.Fprintf(w, "Warning: the backup has cluster version %d, so only a newer partctl can restore it.\n", s.ClusterVersion)
+	}
 }
 
 func writeBackupWarnings(w io.Writer, warnings []string) {
@@ -115,7 +129,11 @@ func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
 	if d.MissingChunks+d.LostParts == 0 {
 		return
 	}
-	fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Warning: %d chunks are missing or damaged. %s", d.MissingChunks, advice)))
+	missing := fmt.Sprintf("%d chunks", d.MissingChunks)
+	if d.MissingChunks == 0 {
+		missing = "some parts"
+	}
+	fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Warning: %s are missing or damaged. %s", missing, advice)))
 	if d.LostParts == 0 {
 		fmt.Fprintln(w, "No data is lost, because a restore rebuilds them from the other chunks.")
 		return
@@ -136,7 +154,7 @@ func newBackupList(e *env) *cobra.Command {
 		Long: `List the backups in DIR, oldest first, and check their metadata. A backup is
 DAMAGED, and the exit status is 1, if it cannot be restored. This does not check
 object data; "partctl backup verify" does.`,
-		Example: "  partctl backup list /mnt/backup/node1",
+		Example: "  partctl backup list /mnt/backup/partstore",
 		Args:    exactly("DIR"),
 		RunE:    e.offline(e.backupList),
 	}
@@ -188,9 +206,14 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 			} else if !b.Complete() {
 				state = "INCOMPLETE"
 			}
-			t.AppendRow(row(b.Number, timestamp(b.Created), b.NodeName, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
+			of := b.NodeName
+			if b.OfCluster() {
+				of = fmt.Sprintf("%d nodes", b.Nodes)
+			}
+			t.AppendRow(row(b.Number, timestamp(b.Created), of, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
 		}
 		t.Render()
+		slices.Sort(copies)
 		writeDamagedCopies(w, slices.Compact(copies))
 	}))
 }
@@ -236,7 +259,7 @@ func newBackupVerify(e *env) *cobra.Command {
 		Long: `Read a backup in full, and check its checksums and that it has the data of every
 object. The exit status is 1 if it cannot be restored, and 3 if some of its data
 or settings are missing or damaged.`,
-		Example: "  partctl backup verify /mnt/backup/node1",
+		Example: "  partctl backup verify /mnt/backup/partstore",
 	}, e.backupVerify)
 }
 
@@ -247,15 +270,19 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 		return err
 	}
 	result := struct {
-		Backup nodebackup.Summary `json:"backup"`
-		Damage nodebackup.Damage  `json:"damage"`
-		Files  []string           `json:"damaged_files,omitempty"` // each has an intact copy
-	}{m.Summary, damage, d.DamagedCopies(ctx, m)}
+		Backup        nodebackup.Summary `json:"backup"`
+		Damage        nodebackup.Damage  `json:"damage"`
+		Files         []string           `json:"damaged_files,omitempty"` // each has an intact copy
+		RowsUnchecked bool               `json:"metadata_rows_unchecked,omitempty"`
+	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion()}
 	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0
 	err = e.print(result, func(w io.Writer) {
 		writeBackupSummary(w, m.Summary)
 		writeDamage(w, damage, `"partctl backup create" copies those again that the node still has.`)
 		writeDamagedCopies(w, result.Files)
+		if result.RowsUnchecked {
+			fmt.Fprintln(w, "The data and all checksums were checked. Only a newer partctl can check that the metadata is consistent.")
+		}
 		if intact {
 			fmt.Fprintf(w, "Backup %d is intact.\n", m.Number)
 		} else if damage.LostParts+len(m.Omissions) > 0 {

@@ -13,18 +13,64 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Many backups share one registry file, their base, so the directory has it twice.
+// Many backups share one registry file, their base, so the directory has it twice. A backup of a cluster also has its
+// manifest and its delta twice.
+
+// twinFile is a file that may have a copy.
+type twinFile struct {
+	path  string
+	check func(io.Reader) error
+}
+
+func (f twinFile) copyPath() string { return f.path + copySuffix }
+
+func (d *Dir) baseFile(m *Manifest) twinFile {
+	return twinFile{d.numbered(m.Base, registrySuffix), metadata.CheckBackup}
+}
+
+func (d *Dir) deltaFile(ctx context.Context, m *Manifest) twinFile {
+	return twinFile{d.numbered(m.Number, deltaSuffix), func(delta io.Reader) error {
+		return d.withBase(ctx, m, func(base io.Reader) error { return metadata.CheckBackupDelta(base, delta) })
+	}}
+}
+
+func (d *Dir) manifestFile(number int) twinFile {
+	return twinFile{d.numbered(number, manifestSuffix), func(r io.Reader) error {
+		text, err := io.ReadAll(r)
+		if err == nil {
+			_, err = decodeManifest(text, number)
+		}
+		return err
+	}}
+}
+
+// registryTwins returns the files of a backup's registry that should have a copy.
+func (d *Dir) registryTwins(ctx context.Context, m *Manifest) []twinFile {
+	if m.OfCluster() && m.Base != m.Number {
+		return []twinFile{d.baseFile(m), d.deltaFile(ctx, m)}
+	}
+	return []twinFile{d.baseFile(m)}
+}
+
+// twins returns all files of a backup that should have a copy.
+func (d *Dir) twins(ctx context.Context, m *Manifest) []twinFile {
+	files := d.registryTwins(ctx, m)
+	if m.OfCluster() {
+		files = append(files, d.manifestFile(m.Number))
+	}
+	return files
+}
 
 // isDamage tells a file that is damaged or lost from one that this process cannot read now.
 func isDamage(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, metadata.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)
 }
 
-// checkFile verifies the checksums of a registry file. It reads each file only once.
-func (d *Dir) checkFile(ctx context.Context, path string) error {
+// checkFile verifies the checksums of a file. It reads each file only once.
+func (d *Dir) checkFile(ctx context.Context, path string, check func(io.Reader) error) error {
 	err, known := d.checked[path]
 	if !known {
-		if err = withFile(ctx, path, metadata.CheckBackup); errors.Is(err, metadata.ErrDamaged) {
+		if err = withFile(ctx, path, check); errors.Is(err, metadata.ErrDamaged) {
 			err = fmt.Errorf("%s: %w", path, err)
 		}
 		d.checked[path] = err
@@ -32,22 +78,27 @@ func (d *Dir) checkFile(ctx context.Context, path string) error {
 	return err
 }
 
-// baseFile returns an intact copy of a base.
-func (d *Dir) baseFile(ctx context.Context, base int) (string, error) {
-	path, second := d.numbered(base, registrySuffix), d.numbered(base, copySuffix)
-	err := d.checkFile(ctx, path)
-	if isDamage(err) && d.checkFile(ctx, second) == nil {
-		return second, nil
+// intactCopy returns the path of a file, or that of its copy if only that is intact.
+func (d *Dir) intactCopy(ctx context.Context, f twinFile) (string, error) {
+	err := d.checkFile(ctx, f.path, f.check)
+	if isDamage(err) && d.checkFile(ctx, f.copyPath(), f.check) == nil {
+		return f.copyPath(), nil
 	}
-	return path, err
+	return f.path, err
 }
 
-// DamagedCopies returns the damaged copies of a backup's base. Release 0.4 wrote no second copy,
-// so its absence is not damage.
+// DamagedCopies returns the damaged ones among the files that a backup has twice.
 func (d *Dir) DamagedCopies(ctx context.Context, m *Manifest) (paths []string) {
-	for _, suffix := range []string{registrySuffix, copySuffix} {
-		path := d.numbered(m.Base, suffix)
-		if err := d.checkFile(ctx, path); isDamage(err) && (suffix == registrySuffix || !errors.Is(err, fs.ErrNotExist)) {
+	for _, f := range d.twins(ctx, m) {
+		paths = append(paths, d.damagedTwins(ctx, f)...)
+	}
+	return paths
+}
+
+// damagedTwins does not count an absent copy, because release 0.4 wrote none.
+func (d *Dir) damagedTwins(ctx context.Context, f twinFile) (paths []string) {
+	for _, path := range []string{f.path, f.copyPath()} {
+		if err := d.checkFile(ctx, path, f.check); isDamage(err) && (path == f.path || !errors.Is(err, fs.ErrNotExist)) {
 			paths = append(paths, path)
 		}
 	}
@@ -56,32 +107,30 @@ func (d *Dir) DamagedCopies(ctx context.Context, m *Manifest) (paths []string) {
 
 // CheckRegistry verifies the checksums of a backup's registry. After an error, it cannot be restored.
 func (d *Dir) CheckRegistry(ctx context.Context, m *Manifest) error {
-	err := d.withBase(ctx, m, func(base io.Reader) error {
-		if m.Base == m.Number {
-			return nil
-		}
-		return withFile(ctx, d.numbered(m.Number, deltaSuffix), func(delta io.Reader) error { return metadata.CheckBackupDelta(base, delta) })
-	})
+	_, err := d.intactCopy(ctx, d.baseFile(m))
+	if err == nil && m.Base != m.Number {
+		_, err = d.intactCopy(ctx, d.deltaFile(ctx, m))
+	}
 	if err != nil {
 		err = fmt.Errorf("the registry of backup %d: %w", m.Number, err)
 	}
 	return err
 }
 
-// duplicateBase writes the copy of a backup's base that is missing or damaged, if any.
-func (b *creation) duplicateBase(ctx context.Context, m *Manifest) error {
-	from, err := b.baseFile(ctx, m.Base)
+// duplicate writes the copy of a file that is missing or damaged, if any.
+func (b *creation) duplicate(ctx context.Context, f twinFile) error {
+	from, err := b.intactCopy(ctx, f)
 	if err != nil {
 		return err
 	}
-	to := b.numbered(m.Base, copySuffix)
+	to := f.copyPath()
 	if to == from {
-		to = b.numbered(m.Base, registrySuffix)
+		to = f.path
 	}
-	if b.checkFile(ctx, to) == nil && bytes.Equal(startOf(from), startOf(to)) {
+	if b.checkFile(ctx, to, f.check) == nil && bytes.Equal(startOf(from), startOf(to)) {
 		return nil
 	}
-	damaged := b.DamagedCopies(ctx, m)
+	damaged := b.damagedTwins(ctx, f)
 	err = writeFile(to, func(w io.Writer) error {
 		return withFile(ctx, from, func(r io.Reader) error {
 			_, err := io.Copy(b.to.Limit(w), r)
@@ -92,13 +141,29 @@ func (b *creation) duplicateBase(ctx context.Context, m *Manifest) error {
 		return err
 	}
 	delete(b.checked, to)
-	if err := b.checkFile(ctx, to); err != nil {
+	if err := b.checkFile(ctx, to, f.check); err != nil {
 		return err
 	}
 	if len(damaged) > 0 {
 		b.warn("%s was damaged, and was repaired from its copy; check that drive", to)
 	}
 	return nil
+}
+
+// repairCopies gives each file of the backups its copy again.
+func (b *creation) repairCopies(ctx context.Context, backups []*Manifest) {
+	seen := map[string]bool{}
+	for _, m := range backups {
+		for _, f := range b.twins(ctx, m) {
+			if seen[f.path] {
+				continue
+			}
+			seen[f.path] = true
+			if err := b.duplicate(ctx, f); err != nil {
+				b.warn("%s has no second copy: %v", f.path, err)
+			}
+		}
+	}
 }
 
 // startOf returns the bytes that identify a registry file. An older partctl can leave the copy of an

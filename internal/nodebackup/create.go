@@ -6,15 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/backupinventory"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -23,15 +22,17 @@ import (
 // CreateOptions are the choices for one backup.
 type CreateOptions struct {
 	Keep     int  // how many backups the directory keeps from now on; 0: as before
-	Quick    bool // do not read the chunks that earlier backups copied
+	Quick    bool // do not read the data that earlier backups copied
 	Progress Progress
+	// Timeout is how long a node of a cluster may be silent, or a part unavailable. Default 30s.
+	Timeout time.Duration
 }
 
 // Created describes a new backup.
 type Created struct {
 	Summary  `json:"backup"`
 	Damage   Damage   `json:"damage"`
-	Repaired int      `json:"repaired_chunks"` // damaged in the directory, and copied again
+	Repaired int      `json:"repaired_chunks"` // or parts: damaged in the directory, and copied again
 	Deleted  []int    `json:"deleted_backups,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -40,11 +41,14 @@ type Created struct {
 type creation struct {
 	*Dir
 	CreateOptions
-	node     *admin.Client
-	hold     string
+	source   *source
 	manifest *Manifest
 	result   Created
-	status   Status
+
+	mu     sync.Mutex // guards status, the calls of Progress and the counts of what was copied, while several streams run
+	status Status
+
+	waitedInVain bool // for unavailable parts
 
 	last *Manifest // the newest earlier backup that can be read, if any
 
@@ -53,21 +57,14 @@ type creation struct {
 	noneIntact bool
 }
 
-// Create backs up the node of c into the directory at path.
+// Create backs up the cluster of c into the directory at path.
 func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) (_ Created, err error) {
-	if u, err := c.Upgrade(ctx); err == nil && u.Version > metadata.Known {
-		return Created{}, fmt.Errorf("%w: the node has cluster version %d, but this partctl reads up to %d; upgrade partctl", metadata.ErrNewer, u.Version, metadata.Known)
-	}
-	begun, err := admin.BeginBackup.Call(ctx, c, admin.None{})
-	if err != nil {
+	from := &source{client: c, timeout: cmp.Or(o.Timeout, defaultTimeout)}
+	if err := from.start(ctx); err != nil {
 		return Created{}, err
 	}
-	defer keepHold(ctx, c, begun)()
-	var drives []string
-	for _, drive := range begun.Node.Drives {
-		drives = append(drives, drive.Dir)
-	}
-	to, err := CheckDestination(path, begun.Node.DataDir, drives)
+	defer from.keepHold(ctx)()
+	to, err := from.checkDestination(path)
 	if err != nil {
 		return Created{}, err
 	}
@@ -76,11 +73,11 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 		return Created{}, err
 	}
 	d.to = to
+	defer func() { err = errors.Join(err, d.Close()) }()
 	if err := d.lockForWriting(); err != nil {
 		return Created{}, err
 	}
-	defer func() { err = errors.Join(err, d.Close()) }()
-	b := &creation{Dir: d, CreateOptions: o, node: c, hold: begun.Hold, manifest: &Manifest{Node: begun.Node}}
+	b := &creation{Dir: d, CreateOptions: o, source: from, manifest: &Manifest{}}
 	switch err = b.run(ctx); {
 	case isFull(err):
 		err = b.giveUp(ctx, err)
@@ -95,87 +92,94 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 	return b.result, err
 }
 
-// keepHold renews a hold until end is called. Requests for chunks report a hold that has expired.
-func keepHold(ctx context.Context, c *admin.Client, b admin.NodeBackup) (end func()) {
-	renewing, stop := context.WithCancel(ctx)
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for tick.Sleep(renewing, max(time.Second, time.Duration(b.HoldSeconds)*time.Second/8)) == nil {
-			_, _ = admin.RenewBackup.Call(renewing, c, b.Hold)
-		}
-	}()
-	return func() {
-		stop()
-		<-stopped
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
-		defer cancel()
-		_, _ = admin.EndBackup.Call(ending, c, b.Hold) // or else it expires
-	}
-}
-
 func (b *creation) warn(format string, args ...any) {
 	b.result.Warnings = append(b.result.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (b *creation) run(ctx context.Context) error {
+func (b *creation) run(ctx context.Context) (err error) {
 	m := b.manifest
-	addUnitFiles(&m.Node, slices.ContainsFunc(m.Node.Drives, isLocal))
-	for _, why := range m.Node.Unreadable {
-		m.Omissions = append(m.Omissions, "the settings in the backup are incomplete: "+why)
-	}
-	if err := errors.Join(m.parseNode(), b.chunks.Fenced()); err != nil {
+	if err := b.describeNodes(); err != nil {
 		return err
 	}
-	var err error
+	for _, store := range b.writableStores() {
+		if err := store.Fenced(); err != nil {
+			return err
+		}
+	}
 	if b.last, err = b.follow(); err != nil {
 		return err
 	}
-	newKeep := b.Keep != 0 && (b.Keep != b.marker.Keep || b.markerLost)
-	b.marker.Keep = cmp.Or(b.Keep, b.marker.Keep) // already for withSpace
-	if err := b.copyRegistry(ctx); err != nil {
+	b.keepOfflineSettings()
+	if err := b.prepare(ctx); err != nil {
 		return err
 	}
-	if newKeep {
-		if err := b.withSpace(ctx, func() error { return b.setKeep(b.Keep) }); err != nil {
-			return err
-		}
-	}
-	if err := b.withSpace(ctx, func() error { return b.checkSharedSpace(ctx) }); err != nil {
+	if err := b.copyData(ctx); err != nil {
 		return err
 	}
-	if err := b.withSpace(ctx, func() error { return b.duplicateBase(ctx, m) }); err != nil {
-		return err
-	}
-	if _, m.Bytes, err = b.measure(ctx, m); err != nil {
-		return err
-	}
-	b.status = Status{Stage: "Copying and verifying data", Total: m.Bytes}
-	b.Progress(b.status)
-	if b.result.Damage, err = b.pass(ctx, m, func(chunks batch) error { return b.copyBatchWithSpace(ctx, chunks) }, nil); err != nil {
-		return err
-	}
-	if b.result.Damage.MissingChunks+b.result.Damage.LostParts > 0 { // it matters only then whether the hold lasted
-		if _, err := admin.RenewBackup.Call(ctx, b.node, b.hold); err != nil {
-			return err
-		}
-	}
-	m.LostParts = b.result.Damage.LostParts
 	if err := b.withSpace(ctx, b.commit); err != nil {
 		return err
 	}
 	b.result.Summary = m.Summary
 	b.checkCoverage()
+	if m.Complete() {
+		report := admin.BackupReport{Cluster: m.identity.Cluster, Created: m.Created, Directory: b.path, Number: m.Number}
+		if err := b.source.report(ctx, report); err != nil {
+			b.warn("the cluster has not recorded this backup, so its health does not show it: %v", err)
+		}
+	}
 	kept, err := b.prune(ctx)
 	if err != nil {
 		b.warn("old backups were not cleaned up: %v", err)
 	}
-	for _, old := range slices.CompactFunc(kept.usable, func(a, b *Manifest) bool { return a.Base == b.Base }) {
-		if err := b.duplicateBase(ctx, old); err != nil {
-			b.warn("the registry file of backup %d has no second copy: %v", old.Number, err)
+	b.repairCopies(ctx, kept.usable)
+	return nil
+}
+
+// prepare saves the registry, and gets the directory ready for the data.
+func (b *creation) prepare(ctx context.Context) error {
+	saved := b.marker
+	if b.markerLost {
+		saved.Keep = 0 // it stays unknown
+	}
+	b.marker.Keep = cmp.Or(b.Keep, b.marker.Keep) // already for withSpace
+	if err := b.copyRegistry(ctx); err != nil {
+		return err
+	}
+	if err := b.withSpace(ctx, func() error { return b.updateFormat(saved) }); err != nil {
+		return err
+	}
+	if err := b.withSpace(ctx, func() error { return b.checkSharedSpace(ctx) }); err != nil {
+		return err
+	}
+	for _, f := range b.registryTwins(ctx, b.manifest) {
+		if err := b.withSpace(ctx, func() error { return b.duplicate(ctx, f) }); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// format returns the format of the directory with the new backup.
+func (b *creation) format() int {
+	if b.writesParts || b.manifest.OfCluster() {
+		return partsFormat
+	}
+	return chunksFormat
+}
+
+// updateFormat writes the marker if it has changed, and only then creates the store for parts.
+func (b *creation) updateFormat(saved marker) error {
+	if now := (marker{b.format(), cmp.Or(b.Keep, saved.Keep)}); now != saved {
+		if err := b.writeMarker(now); err != nil {
+			return err
+		}
+	}
+	if b.writesParts || !b.manifest.OfCluster() {
+		return nil
+	}
+	err := b.openParts(b.openForWriting)
+	b.writesParts = err == nil
+	return err
 }
 
 // follow numbers the new backup and returns the last readable one, if any. It refuses a node whose
@@ -188,13 +192,15 @@ func (b *creation) follow() (last *Manifest, _ error) {
 	b.manifest.Number = 1
 	for _, n := range numbers {
 		b.manifest.Number = n + 1
-		if m, err := b.Manifest(n); err != nil {
+		if m, err := b.Manifest(n); errors.Is(err, metadata.ErrNewer) {
+			return nil, err
+		} else if err != nil {
 			b.warn("backup %d cannot be restored: %v", n, err)
 		} else {
 			last = m
 		}
 	}
-	if last != nil && last.origin() != b.manifest.origin() {
+	if last != nil && !last.sameOrigin(b.manifest) {
 		return nil, fmt.Errorf("%s has the backups of another cluster (node %s, cluster %s); use a new directory", b.path, last.NodeName, last.identity.Cluster)
 	}
 	if b.markerLost && b.Keep == 0 {
@@ -204,8 +210,8 @@ func (b *creation) follow() (last *Manifest, _ error) {
 }
 
 // verifyNewRegistry also refuses a node that has gone back in time.
-func (b *creation) verifyNewRegistry(ctx context.Context) (metadata.BackupReport, error) {
-	report, err := b.VerifyRegistry(ctx, b.manifest, b.Progress)
+func (b *creation) verifyNewRegistry(ctx context.Context) (backupinventory.Summary, error) {
+	report, err := b.summarize(ctx, b.manifest, b.Progress)
 	if last := b.last; err == nil && last != nil && last.identity.Cluster == report.Cluster && last.Index > report.Index {
 		err = fmt.Errorf("the node is in an earlier state than backup %d in %s, as after a rollback of its machine; restore that backup, or use a new directory", last.Number, b.path)
 	}
@@ -220,9 +226,16 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", b.last.Number, err)
 	}
 	m.Base = cmp.Or(base, m.Number)
-	m.download = func(w io.Writer) error { return b.node.RegistryBackup(ctx, w) }
+	failures := 0
+	m.download = func(w io.Writer) error { return b.source.snapshot(ctx, w, failures) }
 	err = b.withSpace(ctx, func() (err error) {
-		m.Copied, err = b.saveRegistry(ctx, m)
+		for err == nil {
+			if m.Copied, err = b.saveRegistry(ctx, m); !isTransient(err) {
+				break
+			}
+			failures++
+			err = b.source.resume(ctx, err, failures)
+		}
 		return err
 	})
 	if err != nil {
@@ -233,123 +246,39 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.Index, m.Created, m.NodeName = report.Index, report.Created, m.identity.Name
-	m.Buckets, m.Objects, m.Versions, m.Users = report.Rows.Buckets, report.Rows.Objects, report.Rows.Versions, report.Rows.Users
-	for _, bucket := range report.Pending.Unmigrated {
-		m.Omissions = append(m.Omissions, fmt.Sprintf("bucket %s is being migrated, and the backup lacks the objects that are only at the source; keep the source until a later backup has them", bucket))
-	}
-	return b.findMissingKeys(ctx, m)
-}
-
-func (b *creation) copyBatchWithSpace(ctx context.Context, chunks batch) error {
-	done, quick := b.status.Done, b.Quick
-	return b.withSpace(ctx, func() error {
-		b.status.Done = done
-		err := b.copyBatch(ctx, chunks, quick)
-		quick = false // what this attempt copied has not been read back
-		return err
-	})
-}
-
-// copyBatch copies the chunks that the directory lacks or has damaged, and reads them back.
-func (b *creation) copyBatch(ctx context.Context, chunks batch, quick bool) error {
-	advance := func(bytes int64) {
-		b.status.Done += bytes
-		b.Progress(b.status)
-	}
-	if quick {
-		for _, c := range b.stored(chunks) {
-			c.intact = true
-			advance(c.size)
-		}
-	} else if err := b.check(ctx, chunks, func(_ *chunk, n int) { advance(int64(n)) }); err != nil {
-		return err
-	}
-	wanted := maps.Clone(chunks)
-	maps.DeleteFunc(wanted, func(_ layout.ChunkID, c *chunk) bool { return c.intact })
-	if len(wanted) == 0 {
-		return nil
-	}
-	copied, err := b.fetch(ctx, wanted, func(n int) { advance(int64(n / 2)) }) // reading them back is the other half
-	if err != nil {
-		return err
-	}
-	if err := b.check(ctx, copied, func(_ *chunk, n int) { advance(int64(n - n/2)) }); err != nil {
-		return err
-	}
-	for id, c := range copied {
-		if !c.intact {
-			return fmt.Errorf("chunk %s was written to %s but cannot be read back; check that drive", id, b.path)
-		}
-	}
-	return nil
-}
-
-// fetch stores the wanted chunks that the node can read, and returns them.
-func (b *creation) fetch(ctx context.Context, wanted batch, received func(bytes int)) (copied batch, err error) {
-	q := admin.BackupChunksRequest{Hold: b.hold}
-	for id := range wanted {
-		q.Chunks = append(q.Chunks, id.String())
-	}
-	commits, ctx := newCommits(ctx)
-	defer func() { err = cmp.Or(commits.Wait(), err) }()
-	body, err := b.node.BackupChunks(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	copied = batch{}
-	for stream := newChunkStream(body); ; {
-		info, err := stream.next()
-		if err == io.EOF {
-			return copied, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if c := wanted[info.ID]; c == nil || copied[info.ID] != nil || c.size != info.Size {
-			if _, err := stream.blocks(info, func([]byte) error { return nil }); err != nil {
-				return nil, err
-			}
-			continue // it is not the chunk that the registry describes
-		}
-		begin := b.chunks.Create
-		_, damaged := b.chunks.Size(info.ID)
-		if damaged {
-			begin = b.chunks.Replace
-		}
-		w, err := begin(ctx, info.ID, info.Label)
-		if err != nil {
-			return nil, err
-		}
-		whole, err := stream.blocks(info, func(block []byte) error {
-			received(len(block))
-			return w.WriteBlock(block)
-		})
-		if !whole {
-			if w.Abort(); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		commits.Go(w.Commit)
-		copied[info.ID] = wanted[info.ID]
-		if b.manifest.Copied += info.Size; damaged {
-			b.result.Repaired++
-		}
-	}
+	m.Index = report.Index
+	m.Created = report.Created
+	m.ClusterVersion = report.Version
+	m.Inventory = report.FromNode
+	m.Buckets = report.Buckets
+	m.Objects = report.Objects
+	m.Versions = report.Versions
+	m.Users = report.Users
+	m.Omissions = append(m.Omissions, report.Omissions...)
+	return m.findMissingKeys(report)
 }
 
 // commit makes the backup exist.
 func (b *creation) commit() error {
-	text, err := b.manifest.encode()
-	if err == nil {
-		err = writeBytes(b.numbered(b.manifest.Number, manifestSuffix), text)
+	m := b.manifest
+	text, err := m.encode(b.format())
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = b.Manifest(b.manifest.Number)
+	f := b.manifestFile(m.Number)
+	paths := []string{f.path}
+	if m.OfCluster() {
+		paths = []string{f.copyPath(), f.path}
 	}
-	return err
+	for _, path := range paths {
+		if err := writeBytes(path, text); err != nil {
+			return err
+		}
+		if _, err := readManifest(path, m.Number); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // isLocal reports whether a drive is on this machine.
@@ -360,8 +289,8 @@ func isLocal(drive admin.BackupDrive) bool {
 
 // checkCoverage warns of what the backup does not protect.
 func (b *creation) checkCoverage() {
-	node := b.manifest.Node
-	if b.to.SharedWith != "" && slices.ContainsFunc(node.Drives, isLocal) {
+	local := slices.ContainsFunc(b.manifest.members(), func(n OtherNode) bool { return slices.ContainsFunc(n.Node.Drives, isLocal) })
+	if b.to.SharedWith != "" && local {
 		b.warn("%s is on the same file system as %s, so one drive failure loses both; check that the backup drive is mounted", b.path, b.to.SharedWith)
 	}
 	if info, err := os.Stat(b.numbered(b.manifest.Number, manifestSuffix)); err == nil && info.Mode().Perm()&0o077 != 0 {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -26,11 +27,15 @@ const (
 	partsName      = "parts"
 	manifestSuffix = ".json"
 	registrySuffix = ".registry"
-	copySuffix     = ".registry.copy"
+	copySuffix     = ".copy"
 	deltaSuffix    = ".delta"
 	partialSuffix  = ".partial"
+)
 
-	formatVersion = 1
+// The formats of a directory. It has the second from its first backup of a cluster on.
+const (
+	chunksFormat = 1
+	partsFormat  = 2
 )
 
 const openSegments = 256
@@ -46,17 +51,20 @@ type marker struct {
 	Keep   int `json:"keep"`
 }
 
-// Dir is a directory with the backups of one node.
+// Dir is a directory with the backups of one cluster, which may be a single node.
 type Dir struct {
 	path   string
 	marker marker
 	chunks *chunkstore.Disk // nil until Lock
-	parts  *chunkstore.Disk // nil until Lock; in Create, also while the directory has only backups of a single node
+	parts  *chunkstore.Disk // nil until Lock
 
-	markerLost bool                    // it is damaged, so the number of backups to keep is not known
-	to         Destination             // zero except in Create
-	checked    map[string]error        // the results of checkFile
-	corrupt    map[layout.ChunkID]bool // the stored chunks that check has found damaged
+	writesParts bool             // the parts are open for writing
+	markerLost  bool             // it is damaged, so the number of backups to keep is not known
+	to          Destination      // zero except in Create
+	checked     map[string]error // the results of checkFile
+
+	corruptMu sync.Mutex
+	corrupt   map[layout.ChunkID]bool // the stored chunks that check has found damaged
 }
 
 // Open returns an existing backup directory.
@@ -79,15 +87,21 @@ func Open(path string) (*Dir, error) {
 	if json.Unmarshal(b, &d.marker) != nil || d.marker.Keep < 1 { // a damaged marker must not block a restore, or delete backups
 		d.marker.Keep, d.markerLost = MaxKeep, true
 	}
-	if d.marker.Format > formatVersion {
-		return nil, fmt.Errorf("%s has backup format %d, but this release reads format %d; use a newer partctl", path, d.marker.Format, formatVersion)
+	if d.marker.Format > partsFormat {
+		return nil, fmt.Errorf("%s has backup format %d, but this release reads format %d; use a newer partctl", path, d.marker.Format, partsFormat)
 	}
 	return d, nil
 }
 
 func (d *Dir) hasBackups() bool {
 	numbers, _ := d.Numbers()
-	return len(numbers) > 0 && !chunkstore.LostSegments(vfs.OS{}, d.file(chunksName))
+	return len(numbers) > 0 && (d.hasParts() || !chunkstore.LostSegments(vfs.OS{}, d.file(chunksName)))
+}
+
+// hasParts reports whether the directory has format 2, even if its marker is damaged.
+func (d *Dir) hasParts() bool {
+	_, err := os.Stat(d.file(partsName))
+	return d.marker.Format == partsFormat || !errors.Is(err, fs.ErrNotExist)
 }
 
 // Make is Open, but also accepts an empty directory, or a new one whose parent exists.
@@ -110,15 +124,14 @@ func Make(path string) (*Dir, error) {
 			return nil, fmt.Errorf("%s contains %q but no backup; use an empty or new directory", path, e.Name())
 		}
 	}
-	if err := errors.Join((&Dir{path: path}).setKeep(DefaultKeep), syncDir(filepath.Dir(filepath.Clean(path)))); err != nil {
+	if err := errors.Join((&Dir{path: path}).writeMarker(marker{chunksFormat, DefaultKeep}), syncDir(filepath.Dir(filepath.Clean(path)))); err != nil {
 		return nil, err
 	}
 	return Open(path)
 }
 
-func (d *Dir) setKeep(keep int) error {
-	d.marker = marker{formatVersion, keep}
-	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(d.marker) })
+func (d *Dir) writeMarker(m marker) error {
+	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(m) })
 }
 
 // Lock opens the chunks and parts for reading, and keeps other processes out until Close. It works on a drive
@@ -127,29 +140,63 @@ func (d *Dir) Lock() error {
 	if err := d.useChunks(d.openForReading(chunksName)); err != nil {
 		return err
 	}
-	parts, err := d.openForReading(partsName)
-	if err != nil {
+	if err := d.openParts(d.openForReading); err != nil {
 		return errors.Join(err, d.Close())
 	}
-	d.parts = parts
 	return nil
+}
+
+func (d *Dir) openParts(open func(storeName string) (*chunkstore.Disk, error)) error {
+	parts, err := open(partsName)
+	if err != nil {
+		return err
+	}
+	if d.parts != nil {
+		err = d.parts.Close()
+	}
+	d.parts = parts
+	return err
+}
+
+// storeOf returns the store in which a chunk belongs.
+func (d *Dir) storeOf(id layout.ChunkID) *chunkstore.Disk {
+	if id.Index == wholePart {
+		return d.parts
+	}
+	return d.chunks
+}
+
+// storeFor returns the store with the data of a backup.
+func (d *Dir) storeFor(m *Manifest) *chunkstore.Disk {
+	if m.OfCluster() {
+		return d.parts
+	}
+	return d.chunks
 }
 
 func (d *Dir) openForReading(name string) (*chunkstore.Disk, error) {
 	return chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: d.file(name), Type: chunkstore.DriveHDD, OpenSegments: openSegments})
 }
 
-// lockForWriting is like Lock, but also repairs the chunk store's own files.
+// lockForWriting is like Lock, but also repairs the chunk stores' own files.
 func (d *Dir) lockForWriting() error {
-	err := d.useChunks(d.openForWriting())
+	err := d.useChunks(d.openForWriting(chunksName))
+	d.writesParts = d.hasParts()
+	open := d.openForReading // an absent store is empty
+	if d.writesParts {
+		open = d.openForWriting
+	}
+	if err == nil {
+		err = d.openParts(open)
+	}
 	if isFull(err) {
 		err = fmt.Errorf("%s is too full to open for writing; free 1 MiB on its drive. Earlier backups can still be restored: %w", d.path, err)
 	}
 	return err
 }
 
-func (d *Dir) openForWriting() (*chunkstore.Disk, error) {
-	dir := d.file(chunksName)
+func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
+	dir := d.file(storeName)
 	for _, name := range []string{"store", "tombstones"} { // the chunks open without them, but not with a read error
 		if err := readThrough(filepath.Join(dir, name)); errors.Is(err, syscall.EIO) {
 			_ = os.Remove(filepath.Join(dir, name)) // or else opening reports it
@@ -177,7 +224,11 @@ func (d *Dir) openForWriting() (*chunkstore.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	return chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments})
+	cfg := chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments}
+	if storeName == partsName {
+		cfg.Budget = streamBudget{}
+	}
+	return chunkstore.OpenDisk(cfg)
 }
 
 func (d *Dir) useChunks(chunks *chunkstore.Disk, err error) error {
@@ -246,7 +297,17 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 	case !slices.Contains(numbers, number):
 		return nil, fmt.Errorf(`%s has no backup %d; "partctl backup list" shows its backups`, d.path, number)
 	}
-	path := d.numbered(number, manifestSuffix)
+	f := d.manifestFile(number)
+	m, err := readManifest(f.path, number)
+	if errors.Is(err, ErrDamaged) {
+		if second, err := readManifest(f.copyPath(), number); !isDamage(err) {
+			return second, err
+		}
+	}
+	return m, err
+}
+
+func readManifest(path string, number int) (*Manifest, error) {
 	b, err := os.ReadFile(path)
 	if errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -254,10 +315,7 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := decodeManifest(b)
-	if err == nil && m.Number != number {
-		err = fmt.Errorf("%w: it describes backup %d", ErrDamaged, m.Number)
-	}
+	m, err := decodeManifest(b, number)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,7 +1,6 @@
 package nodebackup
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -9,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/internal/backupinventory"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/sealing"
@@ -55,8 +54,10 @@ func (r *Restore) reportSavedKeys() []string {
 
 // findMissingKeys notes the key-encryption keys that the registry of a new backup needs, but that
 // its secrets lack. The node's own search for them may not have finished.
-func (d *Dir) findMissingKeys(ctx context.Context, m *Manifest) error {
-	var secrets datadir.Secrets
+func (m *Manifest) findMissingKeys(s backupinventory.Summary) error {
+	var secrets struct { // a later release may change the other fields
+		SealingKeys string `json:"sealing_keys"`
+	}
 	if err := json.Unmarshal(m.Node.AllSecrets, &secrets); err != nil {
 		return err
 	}
@@ -64,16 +65,10 @@ func (d *Dir) findMissingKeys(ctx context.Context, m *Manifest) error {
 	if err != nil {
 		return err
 	}
-	needed := map[string]int{}
-	err = d.scan(ctx, m, metadata.BackupVisitor{Secret: func(encrypted []byte) {
-		if id := ring.Missing(encrypted); id != "" {
-			needed[id]++
-		}
-	}})
-	m.MissingKeys = slices.Sorted(maps.Keys(needed))
+	m.MissingKeys = s.MissingKeys(ring)
 	for _, id := range m.MissingKeys {
 		m.Omissions = append(m.Omissions, fmt.Sprintf("%d objects, uploads, access keys, KMS key versions or targets cannot be decrypted, because the node lacked key-encryption key %s. "+
-			"Add it to sealing_keys. To get it from an earlier backup, restore that with --data-dir and read secrets.json", needed[id], id))
+			"Add it to sealing_keys. To get it from an earlier backup, restore that with --data-dir and read secrets.json", s.Keys[id], id))
 	}
-	return err
+	return nil
 }

@@ -120,3 +120,29 @@ func (r *PartReader) Close() error {
 	}
 	return r.blocks.Close()
 }
+
+// verifyPart compares a part with its SHA-256.
+func (d *Dir) verifyPart(ctx context.Context, ref backuppart.Ref, read func(bytes int)) error {
+	r, err := d.OpenPart(ctx, ref)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	buf := blockBuffers.Get().(*[layout.BlockSize]byte)
+	defer blockBuffers.Put(buf)
+	hash := sha256.New()
+	for r.left > 0 {
+		n, err := r.Read(buf[:])
+		if err != nil {
+			return err
+		}
+		hash.Write(buf[:n])
+		read(n)
+	}
+	sum, err := r.Sum()
+	read(len(sum))
+	if err == nil && sum != backuppart.Sum(hash.Sum(nil)) {
+		return fmt.Errorf("%w: %w", chunkstore.ErrCorrupt, backuppart.ErrChecksum)
+	}
+	return err
+}

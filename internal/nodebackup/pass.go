@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -27,7 +27,7 @@ type Progress func(Status)
 
 // Damage describes what a backup lacks.
 type Damage struct {
-	// MissingChunks are damaged or absent. They lose no data unless there are LostParts.
+	// MissingChunks are damaged or absent. They lose no data unless there are LostParts. A backup of a cluster has no chunks.
 	MissingChunks int `json:"missing_chunks"`
 	LostParts     int `json:"lost_parts"`
 	// LostVersions counts the versions with a lost part, and Lost names the first maxNamed.
@@ -44,57 +44,26 @@ type LostVersion struct {
 
 const maxNamed = 1000
 
-// chunk is a chunk that a registry references.
-type chunk struct {
-	id     layout.ChunkID
-	size   int64
-	drive  layout.StoreID // where a restore puts it
-	intact bool           // set by a pass
-}
-
-// chunksOf returns the chunks that a part can have on the node's drives. That includes those not
-// recorded as durable, which reads use too if they exist.
-func (m *Manifest) chunksOf(l layout.Layout, g layout.Group) (chunks []*chunk) {
-	for i, slot := range l.Slots {
-		if int(slot) >= len(g.Slots) {
-			continue
-		}
-		for _, holder := range append([]layout.StoreID{g.Slots[slot]}, g.Formers(slot)...) {
-			if slices.ContainsFunc(m.Node.Drives, func(d admin.BackupDrive) bool { return d.ID == holder }) {
-				chunks = append(chunks, &chunk{id: l.Chunk(i), size: l.Scheme.ChunkSize(l.Size), drive: holder})
-				break
-			}
-		}
-	}
-	return chunks
-}
-
 // measure returns how many bytes of chunks a backup has for each drive, and for all.
 func (d *Dir) measure(ctx context.Context, m *Manifest) (byDrive map[layout.StoreID]int64, total int64, err error) {
 	byDrive = map[layout.StoreID]int64{}
-	err = d.scan(ctx, m, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, g layout.Group) error {
-		for _, c := range m.chunksOf(l, g) {
+	err = d.scanParts(ctx, m, func(p storedPart) error {
+		for _, c := range p.chunks {
 			byDrive[c.drive] += c.size
 			total += c.size
 		}
 		return nil
-	}})
+	})
 	return byDrive, total, err
 }
 
 // batch is a set of chunks that are read together, so that a drive can order its reads.
 type batch map[layout.ChunkID]*chunk
 
-type batchedPart struct {
-	upload layout.UploadID
-	layout layout.Layout
-	chunks []*chunk
-}
-
 // pass gives every chunk of a backup to work, which marks those that are intact, and reports the rest.
 // If rebuild is set, it gets each missing chunk that can be computed from the others, and one of those.
 func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, rebuild func(l layout.Layout, missing, sibling *chunk)) (damage Damage, _ error) {
-	var parts []batchedPart
+	var parts []storedPart
 	chunks, lost := batch{}, map[layout.UploadID]bool{}
 	flush := func() error {
 		if err := work(chunks); err != nil {
@@ -105,11 +74,11 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 			for _, c := range p.chunks {
 				if chunks[c.id].intact {
 					intact = append(intact, c)
-				} else if p.layout.IsDurable(int(c.id.Index)) {
+				} else if c.durable && !m.OfCluster() {
 					missing = append(missing, c)
 				}
 			}
-			if damage.MissingChunks += len(missing); len(intact) < int(p.layout.Scheme.Data) {
+			if damage.MissingChunks += len(missing); len(intact) < p.needed {
 				damage.LostParts++
 				lost[p.upload] = true
 			} else if rebuild != nil {
@@ -122,8 +91,11 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 		clear(chunks)
 		return context.Cause(ctx)
 	}
-	err := d.scan(ctx, m, metadata.BackupVisitor{Part: func(upload layout.UploadID, l layout.Layout, g layout.Group) error {
-		p := batchedPart{upload, l, m.chunksOf(l, g)}
+	scan := d.scanParts
+	if rebuild != nil {
+		scan = d.scanLayouts
+	}
+	err := scan(ctx, m, func(p storedPart) error {
 		for _, c := range p.chunks {
 			chunks[c.id] = c
 		}
@@ -131,19 +103,19 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 			return nil
 		}
 		return flush()
-	}})
+	})
 	if err == nil {
 		err = flush()
 	}
 	if err != nil || len(lost) == 0 {
 		return damage, err
 	}
-	err = d.scan(ctx, m, metadata.BackupVisitor{Version: func(o metadata.Object) error {
-		if !lost[o.ID] {
+	err = d.scanInventory(ctx, m, backupinventory.Visitor{Version: func(v backupinventory.Version) error {
+		if !lost[v.Upload] {
 			return nil
 		}
 		if damage.LostVersions++; len(damage.Lost) < maxNamed {
-			damage.Lost = append(damage.Lost, LostVersion{o.Bucket, o.Key, string(o.Version())})
+			damage.Lost = append(damage.Lost, LostVersion{v.Bucket, v.Key, v.ID})
 		}
 		return nil
 	}})
@@ -153,9 +125,13 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 // stored returns the chunks of b that the directory has, in the order in which they lie on its drive.
 func (d *Dir) stored(b batch) (chunks []*chunk) {
 	ids := slices.Collect(maps.Keys(b))
-	d.chunks.SortByPosition(ids)
+	if len(ids) == 0 {
+		return nil
+	}
+	store := d.storeOf(ids[0])
+	store.SortByPosition(ids)
 	for _, id := range ids {
-		if size, found := d.chunks.Size(id); found && size == b[id].size {
+		if size, found := store.Size(id); found && size == b[id].size {
 			chunks = append(chunks, b[id])
 		}
 	}
@@ -167,7 +143,7 @@ var blockBuffers = sync.Pool{New: func() any { return new([layout.BlockSize]byte
 // readChunk verifies a chunk of the directory and passes its blocks to use. It returns false, and
 // no error, if the chunk is damaged.
 func (d *Dir) readChunk(ctx context.Context, id layout.ChunkID, use func(block []byte) error) (intact bool, _ error) {
-	r, err := d.chunks.Open(ctx, id, 0, -1)
+	r, err := d.storeOf(id).Open(ctx, id, 0, -1)
 	if err != nil {
 		return false, unlessDamage(err)
 	}
@@ -195,19 +171,37 @@ func unlessDamage(err error) error {
 	return err
 }
 
-// check marks the chunks that the directory has intact. It reports the bytes that it reads.
-func (d *Dir) check(ctx context.Context, b batch, read func(c *chunk, bytes int)) error {
+// chunkTest reports whether a stored chunk is intact, and passes on how many bytes it reads.
+type chunkTest func(ctx context.Context, c *chunk, read func(bytes int)) (intact bool, _ error)
+
+// checkBlocks is the chunkTest of the chunk store's own checksums.
+func (d *Dir) checkBlocks(ctx context.Context, c *chunk, read func(bytes int)) (bool, error) {
+	if _, err := d.storeOf(c.id).Stat(ctx, c.id); err != nil {
+		return false, unlessDamage(err)
+	}
+	return d.readChunk(ctx, c.id, func(block []byte) error { read(len(block)); return nil })
+}
+
+// checkContent is like checkBlocks, but also verifies the SHA-256 of a part.
+func (d *Dir) checkContent(ctx context.Context, c *chunk, read func(bytes int)) (bool, error) {
+	if c.part == nil {
+		return d.checkBlocks(ctx, c, read)
+	}
+	err := d.verifyPart(ctx, c.part.Ref, read)
+	return err == nil, unlessDamage(err)
+}
+
+// check marks the chunks that the directory has intact. Several batches may be checked at once.
+func (d *Dir) check(ctx context.Context, b batch, test chunkTest, read func(bytes int)) (err error) {
 	for _, c := range d.stored(b) {
-		_, err := d.chunks.Stat(ctx, c.id)
-		if err == nil {
-			c.intact, err = d.readChunk(ctx, c.id, func(block []byte) error { read(c, len(block)); return nil })
-		}
-		if err := unlessDamage(err); err != nil {
+		if c.intact, err = test(ctx, c, read); err != nil {
 			return err
 		}
+		d.corruptMu.Lock()
 		if delete(d.corrupt, c.id); !c.intact {
 			d.corrupt[c.id] = true
 		}
+		d.corruptMu.Unlock()
 	}
 	return nil
 }
@@ -219,15 +213,20 @@ func newCommits(ctx context.Context) (*errgroup.Group, context.Context) {
 	return commits, ctx
 }
 
-// Verify reads all chunks of a backup.
-func (d *Dir) Verify(ctx context.Context, m *Manifest, progress Progress) (Damage, error) {
-	if _, err := d.VerifyRegistry(ctx, m, progress); err != nil {
+// Verify reads all data of a backup. For a later cluster version, it checks only the checksums of the registry, not its rows.
+func (d *Dir) Verify(ctx context.Context, m *Manifest, progress Progress) (_ Damage, err error) {
+	if m.OfLaterVersion() {
+		_, err = d.summarize(ctx, m, progress)
+	} else {
+		_, err = d.VerifyRegistry(ctx, m, progress)
+	}
+	if err != nil {
 		return Damage{}, err
 	}
 	status := Status{Stage: "Verifying data", Total: m.Bytes}
 	progress(status)
 	return d.pass(ctx, m, func(b batch) error {
-		return d.check(ctx, b, func(_ *chunk, bytes int) {
+		return d.check(ctx, b, d.checkContent, func(bytes int) {
 			status.Done += int64(bytes)
 			progress(status)
 		})

@@ -7,9 +7,10 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata"
 )
 
 // inventory has the backups of a directory, oldest first.
@@ -112,19 +113,35 @@ func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error 
 			return err
 		}
 	}
-	unneeded, err := b.unneededChunks(ctx, kept)
+	for _, store := range b.writableStores() {
+		if err := b.sweepStore(ctx, store, kept, forNew); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Dir) writableStores() []*chunkstore.Disk {
+	if d.writesParts {
+		return []*chunkstore.Disk{d.parts, d.chunks}
+	}
+	return []*chunkstore.Disk{d.chunks}
+}
+
+func (d *Dir) sweepStore(ctx context.Context, store *chunkstore.Disk, kept []*Manifest, full bool) error {
+	unneeded, err := d.unneededChunks(ctx, store, kept)
 	if err != nil {
 		return err
 	}
 	for some := range slices.Chunk(unneeded, chunkPage) {
-		if err := cmp.Or(b.chunks.DeleteAll(ctx, some)...); err != nil {
+		if err := cmp.Or(store.DeleteAll(ctx, some)...); err != nil {
 			return err
 		}
 	}
-	if forNew { // the drive is full
-		b.chunks.Compact()
+	if full {
+		store.Compact()
 	} else {
-		b.chunks.Settle()
+		store.Settle()
 	}
 	return nil
 }
@@ -163,14 +180,14 @@ func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 			continue // any file with its number is from an interrupted run
 		}
 		needed[d.numbered(m.Base, registrySuffix)] = true
-		needed[d.numbered(m.Base, copySuffix)] = true
+		needed[d.numbered(m.Number, manifestSuffix)] = true
 		needed[d.numbered(m.Number, deltaSuffix)] = m.Base != m.Number && m.download == nil
 	}
-	for _, suffix := range []string{registrySuffix, copySuffix, deltaSuffix} {
+	for _, suffix := range []string{registrySuffix, registrySuffix + copySuffix, deltaSuffix, deltaSuffix + copySuffix, manifestSuffix + copySuffix} {
 		for _, suffix := range []string{suffix, suffix + partialSuffix} {
 			numbers, _ := d.numbersWith(suffix) // the next run deletes what this one does not see
 			for _, n := range numbers {
-				if path := d.numbered(n, suffix); !needed[path] {
+				if path := d.numbered(n, suffix); !needed[strings.TrimSuffix(path, copySuffix)] {
 					paths = append(paths, path)
 				}
 			}
@@ -182,9 +199,9 @@ func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 // chunkPage is how many chunks are listed or deleted at a time.
 const chunkPage = 4096
 
-func (d *Dir) unneededChunks(ctx context.Context, kept []*Manifest) ([]layout.ChunkID, error) {
-	var ids []layout.ChunkID // sorted
-	for infos := d.chunks.Index(layout.ChunkID{}, chunkPage); len(infos) > 0; infos = d.chunks.Index(ids[len(ids)-1], chunkPage) {
+func (d *Dir) unneededChunks(ctx context.Context, store *chunkstore.Disk, kept []*Manifest) ([]layout.ChunkID, error) {
+	ids := make([]layout.ChunkID, 0, store.Usage().Chunks) // sorted
+	for infos := store.Index(layout.ChunkID{}, chunkPage); len(infos) > 0; infos = store.Index(ids[len(ids)-1], chunkPage) {
 		for _, info := range infos {
 			ids = append(ids, info.ID)
 		}
@@ -194,15 +211,15 @@ func (d *Dir) unneededChunks(ctx context.Context, kept []*Manifest) ([]layout.Ch
 		if left == 0 {
 			return nil, nil
 		}
-		err := d.scan(ctx, m, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, _ layout.Group) error {
-			for i := range l.Slots {
-				if at, found := slices.BinarySearchFunc(ids, l.Chunk(i), layout.ChunkID.Compare); found && !needed[at] {
-					needed[at] = true
-					left--
-				}
+		if d.storeFor(m) != store && m.checkInventory() == nil {
+			continue
+		}
+		err := d.scanIDs(ctx, m, func(id layout.ChunkID) {
+			if at, found := slices.BinarySearchFunc(ids, id, layout.ChunkID.Compare); found && !needed[at] {
+				needed[at] = true
+				left--
 			}
-			return nil
-		}})
+		})
 		if err != nil {
 			return nil, fmt.Errorf("read backup %d: %w", m.Number, err)
 		}

@@ -92,13 +92,18 @@ func (b *creation) enoughOf(ctx context.Context, all inventory, numbers []int) (
 
 // unneededBytes returns the least space that a sweep frees.
 func (d *Dir) unneededBytes(ctx context.Context, kept []*Manifest) (bytes int64, _ error) {
-	unneeded, err := d.unneededChunks(ctx, kept)
-	for _, id := range unneeded {
-		size, _ := d.chunks.Size(id)
-		bytes += wholeBlocks(size)
+	for _, store := range d.writableStores() {
+		unneeded, err := d.unneededChunks(ctx, store, kept)
+		if err != nil {
+			return 0, err
+		}
+		for _, id := range unneeded {
+			size, _ := store.Size(id)
+			bytes += wholeBlocks(size)
+		}
 	}
 	for _, path := range d.unneededFiles(kept) {
 		bytes += wholeBlocks(fileSize(path))
 	}
-	return bytes, err
+	return bytes, nil
 }

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -43,7 +45,11 @@ func withFile(ctx context.Context, path string, use func(io.Reader) error) error
 }
 
 func (d *Dir) withBase(ctx context.Context, m *Manifest, use func(io.Reader) error) error {
-	path, err := d.baseFile(ctx, m.Base)
+	return d.withIntactCopy(ctx, d.baseFile(m), use)
+}
+
+func (d *Dir) withIntactCopy(ctx context.Context, f twinFile, use func(io.Reader) error) error {
+	path, err := d.intactCopy(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -59,7 +65,7 @@ func (d *Dir) readRegistry(ctx context.Context, m *Manifest, read func(io.Reader
 		if m.Base == m.Number {
 			return read(base)
 		}
-		return withFile(ctx, d.numbered(m.Number, deltaSuffix), func(delta io.Reader) error {
+		return d.withIntactCopy(ctx, d.deltaFile(ctx, m), func(delta io.Reader) error {
 			return pipe(func(w io.Writer) error { return metadata.ApplyBackupDelta(w, base, delta) }, read)
 		})
 	})
@@ -73,21 +79,46 @@ func (d *Dir) scan(ctx context.Context, m *Manifest, v metadata.BackupVisitor) e
 	return d.readRegistry(ctx, m, func(r io.Reader) error { return metadata.ScanBackup(r, v) })
 }
 
-// VerifyRegistry checks every row of a backup's registry.
+// VerifyRegistry checks every row of a backup's registry. It refuses a later cluster version.
 func (d *Dir) VerifyRegistry(ctx context.Context, m *Manifest, progress Progress) (report metadata.BackupReport, _ error) {
+	if m.OfLaterVersion() {
+		return report, m.errLaterVersion()
+	}
 	progress(Status{Stage: "Verifying metadata"})
 	err := d.readRegistry(ctx, m, func(r io.Reader) (err error) {
 		report, err = metadata.VerifyBackup(r, func(int) {})
 		return err
 	})
-	switch {
-	case err != nil:
-	case len(report.Problems) > 0:
-		err = fmt.Errorf("%w: the registry of backup %d is inconsistent: %s", metadata.ErrDamaged, m.Number, report.Problems[0])
-	case report.Cluster != m.identity.Cluster || m.Index != 0 && report.Index != m.Index:
-		err = fmt.Errorf("%w: the registry file of backup %d belongs to another backup", metadata.ErrDamaged, m.Number)
+	if err != nil {
+		return report, err
 	}
-	return report, err
+	return report, m.checkFindings(report.Cluster, report.Index, report.Problems)
+}
+
+// summarize is like VerifyRegistry, but relies on the node's check of the rows if the registry has an inventory.
+func (d *Dir) summarize(ctx context.Context, m *Manifest, progress Progress) (s backupinventory.Summary, _ error) {
+	if err := m.checkInventory(); err != nil {
+		return s, err
+	}
+	progress(Status{Stage: "Verifying metadata"})
+	err := d.readRegistry(ctx, m, func(r io.Reader) (err error) {
+		s, err = metadata.SummarizeBackup(r)
+		return err
+	})
+	if err != nil {
+		return s, err
+	}
+	return s, m.checkFindings(s.Cluster, s.Index, s.Problems)
+}
+
+func (m *Manifest) checkFindings(cluster layout.ClusterID, index uint64, problems []string) error {
+	switch {
+	case len(problems) > 0:
+		return fmt.Errorf("%w: the registry of backup %d is inconsistent: %s", metadata.ErrDamaged, m.Number, problems[0])
+	case cluster != m.identity.Cluster || m.Index != 0 && index != m.Index:
+		return fmt.Errorf("%w: the registry file of backup %d belongs to another backup", metadata.ErrDamaged, m.Number)
+	}
+	return nil
 }
 
 // chooseBase returns the registry file against which the backup after last saves only the changes,
@@ -96,7 +127,7 @@ func (d *Dir) chooseBase(ctx context.Context, last *Manifest) (int, error) {
 	if last == nil {
 		return 0, nil
 	}
-	path, err := d.baseFile(ctx, last.Base)
+	path, err := d.intactCopy(ctx, d.baseFile(last))
 	if err != nil {
 		return 0, err
 	}
@@ -122,8 +153,10 @@ func (d *Dir) saveRegistry(ctx context.Context, m *Manifest) (int64, error) {
 	if m.Base != m.Number {
 		path = d.numbered(m.Number, deltaSuffix)
 	}
-	if err := os.Remove(d.numbered(m.Number, copySuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) { // of an interrupted run
-		return 0, err
+	for _, suffix := range []string{registrySuffix, deltaSuffix, manifestSuffix} { // of an interrupted run
+		if err := os.Remove(d.numbered(m.Number, suffix+copySuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return 0, err
+		}
 	}
 	err := writeFile(path, func(w io.Writer) error { return d.encodeRegistry(ctx, m, d.to.Limit(w)) })
 	return fileSize(path), err

@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/metadata"
 )
 
 // freeDelay is how long a chunk store may take to notice that space was freed.
@@ -37,14 +36,14 @@ func wholeBlocks(size int64) int64 { return (size + 4095) &^ 4095 }
 
 // missingBytes returns the space for the chunks that the new backup has yet to copy.
 func (b *creation) missingBytes(ctx context.Context) (bytes int64, err error) {
-	err = b.scan(ctx, b.manifest, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, g layout.Group) error {
-		for _, c := range b.manifest.chunksOf(l, g) {
-			if _, found := b.chunks.Size(c.id); (!found || b.corrupt[c.id]) && l.IsDurable(int(c.id.Index)) {
+	err = b.scanParts(ctx, b.manifest, func(p storedPart) error {
+		for _, c := range p.chunks {
+			if _, found := b.storeOf(c.id).Size(c.id); (!found || b.corrupt[c.id]) && c.durable {
 				bytes += onDrive(c.size)
 			}
 		}
 		return nil
-	}})
+	})
 	return bytes, err
 }
 
@@ -58,23 +57,31 @@ func (c *byteCounter) Write(p []byte) (int, error) {
 // missingFileBytes returns the space for the files that the new backup has yet to write.
 func (b *creation) missingFileBytes(ctx context.Context) (int64, error) {
 	m := b.manifest
-	text, err := m.encode()
+	text, err := m.encode(b.format())
 	if err != nil {
 		return 0, err
 	}
-	bytes := wholeBlocks(int64(len(text)) + 512) // its summary is not filled in yet
+	copies := int64(1)
+	if m.OfCluster() {
+		copies = 2
+	}
+	bytes := copies * wholeBlocks(int64(len(text))+512) // its summary is not filled in yet
+	written := b.registryTwins(ctx, m)
 	if m.download != nil {
 		var size byteCounter
 		if err := b.encodeRegistry(ctx, m, &size); err != nil {
 			return 0, err
 		}
-		if bytes += wholeBlocks(int64(size)); m.Base == m.Number {
-			return bytes + wholeBlocks(int64(size)), nil
+		if m.Base == m.Number {
+			return bytes + 2*wholeBlocks(int64(size)), nil
 		}
+		bytes += copies * wholeBlocks(int64(size))
+		written = []twinFile{b.baseFile(m)}
 	}
-	second := b.numbered(m.Base, copySuffix)
-	if b.checkFile(ctx, second) != nil || len(b.DamagedCopies(ctx, m)) > 0 {
-		bytes += wholeBlocks(max(fileSize(b.numbered(m.Base, registrySuffix)), fileSize(second)))
+	for _, f := range written {
+		if b.checkFile(ctx, f.path, f.check) != nil || b.checkFile(ctx, f.copyPath(), f.check) != nil {
+			bytes += wholeBlocks(max(fileSize(f.path), fileSize(f.copyPath())))
+		}
 	}
 	return bytes, nil
 }
