@@ -1,18 +1,26 @@
-// Package nodebackup backs up a running single node to a directory, and restores it.
+// Package nodebackup backs up a running cluster or single node to a directory, and restores it.
 //
-// A backup is the registry at one instant, the chunks that it references, and the node's identity,
-// secrets and settings. Chunks never change, and the node frees none from before that instant until
-// the backup ends (Holds). So the backups of a directory share their chunks, and each one copies
-// only those that are new.
+// A backup is the registry at one instant, the data that it references, and the nodes' identities,
+// secrets and settings. The data of a single node is its chunks, and that of a cluster is its parts,
+// without parity. Neither ever changes, and the nodes free none from before that instant until the
+// backup ends (Holds). So the backups of a directory share their data, and each one copies only what
+// is new. DESIGN.md gives the reasons.
 //
 // The directory has this format, version 1:
 //
-//	partstore-backup  JSON: "format", and "keep", the number of backups to keep
+//	partstore-backup  JSON: "format", and "keep", the number of backups to keep, or 0 if that was lost
 //	chunks/           a chunk store; its lock protects the whole directory
 //	N.json            backup N: {"sha256": of the next field's text, "backup": Manifest}
 //	N.registry        its registry, as "partctl registry backup" writes it, or else
 //	N.delta           the rows that differ from BASE.registry (metadata.WriteBackupDelta)
 //	N.registry.copy   the same bytes as N.registry; release 0.4 neither writes nor reads it
+//
+// Version 2 adds the backups of clusters, and writes each new manifest as a savedManifest:
+//
+//	parts/            a chunk store with one chunk for each part. Its ID is the backuppart.ID with index 255,
+//	                  its label is the part's, and its data is the stored bytes followed by their SHA-256
+//	N.json.copy       the same bytes as N.json
+//	N.delta.copy      the same bytes as N.delta
 //
 // Invariants:
 //
@@ -21,6 +29,8 @@
 //     an interrupted run, and the next run uses or deletes it.
 //   - A backup is deleted only after a newer one is complete. On a full drive it may go earlier, but
 //     only while one that was just verified stays, and only if it cannot be restored or the new one then fits.
+//   - The format is raised durably before parts/ is created, and is never lowered.
+//   - No data is deleted while a backup stays whose needs this release cannot read.
 //   - Listing, verifying and restoring need no write to the directory.
 //   - A restore deletes nothing. It builds the node beside the old files and then moves those aside.
 //     A node does not start while the two are mixed (datadir.CheckRestoring).
