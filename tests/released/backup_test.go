@@ -12,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/testprocess"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // nodeBackupsSince is the cluster version of the first release with "partctl backup".
@@ -61,6 +63,67 @@ func TestBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
 				s.Must(os.Remove(filepath.Join(backups, "1.registry"))) // the new backup has added a copy
 				onBackup(t, incrementalBackup, "restore", backups, "--data-dir", filepath.Join(t.TempDir(), "trial"))
 			})
+			t.Run("grown into a cluster", func(t *testing.T) {
+				dir := unpackBackups(t, archive)
+				growAndBackUp(t, filepath.Join(dir, "backups"), incrementalBackup)
+				restoreUnpacked(t, dir, incrementalBackup)
+			})
+		})
+	}
+}
+
+// growAndBackUp restores the newest backup of a single node, adds a node, and backs up both into the same directory.
+func growAndBackUp(t *testing.T, backups string, newest int) {
+	t.Helper()
+	dir := t.TempDir()
+	onBackup(t, newest, "restore", backups, "--data-dir", filepath.Join(dir, "node1"))
+	secrets, err := datadir.LoadSecrets(filepath.Join(dir, "node1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := start(t, testprocess.Config{Partd: today.partd, Dir: dir, Nodes: 1, Later: 1, Env: []string{
+		"PARTSTORE_ACCESS_KEY_ID=" + secrets.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY=" + secrets.SecretAccessKey,
+		"PARTSTORE_CLUSTER_SECRET=" + secrets.ClusterSecret, "PARTSTORE_SEALING_KEYS=" + secrets.SealingKeys,
+	}})
+	c.ClusterSecret = secrets.ClusterSecret
+	c.Must(c.Start(2))
+	c.AwaitReady()
+	if out, status := c.ctl(today.partctl, 2, "backup", "create", backups); status != 0 || !strings.Contains(string(out), "2 nodes") {
+		t.Fatalf("the backup through the new node ends with %d: %s", status, out)
+	}
+	for number := 1; number <= newest+1; number++ {
+		verifyBackup(t, backups, number)
+	}
+}
+
+// The current partctl backs up a node of a release, in a format that the release extends. Once the directory has a
+// backup of a cluster, the release leaves it alone.
+func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
+	t.Parallel()
+	for _, r := range runnableReleases(t) {
+		if r.Version < int(nodeBackupsSince) || r.Version >= int(metadata.Version10) {
+			continue
+		}
+		t.Run(r.String(), func(t *testing.T) {
+			p, backups := programsOf(t, r), filepath.Join(t.TempDir(), "backups")
+			c := startAlone(t, p.partd, t.TempDir())
+			c.rises(p.knows)
+			c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+			objects := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
+			objects.fill()
+			c.obey(today.partctl, "backup create "+backups)
+			c.obey(p.partctl, "backup verify "+backups, "backup create "+backups)
+
+			growAndBackUp(t, backups, 2)
+			for _, marker := range []string{"intact", "damaged"} {
+				for _, command := range []string{"create --keep 1", "verify", "restore --data-dir " + t.TempDir()} {
+					if out, status := c.ctl(p.partctl, 1, words("backup "+command+" "+backups)...); status != 1 {
+						t.Errorf("%s with the marker %s ends with %d: %s", command, marker, status, out)
+					}
+				}
+				c.Must(os.WriteFile(filepath.Join(backups, "partstore-backup"), []byte("damaged"), 0o600))
+			}
+			verifyBackup(t, backups, 3)
 		})
 	}
 }
@@ -108,10 +171,20 @@ func backedUpFile(dir string, number int) string {
 // It also returns the backup directory.
 func restoreBackup(t *testing.T, archive string, number int) (_ *sites, backups string) {
 	t.Helper()
+	return restoreUnpacked(t, unpackBackups(t, archive), number)
+}
+
+func unpackBackups(t *testing.T, archive string) string {
+	t.Helper()
 	dir := t.TempDir()
 	if err := unpack(archive, dir); err != nil {
 		t.Fatal(err)
 	}
+	return dir
+}
+
+func restoreUnpacked(t *testing.T, dir string, number int) (_ *sites, backups string) {
+	t.Helper()
 	backups = filepath.Join(dir, "backups")
 	verifyBackup(t, backups, number)
 	onBackup(t, number, "restore", backups, "--data-dir", filepath.Join(dir, "node1"))
