@@ -106,6 +106,9 @@ func (s *source) resume(ctx context.Context, err error, failures int) error {
 	if failures < maxAttempts {
 		err = s.repeat(ctx, outageTimeouts*s.timeout, isTransient, s.renew)
 	}
+	if isTransient(err) && !errors.Is(err, admin.ErrUnavailable) {
+		err = fmt.Errorf("%w: %w", admin.ErrUnavailable, err)
+	}
 	if err != nil {
 		return fmt.Errorf(`the node stopped serving the backup: %w. Check "partctl health"; the next run continues the copy, from any node`, err)
 	}
@@ -142,8 +145,11 @@ func (s *source) report(ctx context.Context, r admin.BackupReport) error {
 	})
 }
 
+// opener makes a request, and returns the body of its response.
+type opener func(context.Context) (io.ReadCloser, error)
+
 // download passes a response to use, and fails if the node sends nothing for timeout.
-func download(ctx context.Context, timeout time.Duration, open func(context.Context) (io.ReadCloser, error), use func(io.Reader) error) error {
+func download(ctx context.Context, timeout time.Duration, open opener, use func(io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(timeout, func() { cancel(errStalled) })
