@@ -77,7 +77,7 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	if slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
-		metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled,
+		metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled, metadata.ErrPartChanged,
 		// The following errors are final too. Of the commands that commit a part, only PutObject and AppendObject
 		// fail with them, and the registry stores every refusal of those two commands.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/lost"
 	"github.com/partstore/partstore/node/internal/statefile"
 )
@@ -27,4 +28,9 @@ func (w *Work) openLostParts() *lost.Parts {
 // returns the ID of the upload that created the part. The caller uses those IDs to find the affected objects.
 func (w *Work) HandleLost(context.Context, layout.NodeID, struct{}) ([]layout.UploadID, error) {
 	return w.lostParts.Uploads(), nil
+}
+
+// Readable reads a whole part, and reports whether that succeeded.
+func (w *Work) Readable(ctx context.Context, part metadata.OwnedPart) bool {
+	return w.lostParts.Readable(ctx, part)
 }

@@ -1,0 +1,145 @@
+package backuprepair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/node/admin"
+)
+
+const (
+	// maxBytes keeps the calculation of space from overflowing.
+	maxBytes = 1 << 57
+	// rescueTime is how long the leader gets to move slots from lost drives, so that a group accepts writes again.
+	rescueTime = 15 * time.Second
+
+	addSpace = `add drives with "partctl drive add", then run this command again`
+)
+
+// Begin checks that the announced parts can be stored. It creates the placement groups of a restored cluster.
+func (s *Service) Begin(ctx context.Context, q admin.BackupRepairRequest) (p admin.BackupRepairPlan, _ error) {
+	if min(q.Bytes, q.RemnantBytes) < 0 || max(q.Bytes, q.RemnantBytes) > maxBytes {
+		return p, fmt.Errorf("%w: bytes and remnant_bytes must be between 0 and %d", admin.ErrInvalid, int64(maxBytes))
+	}
+	if err := s.catchUp(ctx); err != nil {
+		return p, err
+	}
+	r, err := s.PrepareRestore(ctx, q.Scheme, q.DryRun)
+	if err != nil {
+		return p, err
+	}
+	p = admin.BackupRepairPlan{
+		Restore:     r.Creates || r.Parts > 0,
+		Nodes:       r.Nodes,
+		Drives:      r.Drives,
+		Scheme:      r.Scheme,
+		NeededBytes: r.NeededBytes,
+		FreeBytes:   r.UsableBytes,
+		Problem:     r.Problem,
+	}
+	if !r.Creates && q.Bytes > 0 {
+		s.checkDrives(ctx, q, &p)
+	}
+	if p.Problem != "" && !q.DryRun {
+		return p, fmt.Errorf("%w: %s", admin.ErrRefused, p.Problem)
+	}
+	return p, ctx.Err()
+}
+
+// checkDrives adapts a plan to the drives that accept writes now. While drives are missing, no forecast of the space
+// holds. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
+func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, p *admin.BackupRepairPlan) {
+	nodes := s.Nodes(ctx)
+	online := countOnline(nodes)
+	place, err := s.awaitPlacement(ctx, online.drives >= p.Scheme.FewestStores())
+	if err == nil && p.Restore && online.drives == p.Drives {
+		return
+	}
+	p.Nodes, p.Drives = online.nodes, online.drives
+	p.NeededBytes, p.FreeBytes = withParity(q.Bytes, place), online.freeBytes
+	switch {
+	case errors.Is(err, layout.ErrDrivesFull):
+		p.Problem = `the drives are full; free deleted data with "partctl gc run --override skip-grace", or ` + addSpace
+	case err != nil:
+		p.Problem = fmt.Sprintf("%v. %s", err, replacementAdvice(nodes))
+	case p.NeededBytes > p.FreeBytes+q.RemnantBytes:
+		p.Problem = "there is not enough free space to store the data; " + addSpace
+	default:
+		p.Problem = ""
+	}
+}
+
+func withParity(bytes int64, place layout.Placement) (total int64) {
+	for i := range place.Slots {
+		if !place.Store(i).IsZero() {
+			total += bytes / int64(place.Scheme.Data)
+		}
+	}
+	return total
+}
+
+// awaitPlacement returns the placement that a large part would get.
+func (s *Service) awaitPlacement(ctx context.Context, enoughDrives bool) (layout.Placement, error) {
+	ctx, cancel := context.WithTimeout(ctx, rescueTime)
+	defer cancel()
+	for {
+		place, err := layout.Place(s.View.Current(), layout.AttemptID{}, -1)
+		if err == nil || !enoughDrives || errors.Is(err, layout.ErrDrivesFull) || tick.Sleep(ctx, 100*time.Millisecond) != nil {
+			return place, err
+		}
+	}
+}
+
+// onlineDrives counts the drives that are online and in.
+type onlineDrives struct {
+	nodes, drives int
+	freeBytes     int64
+}
+
+func countOnline(nodes []admin.Node) (online onlineDrives) {
+	for _, node := range nodes {
+		free := map[string]int64{} // drives on one file system share their space
+		for _, d := range node.Stores {
+			if d.State == admin.StoreUp && d.Duty == "in" {
+				online.drives++
+				free[cmp.Or(d.Volume.Space, d.ID.String())] = max(d.FreeBytes, 0)
+			}
+		}
+		for _, bytes := range free {
+			online.freeBytes += bytes
+		}
+		if len(free) > 0 {
+			online.nodes++
+		}
+	}
+	return online
+}
+
+// replacementAdvice says how to make a group accept writes again.
+func replacementAdvice(nodes []admin.Node) string {
+	var commands strings.Builder
+	for _, node := range nodes {
+		for _, d := range node.Stores {
+			if d.State == admin.StoreUp || d.Duty == "dead" {
+				continue
+			}
+			command := []string{"partctl", "drive", "replace", d.ID.String(), "--override", "allow-data-loss"}
+			if node.Alive && d.Dir != "" {
+				command = append(command, "--with", d.Dir)
+			}
+			commands.WriteString("\n  " + terminal.Command(command))
+		}
+	}
+	advice := "Bring offline nodes and drives back, or " + addSpace
+	if commands.Len() > 0 {
+		advice += ". If drives are lost permanently, mount empty ones in their place, and first run:" + commands.String()
+	}
+	return advice
+}
