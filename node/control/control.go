@@ -60,7 +60,7 @@ type Report struct {
 	Starting bool
 }
 
-// Config configures a Controller. All fields except View, Split and Now are required.
+// Config configures a Controller. All fields except View, Split, RestoreHold and Now are required.
 type Config struct {
 	Registry Registry
 	// Leads reports whether this node is the registry leader.
@@ -78,6 +78,8 @@ type Config struct {
 	SlotBytes func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error)
 	// Split splits the groups of t that accept new parts. If it is nil, groups are never split.
 	Split func(ctx context.Context, t metadata.Topology) error
+	// RestoreHold reports whether the registry was restored, and an operator has yet to check it.
+	RestoreHold func() bool
 	// Grace is how long a node must be unresponsive, or a drive missing, before drives are marked out.
 	Grace time.Duration
 	// Pace is the minimum time between two decisions.

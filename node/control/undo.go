@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -67,14 +68,21 @@ func (c *Controller) isStuck(s layout.Candidate) bool {
 	return full && node.at.Sub(since) >= stuckAfter
 }
 
-// isBack reports whether the reason for a slot's move is gone. That is so in two cases:
+// isBack reports whether the reason for a slot's move is gone. That is so in three cases:
 //
 //   - The origin was draining, out or dead, and has been marked in since the move.
 //   - Controller.rescue moved the slot because the origin was offline and no group accepted uploads, and the
 //     origin is now writable again.
+//   - The registry was restored, and the holder is gone. It was probably replaced by the origin after the backup.
 func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group, slot uint8) bool {
 	origin, move := g.Origin(slot), g.Move(slot)
-	if _, departs := f.Departures[origin]; departs || origin == g.Slots[slot] || move.Epoch == 0 {
+	if _, departs := f.Departures[origin]; departs || origin == g.Slots[slot] {
+		return false
+	}
+	if c.isGoneSinceRestore(f.Places[g.Slots[slot]]) {
+		return true
+	}
+	if move.Epoch == 0 {
 		return false
 	}
 	if c.rescued[slotID{g.ID, slot}] == move.Epoch {
@@ -82,6 +90,18 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 		return !refuses
 	}
 	return t.Duty(origin).Since > move.At
+}
+
+// startDelay is how long the controller waits for the nodes of a restored cluster to start.
+const startDelay = 30 * time.Second
+
+func (c *Controller) isGoneSinceRestore(drive layout.Candidate) bool {
+	node := c.seen[drive.Node]
+	if node == nil || c.cfg.RestoreHold == nil {
+		return false
+	}
+	gone := slices.Contains(node.report.Missing, drive.Store) || !node.answers && c.since(node.asked) >= startDelay
+	return gone && c.cfg.RestoreHold()
 }
 
 // undoing converts `change`, a planned slot move, into a registry command. It also returns an event for operators,

@@ -20,7 +20,8 @@ import (
 // that it has the chunk.
 //
 // A registry that was restored from a backup does not know about later moves, so a stray can be the only copy. In
-// that case this drive reports the stray to the registry, and the holder fetches it.
+// that case this drive reports the stray to the registry, and the holder fetches it. The holder may also be long
+// gone. Readers then find the chunk here, and the slot returns to this drive when the holder is marked out or dead.
 //
 // The methods belong to the type arrivals, which is the state that one healing pass keeps about moved slots.
 
@@ -127,11 +128,15 @@ func (a *arrivals) askHolders(ctx context.Context) (confirmed []stray) {
 func (a *arrivals) askHolder(ctx context.Context, strays []stray) (confirmed []stray) {
 	for _, s := range strays {
 		err := a.holderHas(ctx, s)
-		if errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt) {
-			if !s.part.Layout.IsDurable(s.index) {
-				continue // the record does not list this chunk as durable, so the holder need not have it
+		lacks := errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt)
+		if lacks && !s.part.Layout.IsDurable(s.index) {
+			continue // the record does not list this chunk as durable, so the holder need not have it
+		}
+		if lacks || err != nil && a.mayBeOnlyCopy(s) {
+			if refused := a.reportStray(ctx, s); refused != nil {
+				a.requests.strays.Store(true)
+				err = errors.Join(err, refused)
 			}
-			err = errors.Join(err, a.reportStray(ctx, s))
 		}
 		if err != nil {
 			a.cfg.Logger.Debug("cannot delete moved chunks yet", "chunk", s.id(), "err", err)
@@ -159,12 +164,29 @@ func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 	return err
 }
 
+// mayBeOnlyCopy reports whether a stray should be reported without waiting for the drives that the registry lists.
+// That is so after a restore, and if too few of them are online to read the part.
+func (a *arrivals) mayBeOnlyCopy(s stray) bool {
+	if a.cfg.RestoreHold != nil && a.cfg.RestoreHold() {
+		return true
+	}
+	view := a.cfg.View()
+	group, known := view.GroupOf(s.part.Layout)
+	online := 0
+	for _, slot := range s.part.Layout.Slots {
+		if known && view.Stores[group.Origin(slot)].Alive {
+			online++
+		}
+	}
+	return online < int(s.part.Layout.Scheme.Data)
+}
+
 // reportStray tells the registry that this drive has a chunk that the slot's holder lacks. The whole slot becomes
 // unsettled, as if it had just moved off this drive. Readers then look for the slot's chunks here, and the holder
 // copies them.
 //
 // reportStray does nothing if the part has become garbage. It also does nothing if the slot is already unsettled
-// and has a former holder that is not marked out or dead.
+// and has a former holder that is not marked out or dead, unless the stray may be the only copy.
 func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	topology, err := a.cfg.Topology(ctx) // a linearizable read; the local reads in stillRecorded are then at least as recent
 	if err != nil {
@@ -172,8 +194,13 @@ func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	}
 	id := s.slot()
 	group, same := s.group(topology)
+	if !same {
+		return metadata.ErrSlotChanged
+	}
+	formers := group.Formers(id.slot)
+	mayJoinFormers := a.mayBeOnlyCopy(s) && !slices.Contains(formers, a.cfg.Self)
 	serves := func(former layout.StoreID) bool { return topology.Duty(former).State < metadata.DutyOut }
-	if !same || slices.ContainsFunc(group.Formers(id.slot), serves) {
+	if slices.ContainsFunc(formers, serves) && !mayJoinFormers {
 		return nil
 	}
 	if stillRecorded, err := a.stillRecorded(s.part); err != nil || !stillRecorded {

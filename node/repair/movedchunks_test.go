@@ -106,3 +106,16 @@ func TestStraysAreReportedOnlyIfTheyAreNeeded(t *testing.T) {
 	b.duties = []metadata.Duty{{Store: storeID(30), State: metadata.DutyOut}}
 	sweep(1, "the other is lost")
 }
+
+// The former holder in a restored registry may be gone, or have only some of the chunks.
+func TestStraysAreReportedDespiteAFormerHolderAfterARestore(t *testing.T) {
+	b := newHealBench(t)
+	b.put(testrand.New(t), 1000)
+	actual := b.restore(true)
+	b.view.Groups[0].Moves[0].Former = storeID(30)
+	h := b.healerOf(noSlot, storeID(40), actual[0])
+	h.cfg.RestoreHold = func() bool { return true }
+	if healed, err := h.Sweep(t.Context()); err != nil || healed.LetGo != 0 || len(b.unsettled) != 1 {
+		t.Fatalf("%+v, %v, unsettled %+v", healed, err, b.unsettled)
+	}
+}

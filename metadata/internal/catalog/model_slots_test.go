@@ -229,8 +229,10 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 	if s.epoch[x.Group] != x.Epoch || holder == x.With || holder.IsZero() || move.Former == holder {
 		return txn.ErrSlotChanged
 	}
-	for _, former := range append(slices.Clone(s.past[at]), move.Former) {
-		if state := s.driveStates[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
+	formers := append(slices.Clone(s.past[at]), move.Former)
+	joins := s.knows >= txn.Version10 && !slices.Contains(formers, x.With)
+	for _, former := range formers {
+		if state := s.driveStates[former].State; !joins && !former.IsZero() && former != holder && state < topology.DutyOut {
 			return txn.ErrSlotChanged
 		}
 	}
