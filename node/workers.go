@@ -54,6 +54,9 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	if c.backups != nil {
 		w.spawn("backups", c.backups.Run)
 	}
+	w.spawn("backup copies", func(ctx context.Context) error {
+		return c.driveManager.KeepBackupCopies(ctx, c.backups, c.cfg.SealingKeys)
+	})
 	w.spawn("events", func(ctx context.Context) error { return c.events.Run(ctx, c.registry) })
 	w.spawn("bucket logs", c.bucketLog.Run)
 	w.spawn("greeting", c.greet)

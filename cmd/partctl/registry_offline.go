@@ -24,10 +24,13 @@ type takeover struct {
 	secretFile string
 	confirmed  string
 	backupDir  string
+	storeDirs  []string
+	savedFiles string // where a drive has the secrets and peers of a lost data directory
 }
 
 const (
 	dataDirEnv    = "PARTSTORE_DATA_DIR"
+	storeDirsEnv  = "PARTSTORE_STORE_DIRS"
 	backupDirEnv  = "PARTSTORE_BACKUP_DIR"
 	secretEnv     = "PARTSTORE_CLUSTER_SECRET"
 	secretFileEnv = "PARTSTORE_CLUSTER_SECRET_FILE"
@@ -49,12 +52,19 @@ func (t *takeover) asks(cmd *cobra.Command) {
 }
 
 // open takes up the directory.
-func (t *takeover) open(name string) (*datadir.Directory, error) {
+func (t *takeover) open() (*datadir.Directory, error) {
+	if err := t.locate(); err != nil {
+		return nil, err
+	}
+	return datadir.Open(t.dir, "")
+}
+
+func (t *takeover) locate() error {
 	t.dir = datadir.Locate(cmp.Or(t.dir, t.env.getenv(dataDirEnv)))
 	if t.dir == "" {
-		return nil, fmt.Errorf("%w: --data-dir is required", errUsage)
+		return fmt.Errorf("%w: --data-dir is required", errUsage)
 	}
-	return datadir.Open(t.dir, name)
+	return nil
 }
 
 // secret is what nodes know each other by. The directory is open.
@@ -66,8 +76,9 @@ func (t *takeover) secret() (string, error) {
 	if s := t.env.getenv(secretEnv); s != "" {
 		return s, nil
 	}
-	kept, err := datadir.LoadSecrets(t.dir)
-	if peers, _ := datadir.LoadPeers(t.dir); err == nil && kept.ClusterSecret == "" && len(peers) == 0 {
+	dir := cmp.Or(t.savedFiles, t.dir)
+	kept, err := datadir.LoadSecrets(dir)
+	if peers, _ := datadir.LoadPeers(dir); err == nil && kept.ClusterSecret == "" && len(peers) == 0 {
 		return rand.Text(), nil // there is no node to ask
 	}
 	if err == nil && kept.ClusterSecret == "" {
@@ -172,7 +183,7 @@ func (t *takeover) adopt(args []string) (err error) {
 		}
 	}
 	from, to := clusters[0], clusters[1]
-	d, err := t.open("")
+	d, err := t.open()
 	if err != nil {
 		return err
 	}
@@ -215,7 +226,7 @@ node can read the registry, because this copy could be the last one. Without
 }
 
 func (t *takeover) discard(ctx context.Context) (err error) {
-	d, err := t.open("")
+	d, err := t.open()
 	if err != nil {
 		return err
 	}

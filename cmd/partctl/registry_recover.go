@@ -72,7 +72,7 @@ type copyReport struct {
 }
 
 func (t *takeover) recover(ctx context.Context) (err error) {
-	d, err := t.open("")
+	d, err := t.open()
 	if err != nil {
 		return err
 	}

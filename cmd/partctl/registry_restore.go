@@ -5,7 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,7 +37,11 @@ the new one. Until you run "registry release", no chunk is freed, and no version
 in a bucket with object lock can be deleted.
 
 Without --confirm, the command only shows what it would do. If it is interrupted,
-run it again. To restore into an empty or missing directory, add --name.`,
+run it again.
+
+If the data directory is lost, restore into an empty one, and name the node's
+drives with --store-dirs. The node gets back its identity, and its secrets if a
+drive has a copy. To restore onto a new node without such drives, add --name.`,
 		Example: `  partctl registry restore registry.backup --data-dir /var/lib/partstore/data
   partctl registry restore registry.backup --data-dir /var/lib/partstore/data --confirm CLUSTER_ID`,
 		Args: exactly("FILE"),
@@ -41,6 +49,8 @@ run it again. To restore into an empty or missing directory, add --name.`,
 	t := newTakeover(e, cmd)
 	t.asks(cmd)
 	cmd.Flags().StringVar(&name, "name", "", "`name` of the new node, if the data directory is empty")
+	cmd.Flags().StringSliceVar(&t.storeDirs, "store-dirs", nil,
+		"comma-separated `directories` of the node's drives, if its data directory is lost (env: "+storeDirsEnv+")")
 	cmd.RunE = e.offline(func(ctx context.Context, args []string) error { return t.restore(ctx, args[0], name) })
 	return cmd
 }
@@ -58,7 +68,11 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	d, err := t.open(name)
+	nodes, err := metadata.ReadBackupNodes(io.NewSectionReader(f, 0, math.MaxInt64))
+	if err != nil {
+		return err
+	}
+	d, err := t.openForRestore(name, nodes)
 	if err != nil {
 		return err
 	}
@@ -75,8 +89,11 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 		r.did(done)
 	}
 	pending := pendingAfter(report, d.Identity().Held)
-	return t.env.print(restoreResult{r, report.Created, report.LockBuckets, pending, report.DerivedProblems}, func(w io.Writer) {
+	result := restoreResult{r, d.Found(), report.Created, report.LockBuckets, pending, report.DerivedProblems, t.identityWarnings(d, nodes)}
+	return t.env.print(result, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
+		printProblems(w, "The node keeps these drives:", result.Dirs)
+		printProblems(w, "Warnings:", result.Warnings)
 		printProblems(w, recomputedHeading, report.DerivedProblems)
 		writeLockBuckets(w, report)
 		if r.Done {
@@ -90,6 +107,54 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	})
 }
 
+func (t *takeover) openForRestore(name string, nodes metadata.BackupNodes) (*datadir.Directory, error) {
+	if err := t.locate(); err != nil {
+		return nil, err
+	}
+	dirs := t.storeDirs
+	if len(dirs) == 0 {
+		for dir := range strings.SplitSeq(t.env.getenv(storeDirsEnv), ",") {
+			if dir = strings.TrimSpace(dir); dir != "" {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	d, err := datadir.OpenForRestore(t.dir, name, dirs, nodes)
+	if err != nil {
+		return nil, err
+	}
+	if len(t.storeDirs) > 0 && len(d.Found().Dirs) == 0 && datadir.LacksIdentity(t.dir) {
+		err := fmt.Errorf("--store-dirs has no drive of cluster %s; mount the drives, or leave out the flag to restore onto a new node",
+			nodes.Cluster)
+		return nil, errors.Join(err, d.Close())
+	}
+	t.savedFiles = d.Found().FilesFrom
+	return d, nil
+}
+
+// identityWarnings says what a node that has lost its data directory does not get back.
+func (t *takeover) identityWarnings(d *datadir.Directory, nodes metadata.BackupNodes) (warnings []string) {
+	id, found := d.Identity(), d.Found()
+	isMember := slices.ContainsFunc(nodes.Members, func(m metadata.Member) bool { return m.ID == id.Node })
+	hasNamesake := slices.ContainsFunc(nodes.Members, func(m metadata.Member) bool { return m.Name == id.Name })
+	if !isMember && hasNamesake {
+		warnings = append(warnings, fmt.Sprintf("This is not the backup's node %s, because none of that node's drives was found. "+
+			"If they are on this machine, mount them and repeat the command with --store-dirs.", terminal.Word(id.Name)))
+	}
+	if len(t.storeDirs) > 0 && len(found.Dirs) == 0 {
+		warnings = append(warnings, "The data directory already has an identity, so the node uses the drives in node.json and its settings.")
+	}
+	if _, err := os.Stat(filepath.Join(t.dir, datadir.SecretsFile)); err != nil && len(found.Dirs) > 0 && found.FilesFrom == "" {
+		warnings = append(warnings, "The drives have no copy of secrets.json. Unless the secrets are in the node's settings, "+
+			"put your copy into the data directory.")
+	}
+	if m, err := datadir.FindMirror(found.Dirs); err == nil {
+		warnings = append(warnings, fmt.Sprintf(`%s has a mirror of %s, from which "partd recover" may lose less. The restored node deletes it.`,
+			terminal.Word(m.Dir), timestamp(m.Written)))
+	}
+	return warnings
+}
+
 const revocationWarning = `
 Warning: access keys, users, sessions and permissions that were disabled, deleted or revoked after
 the backup work again after the restore. Check "partctl key list" and "partctl user list", and revoke
@@ -99,12 +164,14 @@ check "partctl lifecycle show BUCKET". KMS keys are as they were too; check "par
 // restoreResult is a takeoverResult with what an operator must know about the backup.
 type restoreResult struct {
 	takeoverResult
+	datadir.FoundDrives
 	Created     time.Time `json:"backup_created"`
 	LockBuckets []string  `json:"lock_buckets,omitempty"`
 
 	Pending []pendingStep `json:"pending"` // after the restore
 
 	DerivedProblems []string `json:"derived_problems,omitempty"`
+	Warnings        []string `json:"warnings,omitempty"`
 }
 
 // writeLockBuckets warns that a restore undoes what object lock has promised since the backup.

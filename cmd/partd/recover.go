@@ -52,6 +52,9 @@ func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed strin
 	if errors.Is(err, datadir.ErrNoMirror) && datadir.HasCluster(dir) {
 		return fmt.Errorf("%w; to recover a damaged registry without a mirror, run: partctl registry recover --data-dir %s", err, terminal.Word(dir))
 	}
+	if advice := datadir.BackupCopyAdvice(dir, stores); errors.Is(err, datadir.ErrNoMirror) && advice != "" {
+		return fmt.Errorf("%w.\n%s", err, advice)
+	}
 	if errors.Is(err, datadir.ErrNoMirror) && len(datadir.FindUsedDrives(dir, stores)) > 0 {
 		return fmt.Errorf("%w. A node of a larger cluster needs no mirror: start it, or run \"partd join\", and it rejoins with its drives", err)
 	}

@@ -6,6 +6,8 @@
 //   - An old backup is deleted only after a newer one is durable.
 //   - Only this node's backups of this cluster are deleted. Nodes can share a directory, and a
 //     restored cluster keeps the backups from before the restore.
+//
+// The last two apply to the schedule's own directory. Schedule.CopyTo describes the copies on other drives.
 package backups
 
 import (
@@ -100,6 +102,13 @@ func (s *Schedule) write(ctx context.Context, file string, shared bool) (err err
 }
 
 func (s *Schedule) verify(ctx context.Context, file string) error {
+	if err := s.read(ctx, file, s.cfg.Verify); err != nil {
+		return fmt.Errorf("verify %s: %w", file, err)
+	}
+	return nil
+}
+
+func (s *Schedule) read(ctx context.Context, file string, use func(io.Reader) error) error {
 	f, err := s.cfg.FS.Open(file)
 	if err != nil {
 		return err
@@ -110,10 +119,7 @@ func (s *Schedule) verify(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Verify(io.NewSectionReader(f, 0, size)); err != nil {
-		return fmt.Errorf("verify %s: %w", file, err)
-	}
-	return nil
+	return use(io.NewSectionReader(f, 0, size))
 }
 
 // prune deletes the oldest backups beyond those to keep.

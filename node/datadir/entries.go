@@ -32,5 +32,6 @@ var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|disks|(o
 
 // IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
 func IsOwnDriveEntry(name string) bool {
-	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == RestoringDir || strings.HasPrefix(name, ReplacedPrefix)
+	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == BackupCopyDir || name == RestoringDir ||
+		strings.HasPrefix(name, ReplacedPrefix)
 }

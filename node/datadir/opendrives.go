@@ -27,7 +27,7 @@ import (
 //
 // Each drive has an identity file with its ID, so the node recognizes a drive that appears in a different
 // directory. The node's own identity file, node.json, lists the drives that the node has created. A listed drive
-// that is not found is missing. A drive that is not listed is left untouched.
+// that is not found is missing. A drive that is not listed is left untouched, but see unlisteddrive.go.
 //
 // An empty directory may be the mount point of a missing drive, so the node creates a new drive in it only if no
 // drive is missing. A drive that an operator has marked dead does not count as missing. It stays listed and is
@@ -182,7 +182,8 @@ func (o *opener) directories() (stores []Store, err error) {
 func (o *opener) checkAnyOpen(stores []Store) error {
 	var errs []error
 	for _, s := range stores {
-		if s.Disk != nil {
+		mayBeAccepted := o.Identity.RestoreHold && errors.As(s.Err, &UnlistedError{})
+		if s.Disk != nil || mayBeAccepted {
 			return nil
 		}
 		errs = append(errs, fmt.Errorf("drive %s: %w", s.Dir, s.Err))
@@ -214,10 +215,7 @@ func (o *opener) identify(s *Store) {
 		s.Err = fmt.Errorf("drive %s is also in %s; %w", id, there, errTwice)
 		return
 	case !o.Identity.owns(id) && !(s.Dir == o.own && o.Identity.isNew()):
-		s.Err = fmt.Errorf("cannot use drive %s: %w", id, errForeign)
-		if cluster != o.Identity.Cluster && !slices.Contains(o.Identity.Predecessors, cluster) {
-			s.Err = fmt.Errorf("%w, in cluster %s. To delete its data permanently and use the drive here, stop the node and run: %s", s.Err, cluster, emptyCommand(s.Dir))
-		}
+		s.Err = o.Identity.whyUnlisted(UsedDrive{id, cluster, s.Dir})
 		return
 	}
 	o.found[id], s.ID, s.Err = s.Dir, id, nil
@@ -296,7 +294,8 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 		s.ID, s.Err = former, fmt.Errorf("drive %s was removed; to use another drive here, run: partctl drive add %s", former, terminal.Word(s.Dir))
 		return nil
 	}
-	if len(missing) > 0 {
+	lostWithDataDir := s.Dir == o.own && o.Identity.lacksOwnStore() && o.Identity.RestoreHold
+	if len(missing) > 0 && !lostWithDataDir {
 		s.Err = fmt.Errorf("the directory is empty, and is not used as a new drive while drive %s %w", missing[0].Store, chunkstore.ErrMissing)
 		if s.Dir != o.own {
 			s.Err = fmt.Errorf(`%w; to use it, run "partctl drive add" or "partctl drive replace --with"`, s.Err)

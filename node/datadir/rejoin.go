@@ -43,7 +43,8 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 // node, `found` is the result of FindUsedDrives, and dir is the data directory.
 //
 // Every registered drive is added. If such a drive was not found, the node will report it as missing. A drive that
-// was found but is not registered is not added, so the node will leave it untouched.
+// was found but is not registered is not added, unless the node's trace file lists it. The running node may still
+// accept it; see UnlistedError.
 func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDrive) {
 	added := addedStores(dir)
 	for _, k := range registered {
@@ -63,6 +64,7 @@ func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDri
 			id.Stores = append(id.Stores, k)
 		}
 	}
+	id.inheritAdded(dir)
 }
 
 // CheckMounted returns an error if the empty data directory dir seems to be on a drive that is

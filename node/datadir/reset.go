@@ -132,6 +132,8 @@ func CheckLeftovers(dir string, storeDirs []string, mayJoin bool) error {
 	keep := "restore the data directory or mount its drive"
 	if _, err := FindMirror(used); err == nil {
 		keep += fmt.Sprintf(", or run: partd recover --data-dir %s --store-dirs %s", terminal.Word(dir), terminal.Word(strings.Join(used, ",")))
+	} else if advice := BackupCopyAdvice(dir, used); advice != "" {
+		keep += ".\n" + advice
 	}
 	return fmt.Errorf("data directory %s is empty, but store_dirs still hold the data of an earlier cluster.\nTo keep that data, %s\nIf that cluster has other nodes, rejoin it with \"partd join\", which keeps the data.\nTo delete it permanently and start a new cluster, run: %s",
 		dir, keep, emptyCommand(used...))

@@ -93,6 +93,7 @@ type Directory struct {
 	owner  Owner
 	lock   *os.File
 	client *peer.Client // nil until other nodes are queried
+	found  FoundDrives
 
 	crash func() error // called before each step, so that tests can simulate a crash
 }
@@ -100,9 +101,13 @@ type Directory struct {
 // Open opens the data directory of a stopped node, and locks it until Close. If the directory is empty or missing
 // and name is not empty, Open prepares the identity of a new node with that name. That identity is saved only when
 // the directory is moved into a restored cluster.
-func Open(path, name string) (_ *Directory, err error) {
+func Open(path, name string) (*Directory, error) {
+	return openAs(path, func() (Identity, error) { return identify(path, name) })
+}
+
+func openAs(path string, identify func() (Identity, error)) (_ *Directory, err error) {
 	d := &Directory{path: path, crash: func() error { return nil }}
-	if _, err := identify(path, name); err != nil {
+	if _, err := identify(); err != nil {
 		return nil, err // fail before creating the directory or its lock file
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
@@ -117,7 +122,7 @@ func Open(path, name string) (_ *Directory, err error) {
 			err = errors.Join(err, d.Close())
 		}
 	}()
-	if d.id, err = identify(path, name); err != nil { // read again, because the identity may have changed before the lock was taken
+	if d.id, err = identify(); err != nil { // read again, because the identity may have changed before the lock was taken
 		return nil, err
 	}
 	d.peers, err = LoadPeers(path)
@@ -138,22 +143,32 @@ func identify(path, name string) (Identity, error) {
 	return id, err
 }
 
-// freshIdentity returns a new identity for a directory without node.json. It fails if the directory contains
-// anything other than operating system entries such as lost+found, and the leftovers of an interrupted restore.
+// freshIdentity returns a new identity for a directory without node.json.
 func freshIdentity(path, name string) (Identity, error) {
-	entries, err := os.ReadDir(path)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := checkFresh(path); err != nil {
 		return Identity{}, err
 	}
-	for _, e := range entries {
-		if !slices.Contains([]string{lockFile, IdentityFile + ".tmp", newRegistryDir}, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
-			return Identity{}, fmt.Errorf("%w: %s has no %s but contains %q; check the path", ErrNotNode, path, IdentityFile, e.Name())
-		}
-	}
 	if name == "" {
-		return Identity{}, fmt.Errorf("%w: %s has no %s; check the path, or add --name to restore a backup onto a new node", ErrNotNode, path, IdentityFile)
+		return Identity{}, fmt.Errorf("%w: %s has no %s; check the path, or add --name to restore a backup onto a new node, "+
+			"or --store-dirs if the node's drives are here", ErrNotNode, path, IdentityFile)
 	}
 	return newIdentity(name), nil
+}
+
+// checkFresh fails if a directory contains anything other than operating system entries such as lost+found, the
+// leftovers of an interrupted restore, and the allowed names.
+func checkFresh(path string, allowed ...string) error {
+	entries, err := os.ReadDir(path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	allowed = append(allowed, lockFile, IdentityFile+".tmp", newRegistryDir)
+	for _, e := range entries {
+		if !slices.Contains(allowed, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
+			return fmt.Errorf("%w: %s has no %s but contains %q; check the path", ErrNotNode, path, IdentityFile, e.Name())
+		}
+	}
+	return nil
 }
 
 // Close unlocks the directory. If this process runs as root, Close first transfers the files that belong to root
@@ -357,6 +372,9 @@ func (d *Directory) finishIf(same func(Successor) bool) (*Successor, error) {
 func (d *Directory) begin(s Successor) error {
 	s.Generation = d.id.CurrentGeneration() + 1
 	if err := d.crash(); err != nil {
+		return err
+	}
+	if err := d.restoreFiles(); err != nil {
 		return err
 	}
 	if err := d.set(func(id *Identity) { id.Successor = &s }); err != nil {

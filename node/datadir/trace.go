@@ -36,6 +36,8 @@ type traceFile struct {
 	// Added lists the drives that an operator added to the running node, and that are therefore not in its
 	// settings. If the data directory is lost, only this list says where those drives are.
 	Added []KnownStore `json:"added_drives,omitempty"`
+	// Dirs lists the directories of all drives outside the data directory, for commands that lack the node's settings.
+	Dirs []string `json:"drive_dirs,omitempty"`
 }
 
 const traceSuffix = ".partstore"
@@ -47,7 +49,13 @@ const traceSuffix = ".partstore"
 // If there are two files, LeaveTrace reports only a failure to write the second. If the node lacks permission to
 // create a trace file, an operator can create it in advance as an empty, writable file.
 func LeaveTrace(dir string, trace Trace) error {
-	t := traceFile{trace, addedStores(dir)}
+	t := traceFile{Trace: trace, Added: addedStores(dir)}
+	id, _ := read(dir) // a node without an identity has no drives
+	for _, k := range id.Stores {
+		if k.Dir != "" && !k.Dead {
+			t.Dirs = append(t.Dirs, absolute(k.Dir))
+		}
+	}
 	dir, err := resolved(dir)
 	if err != nil {
 		return err
@@ -126,7 +134,8 @@ func resolved(dir string) (string, error) {
 func writeTrace(path string, t traceFile) error {
 	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
-		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone && slices.Equal(old.Added, t.Added) {
+		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone &&
+		slices.Equal(old.Added, t.Added) && slices.Equal(old.Dirs, t.Dirs) {
 		return nil
 	}
 	b, err := json.MarshalIndent(t, "", "  ")

@@ -33,10 +33,12 @@ func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	reencodeFile := w.stateFile("reencode", d.ID())
 	workers.Healer = repair.NewHealer(repair.HealerConfig{
 		Records: w.cfg.Registry, Engine: w.cfg.Engine, Self: d.ID(), Store: d, View: w.cfg.View.Current, Changed: w.cfg.Registry.TopologyChanged,
-		Stores: w.cfg.View.Holders, Prefer: w.cfg.View.Holders.Prefer, Topology: w.cfg.Registry.Topology, Now: w.cfg.Registry.RunningTime, Grace: w.cfg.GCGrace, KeepsChunks: w.cfg.Holds.Active,
+		Stores: w.cfg.View.Holders, Prefer: w.cfg.View.Holders.Prefer, Topology: w.cfg.Registry.Topology, Now: w.cfg.Registry.RunningTime,
+		Grace: w.cfg.GCGrace, KeepsChunks: w.cfg.Holds.KeepsChunks,
 		Attempt: w.cfg.Attempts.Next, Relabel: object.Relabel, Clients: w.cfg.Load.Clients, Lost: w.cfg.Registry.MarkDamaged, Unhealed: w.lostParts.Check,
 		Interval: w.cfg.HealInterval, Bandwidth: int64(w.cfg.HealBandwidth), Pacer: &w.Pacer, Tell: recordEvent, Logger: w.cfg.Logger,
 		Budget: w.cfg.Memory.Spare(), MaxMemory: w.cfg.healMemory(), Prefetch: w.prefetch,
+		RestoreHold: w.cfg.Member.RestoreHold,
 	})
 	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: workers.Healer, PartOf: object.PartOf, Reach: w.cfg.View.Store})
 	workers.Orphans = repair.NewOrphans(repair.OrphansConfig{

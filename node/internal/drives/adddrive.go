@@ -105,6 +105,9 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 	if hardware.Host != "" {
 		added.Volume = new(volumeProbe).get(hardware.Host, req.Dir)
 	}
+	if errors.As(found.Err, &datadir.UnlistedError{}) {
+		added.Warnings = []string{`the drive has data from before a restore; the node frees no chunks until you run "partctl registry release"`}
+	}
 	if !added.Existing {
 		added.Warnings = dm.sharingWarnings(req, added.Volume.Disk, hardware)
 	}
@@ -112,11 +115,7 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 		if ctx.Err() != nil {
 			return added, errAskAgain
 		}
-		if added.Existing {
-			found = cfg.Open(found)
-		} else {
-			found = cfg.Create(req.Dir, req.Replaces)
-		}
+		found = dm.openOrCreate(cfg, found, req)
 		if err := dm.useDrive(found); err != nil {
 			return added, datadir.ExplainAccess(req.Dir, err)
 		}
@@ -126,6 +125,19 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 		added.Warnings = append(added.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
 	}
 	return added, nil
+}
+
+// openOrCreate opens the drive that examineDir has found, or creates one.
+func (dm *Manager) openOrCreate(cfg datadir.StoresConfig, found datadir.Store, req AddRequest) datadir.Store {
+	if found.ID.IsZero() {
+		return cfg.Create(req.Dir, req.Replaces)
+	}
+	if unlisted := (datadir.UnlistedError{}); errors.As(found.Err, &unlisted) {
+		if found = dm.accept(cfg, unlisted.UsedDrive); found.Err != nil {
+			return found
+		}
+	}
+	return dm.openFound(found)
 }
 
 // sharingWarnings returns a warning if the new drive would share a file system with the data directory, or a disk
@@ -144,7 +156,8 @@ func (dm *Manager) sharingWarnings(req AddRequest, disk string, hardware Hardwar
 }
 
 // examineDir checks that req.Dir can be used. If the directory already holds a drive of this node, examineDir
-// returns that drive. If a new drive can be created there, the result has a zero ID.
+// returns that drive. It also does for an unlisted drive that the node may accept (see unlisted.go).
+// If a new drive can be created there, the result has a zero ID.
 //
 // The operator may have unmounted a drive that the node still has open, and mounted another at the same path.
 // examineDir then closes the old drive.
@@ -165,6 +178,10 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	}
 	if found.Err == nil {
 		return found, dm.checkExisting(found, req)
+	}
+	if unlisted := (datadir.UnlistedError{}); errors.As(found.Err, &unlisted) {
+		found.ID = unlisted.Store
+		return found, cmp.Or(dm.checkUnclaimed(unlisted.UsedDrive), dm.checkExisting(found, req))
 	}
 	if !errors.Is(found.Err, fs.ErrNotExist) {
 		return found, datadir.ExplainAccess(req.Dir, found.Err)

@@ -34,6 +34,7 @@ type Drive struct {
 	realDir   string      // Dir as an absolute path, with symbolic links resolved
 	separate  bool        // true if the drive and the data directory are on different file systems
 	mirroring atomic.Bool // true while Set.copyToMirror is copying the data directory's files to this drive
+	copying   atomic.Bool // true while a backupCopier is working on this drive
 	stop      func()      // stops the drive's workers; guarded by table.mu
 
 	// why the drive was fenced, from when it is reopened for healing until its marker file is removed

@@ -49,6 +49,8 @@ type Manager struct {
 	open        ManagerConfig // the dependencies that need an open registry
 	trialPassed atomic.Bool   // true if the last test write of CheckWritable succeeded
 	unfencing   unfenceAttempts
+
+	copiesComplete atomic.Bool // true if enough open drives have the registry backup; see backupcopies.go
 }
 
 // NewManager returns a Manager for set, and creates the workers of the open drives. Run starts the workers.
@@ -152,7 +154,7 @@ func (dm *Manager) finishDriveChanges(ctx context.Context) {
 		return
 	}
 	t, _ := dm.open.Registry.LocalTopology()
-	var err error
+	err := dm.registerMissing(ctx, t)
 	for _, d := range dm.List() {
 		if _, registered := t.Store(d.ID()); !registered && !d.heldBack.Load() {
 			err = errors.Join(err, dm.registerDrive(ctx, d))

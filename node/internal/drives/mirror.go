@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -22,6 +23,8 @@ import (
 // mirror records which drive holds the mirror. The field `began` is the time at which the registry started to use
 // that drive. Calling the function `drop` makes the registry stop using the mirror on that drive.
 type mirror struct {
+	changes atomic.Uint64 // counts the calls of Set.MirrorFiles
+
 	mu    sync.Mutex
 	drive *Drive // nil if there is no mirror
 	began time.Time
@@ -69,6 +72,7 @@ func (ds *Set) beginMirror(dir string, drop func(error)) error {
 // is no mirror. Call it after changing one of those files and before relying on the change. If the copy fails, the
 // registry stops using that mirror.
 func (ds *Set) MirrorFiles() {
+	ds.mirror.changes.Add(1)
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()
 	if ds.mirror.drive == nil {

@@ -70,11 +70,17 @@ func (dm *Manager) scanDirs() {
 // `state` is the result of that call, and holds the backoff for dir.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
-	found := cfg.Identify(dir)
+	found := dm.identify(cfg, dir)
 	state.empty.Store(errors.Is(found.Err, fs.ErrNotExist) && cfg.HoldsEmptyDrive(dir))
 	if found.Err != nil {
 		state.pause, state.retry = 0, time.Time{}
-		dm.table.updateReasons(func(c closedDrive) error { return whyNotFound(c, found) })
+		dm.table.updateReasons(func(c closedDrive) error {
+			why := whyNotFound(c, found)
+			if why != nil && errors.As(c.Err, &datadir.UnlistedError{}) && why.Error() != c.Err.Error() {
+				dm.cfg.Logger.Error("cannot open a drive; continuing without it", "dir", dir, "err", why)
+			}
+			return why
+		})
 		return
 	}
 	closed, _ := dm.table.findClosed(found.ID)
@@ -82,15 +88,13 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 		return
 	}
 	if !dm.needsDrive(found.ID, closed.failed && !errors.Is(closed.Err, chunkstore.ErrMissing)) {
-		if err := dm.open.Registry.RemoveStaleMirror(filepath.Join(dir, datadir.MirrorDir)); err != nil {
-			dm.cfg.Logger.Debug("cannot delete the old registry mirror of a retired drive", "dir", dir, "err", err)
-		}
+		dm.clearRetired(dir)
 		return
 	}
 	if vfs.IsFull(closed.Err) && membership.TrySpace(dir) != nil {
 		return
 	}
-	if err := dm.useDrive(cfg.Open(found)); err != nil {
+	if err := dm.useDrive(dm.openFound(found)); err != nil {
 		if state.pause = min(max(2*state.pause, checkInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
 			state.pause = min(state.pause, 5*checkInterval) // an attempt that fails for these reasons does little I/O, so retry sooner
 		}
@@ -104,6 +108,17 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 			}
 			return nil
 		})
+	}
+}
+
+// clearRetired deletes the copies of the registry and the secrets from a drive that is no longer used.
+func (dm *Manager) clearRetired(dir string) {
+	err := dm.open.Registry.RemoveStaleMirror(filepath.Join(dir, datadir.MirrorDir))
+	if dm.copiesComplete.Load() {
+		err = errors.Join(err, dm.removeBackupCopy(dir))
+	}
+	if err != nil {
+		dm.cfg.Logger.Debug("cannot delete the old registry mirror or backup of a retired drive", "dir", dir, "err", err)
 	}
 }
 

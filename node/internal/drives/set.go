@@ -1,6 +1,7 @@
 package drives
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -85,13 +86,15 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 		drives.closed = append(drives.closed, closedDrive{Store: s, since: ds.cfg.Started})
 		if id.IsDead(s.ID) {
 			ds.cfg.Logger.Info("not using the directory of a drive that is marked dead", "store", s.ID, "dir", s.Dir, "reason", s.Err)
+		} else if id.RestoreHold && errors.As(s.Err, &datadir.UnlistedError{}) && s.ID.IsZero() {
+			ds.cfg.Logger.Info("found a drive that node.json does not list; using it unless another node has registered it", "dir", s.Dir)
 		} else {
 			ds.cfg.Logger.Error("cannot open a drive; continuing without it", "store", s.ID, "dir", s.Dir, "err", s.Err)
 			ds.cfg.Events.Record(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
 		}
 	}
 	ds.table.begin(drives, ds.storesConfig(ds.cfg.Dir.Identity()).Directories())
-	if !slices.Equal(id.AddedStores(), ds.cfg.Dir.Identity().AddedStores()) {
+	if !slices.Equal(id.Stores, ds.cfg.Dir.Identity().Stores) {
 		ds.cfg.Dir.LeaveTrace()
 	}
 	return nil

@@ -118,6 +118,9 @@ func (dm *Manager) CountUnopened() (missed int) {
 	slots := plan.CountSlots(topology)
 	for _, s := range dm.table.closed() {
 		known, _ := topology.Store(s.ID)
+		if known.ID.IsZero() && dm.cfg.Dir.Identity().IsDead(s.ID) {
+			continue // it was added and removed after the backup that the registry was restored from
+		}
 		if known.ID.IsZero() || !plan.DescribeStore(topology, known, slots[s.ID], admin.StoreDown).Retired() {
 			missed++
 		}

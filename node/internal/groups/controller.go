@@ -15,7 +15,7 @@ import (
 // On the leader, the controller marks drives in or out, and moves the slots of placement groups between drives.
 func (k *Keeper) NewController() *control.Controller {
 	return control.New(control.Config{
-		Registry: k.cfg.Registry, Leads: k.controls,
+		Registry: k.cfg.Registry, Leads: k.controls, RestoreHold: k.cfg.Member.RestoreHold,
 		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
 			s, err := k.cfg.Status.Of(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}

@@ -16,9 +16,9 @@ import (
 )
 
 // If a node's data directory is empty but its other drives contain data of a cluster, the node has lost its data
-// directory. Such a node never joins as a new node. Instead it reclaims its identity: it asks the cluster which
-// node owns the drives, saves the owner's identity in its identity file node.json, and restarts within its
-// process.
+// directory. Such a node joins as a new node only if a restored registry knows none of the drives. Otherwise it
+// reclaims its identity: it asks the cluster which node owns the drives, saves the owner's identity in its identity
+// file node.json, and restarts within its process.
 //
 // A generation is a number that identifies a node's copy of the registry. The saved identity has a generation that
 // is one higher than the owner's last generation. The node therefore continues as if it had discarded a damaged
@@ -38,6 +38,7 @@ type ownersReply struct {
 	Owners       []driveOwner       `json:"owners,omitempty"`
 	Version      metadata.Version   `json:"version"`
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
+	LeftBehind   []layout.ClusterID `json:"left_behind,omitempty"`
 
 	// RestoreHold stops a node from deleting chunks after a restore, and GCPausedUntil does so while an operator
 	// has paused garbage collection. Each node stores both in its node.json. The requesting node has lost that
@@ -72,7 +73,10 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 		return nil, err
 	}
 	id := mb.cfg.Dir.Identity()
-	reply := &ownersReply{Version: mb.registry.Version(), Predecessors: id.Predecessors, RestoreHold: id.RestoreHold, GCPausedUntil: id.GCPausedUntil}
+	reply := &ownersReply{
+		Version: mb.registry.Version(), Predecessors: id.Predecessors, LeftBehind: id.LeftBehind,
+		RestoreHold: id.RestoreHold, GCPausedUntil: id.GCPausedUntil,
+	}
 	for _, m := range t.Members {
 		o := driveOwner{Node: m.ID, Name: m.Name, Generation: 1, Removed: slices.Contains(members.Removed, m.ID)}
 		for _, s := range t.Stores {
@@ -83,10 +87,11 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 		if !slices.ContainsFunc(drives, o.has) {
 			continue
 		}
-		for _, s := range mb.registry.Status().Servers {
-			if s.Node == m.ID {
-				o.Generation = s.Generation
-			}
+		servers := mb.registry.Status().Servers
+		if i := slices.IndexFunc(servers, func(s metadata.Server) bool { return s.Node == m.ID }); i >= 0 {
+			o.Generation = servers[i].Generation
+		} else if !slices.ContainsFunc(o.Drives, func(k datadir.KnownStore) bool { return !k.Dead }) {
+			o.Removed = true // a restore empties members.Removed
 		}
 		_, o.Online = mb.cfg.Calls.Gossip.Member(m.ID)
 		reply.Owners = append(reply.Owners, o)
@@ -125,20 +130,27 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	// drive IDs in their registries. Each drive also stores a cluster ID. Use only the drives that store the ID of
 	// this cluster, or of a cluster from which this cluster was restored.
 	drives := slices.DeleteFunc(slices.Clone(f.drives), func(d datadir.UsedDrive) bool {
-		return d.Cluster != formed[0].Cluster && !slices.Contains(reply.Predecessors, d.Cluster)
+		return d.Cluster != formed[0].Cluster && !slices.Contains(reply.Predecessors, d.Cluster) || slices.Contains(reply.LeftBehind, d.Cluster)
 	})
 	if len(drives) == 0 {
 		return id, fmt.Errorf("%s belongs to another cluster, %s, not to %s; check seeds and store_dirs. To delete the data permanently and join as a new node, stop the node and run: %s",
 			f.drives[0].Dir, f.drives[0].Cluster, formed[0].Cluster, datadir.EraseCommand(f.drives))
 	}
 	owner, err := f.chooseOwner(reply.Owners, drives)
+	predatesRestore := slices.ContainsFunc(drives, func(d datadir.UsedDrive) bool { return d.Cluster != formed[0].Cluster })
+	if errors.Is(err, errUnknownDrives) && (reply.RestoreHold || predatesRestore) {
+		owner, err = f.newOwner(formed, drives)
+	}
 	if err != nil {
 		return id, err
 	}
 	id = datadir.Identity{
 		Version: reply.Version, Node: owner.Node, Name: owner.Name, Cluster: formed[0].Cluster, Formed: true, Predecessors: reply.Predecessors,
 		Generation: owner.Generation + 1, Damage: "the data directory was lost",
-		RestoreHold: reply.RestoreHold, GCPausedUntil: reply.GCPausedUntil,
+		RestoreHold: reply.RestoreHold, GCPausedUntil: reply.GCPausedUntil, LeftBehind: reply.LeftBehind,
+	}
+	if owner.Node == f.self {
+		id.Damage = "" // a new node has had no registry
 	}
 	id.Reclaim(f.dataDir, owner.Drives, drives)
 	return id, id.CheckVersion()
@@ -146,7 +158,7 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 
 // askOwners sends a formOwners request to every online member in `formed`, and merges the replies. One reply is
 // not enough, because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry.
-// A member that joined after a restore, for example, has no restore hold. In the result, RestoreHold is true if it
+// A release of the hold, for example, may have missed some members. In the result, RestoreHold is true if it
 // is true in any reply. GCPausedUntil is the latest time in any reply, and Predecessors is the longest list.
 func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}
@@ -170,7 +182,7 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 			all.GCPausedUntil = r.GCPausedUntil
 		}
 		if len(r.Predecessors) > len(all.Predecessors) {
-			all.Predecessors = r.Predecessors
+			all.Predecessors, all.LeftBehind = r.Predecessors, r.LeftBehind
 		}
 	}
 	return all, nil
@@ -189,7 +201,8 @@ func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDr
 	erase := "To delete their data permanently and join as a new node, stop the node and run: " + datadir.EraseCommand(drives)
 	switch {
 	case len(found) == 0:
-		return owner, fmt.Errorf("the registry does not know them; if it was restored, check that the backup was the newest. %s", erase)
+		return owner, fmt.Errorf(`%w. To keep their data, join without them in store_dirs, and run "partctl drive add" for each`,
+			errUnknownDrives)
 	case len(found) > 1:
 		return owner, fmt.Errorf("they are from different nodes (%s); keep the drives of only one node, and restart", strings.Join(found, ", "))
 	case owner.Removed:
@@ -201,3 +214,20 @@ func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDr
 	}
 	return owner, nil
 }
+
+var errUnknownDrives = errors.New("the registry does not know them")
+
+// newOwner returns this process, as a new node that owns drives which are all newer than the restored registry.
+func (f *formation) newOwner(formed []cluster.Member, drives []datadir.UsedDrive) (driveOwner, error) {
+	owner := driveOwner{Node: f.self, Name: f.name}
+	if f.sameName(formed) != nil {
+		return owner, fmt.Errorf("another node named %s is running; stop that node, or correct name", f.name)
+	}
+	for _, d := range drives {
+		owner.Drives = append(owner.Drives, datadir.KnownStore{Store: d.Store})
+	}
+	return owner, nil
+}
+
+// RestoreHold reports whether this node frees no chunks because the registry was restored.
+func (a *Agent) RestoreHold() bool { return a.cfg.Dir.Identity().RestoreHold }

@@ -17,13 +17,17 @@ import (
 
 // previousUse describes any evidence that the empty data directory belonged to a node before, or returns "" if
 // there is no evidence. formation.whyNotBootstrap shows the text to the operator, followed by ": is its drive
-// mounted?". The first message below ends in "If not" so that it leads into that question.
+// mounted?". The first two messages below end so that they lead into that question.
 func (a *Agent) previousUse() string {
 	t, found, err := datadir.FindTrace(a.cfg.Dir.cfg.Path)
 	m, errMirror := datadir.FindMirror(a.cfg.DriveDirs)
+	advice := datadir.BackupCopyAdvice(a.cfg.Dir.cfg.Path, a.cfg.DriveDirs)
 	switch {
 	case errMirror == nil:
 		return fmt.Sprintf("node %s of cluster %s was here before, and %s has a mirror of its data directory. If that directory is permanently lost, restore it with \"partd recover\". If not", m.Identity.Name, m.Cluster, m.Dir)
+	case advice != "":
+		return "a node was here before, and its drives have no mirror of its data directory. " + advice +
+			" (only if that directory is lost). If it is not"
 	case err != nil:
 		a.cfg.Logger.Warn("cannot check whether a node used this data directory before", "err", err)
 	case found && t.Node.IsZero():

@@ -46,11 +46,17 @@ func (cl *Cluster) backupsOf(ctx context.Context, node layout.NodeID, since time
 }
 
 // HandleBackups serves calls.Backups. It includes backups that are no longer pruned: those from before a restore,
-// and those in the default directory after backup_dir was set.
+// and those in the default directory after backup_dir was set. It also includes the copies on the drives.
 func (cl *Cluster) HandleBackups(_ context.Context, _ layout.NodeID, since time.Time) ([]string, error) {
 	defaultDir := filepath.Join(cl.cfg.DataDir, datadir.BackupsDir)
 	files, err := backupsIn(defaultDir, since)
 	files = append(files, setAsideIn(cl.cfg.DataDir)...)
+	for _, d := range cl.cfg.Drives.List() {
+		if d.Present() {
+			copies, copiesErr := backupsIn(d.BackupCopyDir(), since)
+			files, err = append(files, copies...), errors.Join(err, copiesErr)
+		}
+	}
 	if b := cl.Backup(); b != nil && b.Dir != defaultDir {
 		more, moreErr := backupsIn(b.Dir, since)
 		return append(files, more...), errors.Join(err, moreErr)
