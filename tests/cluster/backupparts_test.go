@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/object"
 )
 
 func forBackups(cfg *node.Config) {
@@ -34,6 +35,8 @@ type heldSnapshot struct {
 	c     *testcluster.Cluster
 	parts []backupinventory.Part
 	keys  map[layout.UploadID]string
+
+	unlabeled string // the key whose labels are all damaged
 }
 
 func takeSnapshot(c *testcluster.Cluster, through int) *heldSnapshot {
@@ -66,10 +69,13 @@ func (s *heldSnapshot) download(through int, want map[string][]byte) map[string]
 		h, err := stream.Next()
 		s.c.Must(err)
 		key := s.keys[h.Upload]
+		if upload, _, err := object.Owner(h.Label); len(h.Label) > 0 && upload != h.Upload {
+			t.Errorf("%s: the label is of upload %s: %v", key, upload, err)
+		}
 		var failure *backuppart.Failure
 		if got, err := io.ReadAll(stream); errors.As(err, &failure) {
 			failures[key] = *failure
-		} else if err != nil || !bytes.Equal(got, want[key]) || !bytes.HasSuffix(h.Label, []byte(bucket+key)) {
+		} else if err != nil || !bytes.Equal(got, want[key]) || bytes.HasSuffix(h.Label, []byte(bucket+key)) == (key == s.unlabeled) {
 			t.Fatalf("%s: %d bytes with label %q, want %d: %v", key, len(got), h.Label, len(want[key]), err)
 		}
 	}
@@ -210,5 +216,44 @@ func TestBackupRoutesNeedTheTokenWhereOthersDoNot(t *testing.T) {
 		if !errors.Is(err, admin.ErrUnauthorized) {
 			t.Errorf("%s: %v", route, err)
 		}
+	}
+}
+
+func TestABackupContinuesAPartFromItsNewChunks(t *testing.T) {
+	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, forBackups)
+	ctx, want := t.Context(), uploadWhole(t, c, []int{1}, "large", 1, 32<<20) // more than the sockets buffer
+	s := takeSnapshot(c, 1)
+	body, err := admin.ReadBackupParts.Download(ctx, c.Admin(1), admin.BackupPartsRequest{Hold: s.Hold, Parts: s.parts})
+	c.Must(err)
+	defer body.Close()
+	_, err = admin.EndBackup.Call(ctx, c.Admin(1), s.Hold)
+	c.Must(err)
+	_, err = c.Admin(1).ChangeScheme(ctx, admin.SchemeChange{To: twoPlusOne, Force: true})
+	c.Must(err)
+	c.Eventually("the object is re-encoded", func() bool { return len(chunksOf(c, 1, "large")) == 3 })
+	waitUntilFreed(c, 1)
+	stream := backuppart.NewReader(body)
+	_, err = stream.Next()
+	c.Must(err)
+	if got, err := io.ReadAll(stream); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%d of %d bytes: %v", len(got), len(want), err)
+	}
+}
+
+func TestABackupLosesAPartToDamagedDataButNotToDamagedLabels(t *testing.T) {
+	c := startWithBucket(t, 2, layout.Scheme{Data: 1, Parity: 1}, forBackups)
+	objects := fillForBackup(t, c, 2)
+	s := takeSnapshot(c, 1)
+	for key := range objects { // so that nothing heals them
+		_, err := c.S3(1).OK(t.Context(), "DELETE", "/"+bucket+"/"+key, "")
+		c.Must(err)
+	}
+	for i := 1; i <= 2; i++ {
+		c.Damage(i, objects["object-0"][1<<20:][:32])
+		c.Damage(i, []byte(bucket+"object-1"))
+	}
+	s.unlabeled = "object-1"
+	if failures := s.download(1, objects); len(failures) != 1 || !failures["object-0"].Lost {
+		t.Errorf("got the failures %+v, want only the loss of object-0", failures)
 	}
 }

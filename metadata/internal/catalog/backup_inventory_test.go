@@ -100,7 +100,8 @@ func FuzzPartLocator(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, locator []byte) {
 		got, err := verify.LocatePart(backupinventory.Part{Ref: parts[0].Ref, Locator: locator})
-		if err == nil && (got.ETag != want.ETag || got.Number != want.Number || got.Layout.Size != want.Layout.Size || len(got.Layout.Slots) == 0) {
+		same := got.ETag == want.ETag && got.Number == want.Number && got.Layout.Size == want.Layout.Size
+		if err == nil && (!same || len(got.Layout.Slots) == 0) {
 			t.Errorf("located %+v, want %+v", got, want)
 		}
 	})

@@ -57,7 +57,8 @@ func (s *Sender) recordsOf(p *part) []metadata.OwnedPart {
 }
 
 func widestScheme(records []metadata.OwnedPart) layout.Scheme {
-	return slices.MaxFunc(records, func(a, b metadata.OwnedPart) int { return a.Layout.Scheme.Total() - b.Layout.Scheme.Total() }).Layout.Scheme
+	byWidth := func(a, b metadata.OwnedPart) int { return a.Layout.Scheme.Total() - b.Layout.Scheme.Total() }
+	return slices.MaxFunc(records, byWidth).Layout.Scheme
 }
 
 // open opens p at its offset, from the drives that the records name or else from any others.

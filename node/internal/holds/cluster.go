@@ -173,7 +173,8 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 			return true
 		}
 		theirs, err := c.cfg.Ask(ctx, s.Node, leases)
-		c.adopt(theirs, began)                                      // Counting from before the request keeps nodes from prolonging each other's holds.
+		// Counting from before the request keeps nodes from prolonging each other's holds.
+		c.adopt(theirs, began)
 		return err == nil || errors.Is(err, peer.ErrUnknownService) // an older release has no holds to tell of
 	})
 	result, lead := everyNode, 0
