@@ -30,6 +30,9 @@ type NewCluster struct {
 
 // PlanNewCluster is like PlanRestore, but for the first node of a new cluster. It accepts any backup.
 func (d *Dir) PlanNewCluster(ctx context.Context, m *Manifest, to NewCluster, progress Progress) (_ *Restore, err error) {
+	if m.OfLaterVersion() {
+		return nil, m.errLaterVersion()
+	}
 	r := d.newRestore(m, to.Target, progress)
 	r.newNode = new(datadir.IdentityFromBackup(m.identity, to.Name))
 	r.placeNewDrives(to.StoreDirs)
@@ -38,6 +41,10 @@ func (d *Dir) PlanNewCluster(ctx context.Context, m *Manifest, to NewCluster, pr
 	}
 	if r.Report, err = d.VerifyRegistry(ctx, m, progress); err != nil {
 		return nil, err
+	}
+	if m.OfCluster() {
+		r.AwaitedBytes = m.Bytes
+		return r, nil
 	}
 	return r, d.scan(ctx, m, metadata.BackupVisitor{Part: func(_ layout.UploadID, l layout.Layout, _ layout.Group) error {
 		r.AwaitedBytes += l.Size
@@ -48,7 +55,8 @@ func (d *Dir) PlanNewCluster(ctx context.Context, m *Manifest, to NewCluster, pr
 // RestoredIn reports whether dataDir has a node that has run in a cluster restored from that of the backup.
 func (m *Manifest) RestoredIn(dataDir string) bool {
 	id, _ := datadir.Load(dataDir, "") // a damaged node must be replaceable
-	return id.Predecessor() == m.identity.Cluster && !datadir.AwaitsFirstStart(dataDir) && !datadir.Swapping(dataDir)
+	return len(id.Predecessors) > 0 && id.Predecessor() == m.identity.Cluster &&
+		!datadir.AwaitsFirstStart(dataDir) && !datadir.Swapping(dataDir)
 }
 
 // placeNewDrives lists the drives whose contents move aside: those of the target, and those of an earlier node,

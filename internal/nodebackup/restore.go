@@ -60,20 +60,20 @@ type Restored struct {
 // PlanRestore checks the registry of a backup and the target, whose paths are absolute. Without
 // drives, a node that keeps its data directory also keeps those. It changes nothing.
 func (d *Dir) PlanRestore(ctx context.Context, m *Manifest, to Target, progress Progress) (_ *Restore, err error) {
+	if m.OfLaterVersion() {
+		return nil, m.errLaterVersion()
+	}
 	if m.OfCluster() {
 		return d.PlanNewCluster(ctx, m, NewCluster{Target: to}, progress)
 	}
 	r := d.newRestore(m, to, progress)
-	if err := r.placeDrives(); err != nil {
+	if err := cmp.Or(m.identity.CheckVersion(), r.placeDrives()); err != nil {
 		return nil, err
 	}
 	if err := r.findOld(); err != nil {
 		return nil, err
 	}
 	if r.Report, err = d.VerifyRegistry(ctx, m, progress); err != nil {
-		return nil, err
-	}
-	if err := m.identity.CheckVersion(); err != nil {
 		return nil, err
 	}
 	bytes, _, err := d.measure(ctx, m)
