@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path"
+	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -140,7 +141,7 @@ func newStore(cfg DiskConfig) (identity, error) {
 
 // CheckEmpty returns an error unless a new store may be created in dir. The directory may contain only entries
 // that belong to the operating system, such as lost+found, and leftovers of an interrupted attempt to create a
-// store.
+// store or of a finished restore.
 func CheckEmpty(fsys vfs.FS, dir string) error {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -149,6 +150,7 @@ func CheckEmpty(fsys vfs.FS, dir string) error {
 	for _, e := range entries {
 		switch {
 		case e.Name == lockName, e.Name == identityName+tempSuffix, vfs.IsSystemEntry(e.Name):
+		case strings.HasPrefix(e.Name, "before-restore-"): // the earlier contents, which a restore has moved aside
 		case e.Name == segmentsName:
 			segments, err := fsys.ReadDir(path.Join(dir, segmentsName))
 			if err != nil {
