@@ -69,7 +69,7 @@ func NewAgent(cfg Config) *Agent {
 	a.formation = &formation{
 		identityStore: dir.identityStore,
 		self:          id.Node, name: id.Name, expect: cfg.BootstrapExpect, seeds: cfg.Seeds, grace: cfg.OutGrace,
-		gossip: cfg.Calls.Gossip, call: a.callFormation, log: cfg.Logger,
+		gossip: cfg.Calls.Gossip, call: a.callFormation, log: cfg.Logger, secrets: digestSecrets(cfg.Secrets),
 		privateSecret: cfg.PrivateSecret, hostNamed: dir.hostNamed, nameIsSet: dir.cfg.Name != "", dataDir: dir.cfg.Path,
 	}
 	if len(cfg.Seeds) == 0 && cfg.BootstrapExpect == 0 {
@@ -146,11 +146,12 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 	case req.New:
 		// The sender has no cluster yet, and asks only for the cluster ID. Accept the request only if this cluster
 		// has a quorum. The call to Members tests that, because it is a linearizable read.
-		_, err := member.registry.Members(ctx)
-		id := a.cfg.Dir.Identity()
-		return formReply{
-			Accepted: err == nil, Cluster: id.Cluster, Predecessors: id.Predecessors, LeftBehind: id.LeftBehind, RestoreHold: id.RestoreHold,
-		}, err
+		if _, err := member.registry.Members(ctx); err != nil {
+			return formReply{}, err
+		}
+		return a.formation.admitNew(), nil
+	case a.formation.sentByOldNode(req):
+		return formReply{Removed: true}, nil
 	case req.Generation > 1 && a.sentByDuplicate(ctx, req):
 		return formReply{}, errDuplicate
 	}

@@ -54,6 +54,7 @@ type formation struct {
 	gossip      gossip
 	call        func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log         *slog.Logger
+	secrets     []secretDigest // see restoredjoin.go
 
 	// These fields let a node that has lost its data directory recover its identity from its drives; see
 	// lostdatadir.go. The field `drives` is set only if the node starts without a cluster, and lists its drives

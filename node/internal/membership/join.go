@@ -41,9 +41,13 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 	var problems []string
 	for _, m := range formed {
 		reply, err := f.requestJoin(ctx, m)
-		switch {
+		switch wrong := f.wrongSecrets(reply); {
 		case err != nil:
 			problems = append(problems, fmt.Sprintf("%s: %v", m.Name, err))
+		case len(wrong) > 0:
+			f.wait("the restored cluster has other values for %s; set those of node %s, from its settings or secrets.json, and restart",
+				strings.Join(wrong, ", "), m.Name)
+			return nil
 		case reply.Accepted:
 			f.log.Info("joining the cluster", "cluster", reply.Cluster)
 			return f.change(layout.ClusterID{}, func(id *datadir.Identity) {

@@ -78,12 +78,13 @@ func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, adde
 // askToJoin asks the other members in turn to add this node with the given generation, and stops at the first
 // member that accepts. It returns metadata.ErrRemoved if an operator has removed the node.
 func (a *Agent) askToJoin(ctx context.Context, generation metadata.Generation) (accepted bool, err error) {
+	req := formRequest{Kind: formJoin, Node: a.cfg.Dir.self, Generation: generation, Run: a.run, Former: formerClusters(a.cfg.Dir.Identity())}
 	var errs []error
 	for _, m := range a.cfg.Calls.Gossip.Members() {
 		if m.ID == a.cfg.Dir.self || !m.Formed || m.Cluster != a.cfg.Dir.Cluster() {
 			continue
 		}
-		reply, err := a.callFormation(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: a.cfg.Dir.self, Generation: generation, Run: a.run})
+		reply, err := a.callFormation(ctx, m.PeerAddr(), req)
 		switch {
 		case err != nil:
 			errs = append(errs, err)

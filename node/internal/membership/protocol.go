@@ -34,6 +34,9 @@ type formRequest struct {
 	// cluster ID. Older releases do not set New, and ask for both in one request.
 	New bool `json:"new,omitempty"`
 
+	// Former, in a formJoin request, lists the earlier clusters whose data may be on the sender's drives.
+	Former []layout.ClusterID `json:"former,omitempty"`
+
 	// Drives, in a formOwners request, are the drives whose owners the sender wants to know.
 	Drives []layout.StoreID `json:"drives,omitempty"`
 
@@ -87,6 +90,8 @@ type formReply struct {
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
 	LeftBehind   []layout.ClusterID `json:"left_behind,omitempty"`
 	RestoreHold  bool               `json:"restore_hold,omitempty"`
+	// Secrets are those that a new node must have before it joins.
+	Secrets []secretDigest `json:"secrets,omitempty"`
 }
 
 // release adds withdrawn proposals to r.Released, without duplicates.

@@ -1,0 +1,30 @@
+package membership
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+type fixedGossip []cluster.Member
+
+func (g fixedGossip) Members() []cluster.Member { return g }
+func (fixedGossip) Changed() <-chan struct{}    { return nil }
+
+func TestASurvivorOfTheOldClusterDoesNotStopARestoredNode(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		old := layout.NewRestrictedClusterID()
+		id := datadir.IdentityFromBackup(datadir.Identity{Cluster: old}, "node1")
+		for seen, want := range map[layout.ClusterID]error{old: nil, layout.NewRestrictedClusterID(): errForeignCluster} {
+			others := fixedGossip{{ID: layout.NewNodeID(), Cluster: seen, Formed: true}}
+			f := &formation{identityStore: &identityStore{id: id}, self: id.Node, gossip: others}
+			if err := f.checkForeignCluster(t.Context()); !errors.Is(err, want) {
+				t.Errorf("with a node of cluster %s: %v, want %v", seen, err, want)
+			}
+		}
+	})
+}
