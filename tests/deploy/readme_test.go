@@ -212,7 +212,7 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	}
 
 	local := strings.NewReplacer("/partctl partstore", "/partctl partstore", "partstore", name, "/mnt/backup", t.TempDir())
-	run(t, "bash", "-ec", local.Replace(commands(t, "guides/back-up-and-restore.md#in-a-container")))
+	run(t, "bash", "-ec", local.Replace(commands(t, "reference/backups.md#in-a-container")))
 	await(t, "docker", "exec", name, "partctl", "wait", "--for", "healthy")
 	if got := run(t, "docker", "exec", name, "partctl", "health") + run(t, "docker", "exec", name, "partctl", "bucket", "list"); !strings.Contains(got, "restore_hold") || !strings.Contains(got, "photos") {
 		t.Errorf("after the restore, the health and buckets are:\n%s", got)

@@ -27,7 +27,7 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	}
 	schedule := func(m *machine) {
 		t.Helper()
-		const ref = "guides/back-up-and-restore.md#schedule-registry-backups"
+		const ref = "reference/registry-backups.md#schedule-registry-backups"
 		m.follow(ref, 1, 2)
 		m.await(ref, 3)
 		m.run("partctl wait --for healthy")
@@ -36,8 +36,9 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	first.follow("guides/install.md#start-the-service")
 	first.storeReport()
 	schedule(first)
-	first.follow(backups + "#back-up-a-single-node")
-	first.follow(backups + "#restore-a-single-node")
+	first.follow(backups + "#back-up")
+	first.follow(backups+"#restore", 1)
+	first.follow(backups + "#release-the-hold")
 
 	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
 	first.set("TOKEN", first.find(tokenFlag, first.follow(grow, 1)))
@@ -45,15 +46,13 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	first.await(grow, 3)
 	all[2].until("ls /var/lib/partstore/data/backups/registry-*.backup") // by default
 
-	if out, err := first.try("partctl backup create /mnt/backup/node1"); err == nil || !strings.Contains(out, "partctl registry backup") {
-		t.Errorf("a cluster is backed up like a single node: %v: %s", err, out)
-	}
-	if out, err := first.try("partctl backup restore /mnt/backup/node1 --replace"); err == nil || !strings.Contains(out, "--allow-data-loss") {
+	if out, err := first.try("partctl backup restore /mnt/backup/store --replace"); err == nil || !strings.Contains(out, "--allow-data-loss") {
 		t.Fatalf("a restore takes a node out of its cluster: %v: %s", err, out)
 	}
+	first.follow(backups + "#back-up")
 	schedule(first) // a second time, which must not repeat the setting
 	first.run("seq 5 | aws s3 cp - s3://reports/grown")
-	first.follow("guides/back-up-and-restore.md#back-up-the-registry")
+	first.follow("reference/registry-backups.md#back-up-the-registry")
 	first.set("FILE", strings.TrimSpace(first.run("ls /mnt/backup/registry-*.backup")))
 
 	const upgrade = "guides/upgrade.md#do-a-rolling-upgrade"
@@ -66,7 +65,7 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	first.follow(upgrade, 6, 7)
 	first.run("echo later | aws s3 cp - s3://reports/later")
 
-	const restore = "guides/back-up-and-restore.md#restore-the-registry"
+	const restore = "reference/registry-backups.md#restore-the-registry"
 	each(all, restore, 1)
 	for _, m := range all {
 		m.run("rm -r /var/lib/partstore/data/registry")
@@ -98,17 +97,18 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	first.follow(upgrade, 1, 4)
 
 	first.run("mkdir /mnt/backup")
-	first.follow(backups + "#back-up-a-single-node")
+	first.follow(backups + "#back-up")
 	first.run("aws s3 rm s3://reports --recursive")
-	if out := first.follow(backups + "#restore-a-single-node"); !strings.Contains(out, "partctl upgrade --release") {
+	if out := first.follow(backups+"#restore", 1); !strings.Contains(out, "partctl upgrade --release") {
 		t.Errorf("the restore does not list the held version:\n%s", out)
 	}
+	first.follow(backups + "#release-the-hold")
 	first.wantReport()
 	first.run("systemctl stop partstore")
 	first.startLastRelease() // the restore has not closed the way to a downgrade
 	first.wantReport()
 	first.follow(upgrade, 4, 6, 7)
-	first.follow(backups + "#back-up-a-single-node")
+	first.follow(backups + "#back-up")
 
 	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
 	first.set("TOKEN", first.find(tokenFlag, first.follow(grow, 1)))

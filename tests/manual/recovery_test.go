@@ -55,22 +55,23 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 	old.run(`partctl target add hook --type webhook --url http://127.0.0.1:8080/
 		aws s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
 			'{"QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"]}]}'`)
-	old.follow("guides/back-up-and-restore.md#back-up-a-single-node")
+	old.follow("guides/back-up-and-restore.md#back-up")
 	old.copyBackupsTo(spare)
-	spare.run("mount --bind -o ro /mnt/backup/node1 /mnt/backup/node1 && mkdir /mnt/drive2")
-	if out, err := spare.try("partctl backup restore /mnt/backup/node1"); err == nil || !strings.Contains(out, "none is mounted there") {
+	spare.run("mount --bind -o ro /mnt/backup/store /mnt/backup/store && mkdir /mnt/drive2")
+	if out, err := spare.try("partctl backup restore /mnt/backup/store"); err == nil || !strings.Contains(out, "none is mounted there") {
 		t.Errorf("a restore without the second drive: %v: %s", err, out)
 	}
 	spare.mount("/mnt/drive2", "1g")
 
 	// On the old machine, the restore replaces the running node.
 	old.run("aws s3 rm s3://reports/2026/report.txt")
-	const restore = "guides/back-up-and-restore.md#restore-a-single-node"
+	const restore = "guides/back-up-and-restore.md#restore"
 	for _, m := range all {
 		if out := m.follow(restore, 1); !strings.HasSuffix(out, "Notifications are paused for bucket reports:\n    partctl feed resume\n") {
 			t.Errorf("the restore does not end with the paused webhook:\n%s", out)
 		}
-		m.follow(restore, 2, 3)
+		m.follow("guides/back-up-and-restore.md#release-the-hold")
+		m.run("partctl feed resume")
 		m.wantReport()
 		m.run(`partctl health && ! partctl health | grep -E 'restore_hold|feed_paused' || exit 1
 			[ -z "$(find /var/lib/partstore/data /mnt/drive2 ! -user partstore)" ]
@@ -78,14 +79,6 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 			grep drive2 /etc/systemd/system/partstore.service.d/drives.conf
 			systemctl is-enabled partstore`)
 	}
-
-	const objects = "guides/back-up-and-restore.md#back-up-objects"
-	spare.follow(objects, 1)
-	if out := spare.follow(objects, 2); out != "" {
-		t.Errorf("the dry run prints %q", out)
-	}
-	spare.run("aws s3 rb s3://reports --force")
-	spare.follow("guides/back-up-and-restore.md#restore-objects")
 
 	spare.run("systemctl stop partstore && echo damaged >/var/lib/partstore/data/node.json")
 	spare.follow("guides/troubleshooting.md#repair-a-data-directory")
