@@ -94,7 +94,7 @@ func writeRepairPlan(w io.Writer, r nodebackup.Repaired) {
 	t.AppendRow(row("space free", size(p.FreeBytes)))
 	t.Render()
 	if p.Problem == "" && p.NeededBytes > p.FreeBytes {
-		fmt.Fprintln(w, "Warning: the parts fit only as their old chunks are freed. The drives may fill up, and the repair may need several runs.")
+		fmt.Fprintln(w, "Warning: drives may fill up before the old chunks are freed. The repair then needs several runs.")
 	}
 }
 
@@ -115,6 +115,9 @@ func writeRepaired(w io.Writer, r repairReport) {
 		fmt.Fprintln(w, "This was a dry run. Nothing was changed.")
 	case r.Complete:
 		fmt.Fprintf(w, "The %s is complete. No part is missing or known to be unreadable.\n", what)
+		if !r.Plan.Restore {
+			fmt.Fprintln(w, `To find damage that no read has detected yet, run "partctl scrub run", then repeat the repair.`)
+		}
 	default:
 		fmt.Fprintf(w, "The %s is INCOMPLETE: %s cannot be read.\n", what, countOf(r.MissingParts, "part"))
 	}

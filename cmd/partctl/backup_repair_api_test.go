@@ -27,10 +27,19 @@ func (p offeredPart) withData(data string) offeredPart {
 	return offeredPart{p.Header, data, sha256.Sum256([]byte(data))}
 }
 
-func (s *repairSite) neededParts() []admin.NeededPart {
-	page, err := admin.ListNeededParts.Call(s.t.Context(), s.tokenClient(), "")
-	s.cluster.Must(err)
-	return page.Parts
+// neededParts lists in small pages.
+func (s *repairSite) neededParts() (parts []admin.NeededPart) {
+	c := s.tokenClient()
+	for q := (admin.NeededPartQuery{Limit: 4}); ; {
+		page, err := admin.ListNeededParts.Call(s.t.Context(), c, q)
+		if err != nil || len(page.Parts) > q.Limit {
+			s.t.Fatalf("%+v, %v", page, err)
+		}
+		parts = append(parts, page.Parts...)
+		if q.After = page.Next; q.After == "" {
+			return parts
+		}
+	}
 }
 
 func (s *repairSite) keyOf(p admin.NeededPart) string {
@@ -135,13 +144,14 @@ func testRepairRefusals(s *repairSite) {
 	tooMany := admin.MaxRepairParts + 1
 	for want, errs := range map[error][]error{
 		admin.ErrUnauthorized: {
-			errorOf(admin.ListNeededParts.Call(ctx, tokenless, "")),
+			errorOf(admin.ListNeededParts.Call(ctx, tokenless, admin.NeededPartQuery{})),
 			errorOf(admin.BeginBackupRepair.Call(ctx, tokenless, admin.BackupRepairRequest{})),
 			errorOf(admin.StoreParts.Upload(ctx, tokenless, admin.None{}, s.streamOf())),
 			errorOf(admin.ListPartOwners.Call(ctx, tokenless, admin.PartOwnerQuery{})),
 		},
 		admin.ErrInvalid: {
-			errorOf(admin.ListNeededParts.Call(ctx, c, "a key")),
+			errorOf(admin.ListNeededParts.Call(ctx, c, admin.NeededPartQuery{After: "a key"})),
+			errorOf(admin.ListNeededParts.Call(ctx, c, admin.NeededPartQuery{Limit: admin.MaxNeededLimit + 1})),
 			errorOf(admin.BeginBackupRepair.Call(ctx, c, admin.BackupRepairRequest{Bytes: -1})),
 			errorOf(admin.StoreParts.Upload(ctx, c, admin.None{}, strings.NewReader("not a stream"))),
 			errorOf(admin.StoreParts.Upload(ctx, c, admin.None{}, s.streamOf(make([]offeredPart, tooMany)...))),

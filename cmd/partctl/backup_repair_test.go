@@ -130,8 +130,18 @@ func (s *repairSite) followAdvice(commands int) {
 		s.t.Fatalf("status %d: %s", status, stderr)
 	}
 	for _, command := range advice {
-		s.must(command, "--yes", "--allow-unmounted")
+		s.replaceDrive(command)
 	}
+}
+
+// replaceDrive runs a command once the drive's node has finished starting.
+func (s *repairSite) replaceDrive(command string) {
+	s.cluster.Await(command, func() error {
+		if status, _, stderr := s.run(command, "--yes", "--allow-unmounted"); status != 0 {
+			return errors.New(stderr)
+		}
+		return nil
+	})
 }
 
 func (s *repairSite) repair(wantStatus int, flags ...string) (r repairReport) {
@@ -162,6 +172,7 @@ func missingKeys(r repairReport) string {
 }
 
 func TestBackupRepairOfOneNode(t *testing.T) {
+	t.Parallel()
 	const large = 1<<20 + 1 // has a chunk on every drive
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
 	for _, path := range []string{"/kept/a", "/kept/a", "/plain/deleted", "/plain/replaced"} {
@@ -218,6 +229,7 @@ func (s *repairSite) attempts() map[string]layout.AttemptID {
 }
 
 func TestBackupRepairOfThreeNodes(t *testing.T) {
+	t.Parallel()
 	s := startRepairSite(t, 3, 2, layout.Scheme{Data: 2, Parity: 1})
 	for i := range 40 {
 		s.putEncrypted(fmt.Sprint("/plain/", i), 1+i*i*500)
@@ -244,16 +256,16 @@ func TestBackupRepairOfThreeNodes(t *testing.T) {
 	s.cluster.AwaitEachOther()
 	for _, node := range []int{2, 3} {
 		dir := s.cluster.Dir(node) + "-drive1"
-		s.must("drive replace --yes --allow-unmounted --override allow-data-loss", fmt.Sprintf("node%d:%s", node, dir), "--with", dir)
+		s.replaceDrive(fmt.Sprintf("drive replace node%d:%s --with %[2]s --override allow-data-loss", node, dir))
 	}
 	s.must("repair resume")
 	s.awaitHealth()
 	s.wantUnreadable()
 }
 
-// damageBackup changes the first byte of some data wherever the backup directory has it.
-func (s *repairSite) damageBackup(data string) {
-	segments, _ := filepath.Glob(filepath.Join(s.dir, "*", "segments", "*"))
+// damageBackup changes the first byte of some data in a folder of the backup directory.
+func (s *repairSite) damageBackup(folder, data string) {
+	segments, _ := filepath.Glob(filepath.Join(s.dir, folder, "segments", "*"))
 	for _, name := range segments {
 		b, err := os.ReadFile(name)
 		s.cluster.Must(err)
@@ -263,6 +275,7 @@ func (s *repairSite) damageBackup(data string) {
 }
 
 func TestBackupRepairOfCorruption(t *testing.T) {
+	t.Parallel()
 	s := startRepairSite(t, 1, 1, layout.Scheme{})
 	for _, path := range []string{"/plain/intact", "/plain/once", "/plain/twice"} {
 		s.put(path, 1000)
@@ -272,7 +285,7 @@ func TestBackupRepairOfCorruption(t *testing.T) {
 	s.cluster.Must(os.Truncate(filepath.Join(s.dir, "2.json"), 10))
 	s.cluster.Damage(1, []byte(s.objects["/plain/once"]))
 	s.cluster.Damage(1, []byte(s.objects["/plain/twice"]))
-	s.damageBackup(s.objects["/plain/twice"])
+	s.damageBackup("chunks", s.objects["/plain/twice"])
 	s.wantUnreadable("/plain/once", "/plain/twice")
 	s.await(true, "once", "object lost")
 	s.await(true, "twice", "object lost")
@@ -284,6 +297,32 @@ func TestBackupRepairOfCorruption(t *testing.T) {
 	}
 	s.wantUnreadable("/plain/twice")
 	startRepairSite(t, 1, 1, layout.Scheme{}).want(1, "backups of another cluster", "backup repair", s.dir)
+}
+
+func TestBackupRepairAfterGrowth(t *testing.T) {
+	t.Parallel()
+	s := startRepairSite(t, 1, 1, layout.Scheme{})
+	s.put("/plain/old", 1000)
+	s.must("backup create", s.dir)
+	s.cluster.Add()
+	s.cluster.AwaitStatus(1, "both drives are used", func(status admin.Status) bool {
+		return status.Stores.Up == 2 && status.Groups.Empty == 0
+	})
+	s.put("/plain/new", 1000)
+	s.must("wait --for clean")
+	s.must("backup create", s.dir)
+	for _, data := range s.objects {
+		s.damageBackup("parts", data)
+		s.cluster.Damage(1, []byte(data))
+		s.cluster.Damage(2, []byte(data))
+	}
+	s.wantUnreadable("/plain/new", "/plain/old")
+	s.cluster.Eventually("both parts are listed", func() bool { return len(s.neededParts()) == 2 })
+
+	if r := s.repair(3); missingKeys(r) != "new:damaged_in_backup" {
+		t.Errorf("%+v", r)
+	}
+	s.wantUnreadable("/plain/new") // the other is also in the chunks of the first backup
 }
 
 // fillAndLose backs up small objects, and replaces the drives that have all copies of about a third of them.
@@ -302,6 +341,7 @@ func (s *repairSite) fillAndLose(objects int) {
 }
 
 func TestBackupRepairContinues(t *testing.T) {
+	t.Parallel()
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
 	s.fillAndLose(900)
 	client := s.tokenClient()
@@ -313,10 +353,10 @@ func TestBackupRepairContinues(t *testing.T) {
 			}
 		}
 	}
-	needed := s.repair(0, "--dry-run").NeededParts
 
 	// The client dies in the middle of its second part.
 	parts := s.neededParts()
+	needed := int64(len(parts))
 	stream := s.streamOf(s.savedPart(parts[0]), s.savedPart(parts[1]))
 	stream.Truncate(stream.Len() - 60)
 	if _, err := admin.StoreParts.Upload(t.Context(), client, admin.None{}, stream); err == nil {

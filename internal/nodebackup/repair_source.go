@@ -71,7 +71,8 @@ func (s *repairSource) checkLineage(lineage []layout.ClusterID) error {
 		}
 	}
 	const advice = `check the directory and --admin. To restore onto new machines, begin with "partctl backup restore"`
-	return fmt.Errorf("%w: %s has the backups of another cluster (%s); %s", admin.ErrRefused, s.dir.path, s.backups[0].identity.Cluster, advice)
+	return fmt.Errorf("%w: %s has the backups of another cluster (%s); %s",
+		admin.ErrRefused, s.dir.path, s.backups[0].identity.Cluster, advice)
 }
 
 // find returns the first copy of a part that has not been rejected, or the reason why there is none.

@@ -30,7 +30,8 @@ const (
 
 var repairBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, repairReadSize) }}
 
-var errRepairFull = fmt.Errorf(`%w: the drives are full. Free the old chunks of repaired parts with "partctl gc run --override skip-grace", `+
+var errRepairFull = fmt.Errorf(`%w: the drives are full. `+
+	`Free the old chunks of repaired parts with "partctl gc run --override skip-grace", `+
 	`or add drives with "partctl drive add". Then run this command again to continue`, admin.ErrRefused)
 
 // storeAll stores every part that the cluster needs and the directory has. total is their expected size.

@@ -37,7 +37,7 @@ type repairNeeds struct {
 // supply it, or "".
 func (r *repairRun) eachNeeded(ctx context.Context, visit func(admin.NeededPart, MissingReason)) error {
 	for after := ""; ; {
-		page, err := callCluster(ctx, r, admin.ListNeededParts, after)
+		page, err := callCluster(ctx, r, admin.ListNeededParts, admin.NeededPartQuery{After: after})
 		if err != nil {
 			return err
 		}

@@ -9,6 +9,15 @@ import (
 // MaxRepairParts limits the parts in one request of StoreParts, and the uploads in one of ListPartOwners.
 const MaxRepairParts = 1024
 
+// MaxNeededLimit is the largest page of needed parts.
+const MaxNeededLimit = 8192
+
+// NeededPartQuery selects a page of needed parts.
+type NeededPartQuery struct {
+	Limit int    `query:"limit,omitzero,orempty"` // 1 to MaxNeededLimit, which is the default
+	After string `query:"after"`                  // Next of the previous page
+}
+
 // NeededPartList is one page of the parts that await a restore or cannot be read. Any page may be empty.
 type NeededPartList struct {
 	// Lineage has the ID of the cluster, after those of the clusters that it was restored from.
@@ -73,12 +82,13 @@ type PartOwnerQuery struct {
 	After   string            `json:"after,omitempty"` // Next of the previous page
 }
 
-// The routes of "partctl backup repair". The parameter of the first is Next of the previous page. The body of
-// StoreParts is a stream of parts.
+// The routes of "partctl backup repair". The body of StoreParts is a stream of parts.
 var (
-	ListNeededParts = reveals[string, NeededPartList]("GET /v1/backup/repair/parts").parameter("after").withToken()
-	StoreParts      = changes[None, PartResults]("POST /v1/backup/repair/parts", noEvent, "store parts from a backup").withToken()
-	ListPartOwners  = reveals[PartOwnerQuery, LostList]("POST /v1/backup/repair/objects").withToken()
+	ListNeededParts = reveals[NeededPartQuery, NeededPartList]("GET /v1/backup/repair/parts").withToken().
+			withLimit("limit", MaxNeededLimit, 1, MaxNeededLimit)
+
+	StoreParts     = changes[None, PartResults]("POST /v1/backup/repair/parts", noEvent, "store parts from a backup").withToken()
+	ListPartOwners = reveals[PartOwnerQuery, LostList]("POST /v1/backup/repair/objects").withToken()
 
 	BeginBackupRepair = changes[BackupRepairRequest, BackupRepairPlan](
 		"POST /v1/backup/repair/begin", metadata.EventLayout, "restore data from a backup").withToken()

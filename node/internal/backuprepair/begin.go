@@ -53,23 +53,25 @@ func (s *Service) Begin(ctx context.Context, q admin.BackupRepairRequest) (p adm
 	return p, ctx.Err()
 }
 
-// checkDrives adapts a plan to the drives that accept writes now. While drives are missing, no forecast of the space
-// holds. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
+// checkDrives adapts a plan to the drives that accept writes now. After a loss, the forecast of the space is
+// unreliable. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
 func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, p *admin.BackupRepairPlan) {
 	nodes := s.Nodes(ctx)
 	online := countOnline(nodes)
 	place, err := s.awaitPlacement(ctx, online.drives >= p.Scheme.FewestStores())
-	if err == nil && p.Restore && online.drives == p.Drives {
+	if err != nil || online.drives != p.Drives {
+		p.Nodes, p.Drives = online.nodes, online.drives
+		p.FreeBytes = online.freeBytes
+	} else if p.Restore {
 		return
 	}
-	p.Nodes, p.Drives = online.nodes, online.drives
-	p.NeededBytes, p.FreeBytes = withParity(q.Bytes, place), online.freeBytes
+	p.NeededBytes = withParity(q.Bytes, place)
 	switch {
 	case errors.Is(err, layout.ErrDrivesFull):
 		p.Problem = `the drives are full; free deleted data with "partctl gc run --override skip-grace", or ` + addSpace
 	case err != nil:
 		p.Problem = fmt.Sprintf("%v. %s", err, replacementAdvice(nodes))
-	case p.NeededBytes > p.FreeBytes+q.RemnantBytes:
+	case p.NeededBytes > online.freeBytes+q.RemnantBytes:
 		p.Problem = "there is not enough free space to store the data; " + addSpace
 	default:
 		p.Problem = ""

@@ -23,35 +23,50 @@ type chunkSearch struct {
 	silent sync.Map // the IDs of the drives that failed to respond, and are not asked again
 }
 
-// chunkCount describes the chunks of a part on the drives that responded.
+// chunkCount describes the chunks of a part.
 type chunkCount struct {
-	found    int
-	doubtful bool // one of them may be damaged
+	found      int
+	doubtful   bool // one of them may be damaged
+	unanswered int  // chunks on drives that seem to be online but did not respond, as while their node starts
 }
 
 // needsData reports whether a part cannot be read. It reads the part only if the count leaves that open.
 func (s *chunkSearch) needsData(ctx context.Context, p metadata.OwnedPart, chunks chunkCount) bool {
-	return chunks.found < int(p.Layout.Scheme.Data) || chunks.doubtful && !s.Readable(ctx, p)
+	switch enough := int(p.Layout.Scheme.Data); {
+	case chunks.found+chunks.unanswered < enough:
+		return true
+	case chunks.found >= enough && !chunks.doubtful:
+		return false
+	}
+	return !s.Readable(ctx, p)
 }
 
 // count returns a count for each part, by attempt. A part that awaits a restore has no group, and so no chunks.
 func (s *chunkSearch) count(ctx context.Context, parts []metadata.OwnedPart) map[layout.AttemptID]chunkCount {
-	wanted := chunksByDrive(s.View.Current(), parts)
+	view := s.View.Current()
+	wanted := chunksByDrive(view, parts)
 	drives := slices.Collect(maps.Keys(wanted))
 	responses := fanout.Map(drives, func(drive layout.StoreID) []plan.Presence { return s.ask(ctx, drive, wanted[drive]) })
 
+	counts := map[layout.AttemptID]chunkCount{}
 	doubtful := map[layout.ChunkID]bool{} // has every chunk that was found
 	for i, drive := range drives {
+		if responses[i] == nil && view.Stores[drive].Alive {
+			for _, id := range wanted[drive] {
+				counts[id.Attempt] = chunkCount{unanswered: counts[id.Attempt].unanswered + 1}
+			}
+		}
 		for j, presence := range responses[i] {
 			if id := wanted[drive][j]; presence != plan.Absent {
 				doubtful[id] = doubtful[id] || presence != plan.Present
 			}
 		}
 	}
-	counts := map[layout.AttemptID]chunkCount{}
 	for id, doubt := range doubtful {
 		c := counts[id.Attempt]
-		counts[id.Attempt] = chunkCount{found: c.found + 1, doubtful: c.doubtful || doubt}
+		c.found++
+		c.doubtful = c.doubtful || doubt
+		counts[id.Attempt] = c
 	}
 	return counts
 }

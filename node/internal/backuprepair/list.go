@@ -16,18 +16,15 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// A page ends when it has pageParts parts, or has taken pageTime.
-const (
-	pageParts = 8192
-	pageTime  = 20 * time.Second
-)
+// pageTime ends a page that is not full, so that the client does not time out.
+const pageTime = 20 * time.Second
 
-// List returns a page of the live parts that need data. after is the Next of the previous page.
+// List returns a page of the live parts that need data.
 //
 // It reads the parts of the suspect uploads even if their chunks seem intact, because a node forgets at a restart which
 // chunks are damaged.
-func (s *Service) List(ctx context.Context, after string, suspects map[layout.UploadID]bool) (admin.NeededPartList, error) {
-	last, err := parseCursor(after)
+func (s *Service) List(ctx context.Context, q admin.NeededPartQuery, suspects map[layout.UploadID]bool) (admin.NeededPartList, error) {
+	last, err := parseCursor(q.After)
 	if err == nil {
 		err = s.catchUp(ctx)
 	}
@@ -38,6 +35,7 @@ func (s *Service) List(ctx context.Context, after string, suspects map[layout.Up
 		search:   &chunkSearch{Service: s},
 		discards: repair.NewDiscardFilter(s.Registry),
 		suspects: suspects,
+		limit:    q.Limit,
 		deadline: time.Now().Add(pageTime),
 	}
 	for l.page.Next == "" {
@@ -58,6 +56,7 @@ type listing struct {
 	search   *chunkSearch
 	discards *repair.DiscardFilter
 	suspects map[layout.UploadID]bool
+	limit    int
 	deadline time.Time
 	page     admin.NeededPartList
 }
@@ -72,7 +71,7 @@ func (l *listing) add(ctx context.Context, parts []metadata.OwnedPart) error {
 		if p.Layout.Size > 0 && l.search.needsData(ctx, p, chunks) {
 			needed = append(needed, p)
 		}
-		if len(l.page.Parts)+len(needed) == pageParts || time.Now().After(l.deadline) {
+		if len(l.page.Parts)+len(needed) == l.limit || time.Now().After(l.deadline) {
 			l.page.Next = cursorAfter(p)
 			break
 		}

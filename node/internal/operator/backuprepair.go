@@ -48,12 +48,12 @@ func (o *Operator) backupRepair() *backuprepair.Service {
 	}
 }
 
-func (o *Operator) listNeededParts(ctx context.Context, after string) (admin.NeededPartList, error) {
+func (o *Operator) listNeededParts(ctx context.Context, q admin.NeededPartQuery) (admin.NeededPartList, error) {
 	if !o.cfg.Servers.Hold() {
 		return admin.NeededPartList{}, errStopping
 	}
 	defer o.cfg.Servers.Release()
-	page, err := o.backupRepair().List(ctx, after, o.lostUploads(ctx))
+	page, err := o.backupRepair().List(ctx, q, o.lostUploads(ctx))
 	id := o.cfg.Dir.Identity()
 	page.Lineage = append(slices.Clone(id.Predecessors), id.Cluster)
 	return page, err
