@@ -183,7 +183,8 @@ func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 		needed[d.numbered(m.Number, manifestSuffix)] = true
 		needed[d.numbered(m.Number, deltaSuffix)] = m.Base != m.Number && m.download == nil
 	}
-	for _, suffix := range []string{registrySuffix, registrySuffix + copySuffix, deltaSuffix, deltaSuffix + copySuffix, manifestSuffix + copySuffix} {
+	suffixes := []string{registrySuffix, registrySuffix + copySuffix, deltaSuffix, deltaSuffix + copySuffix, manifestSuffix + copySuffix}
+	for _, suffix := range suffixes {
 		for _, suffix := range []string{suffix, suffix + partialSuffix} {
 			numbers, _ := d.numbersWith(suffix) // the next run deletes what this one does not see
 			for _, n := range numbers {

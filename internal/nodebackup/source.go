@@ -110,7 +110,7 @@ func (s *source) resume(ctx context.Context, err error, failures int) error {
 		err = fmt.Errorf("%w: %w", admin.ErrUnavailable, err)
 	}
 	if err != nil {
-		return fmt.Errorf(`the node stopped serving the backup: %w. Check "partctl health"; the next run continues the copy, from any node`, err)
+		return fmt.Errorf(`the node stopped serving the backup: %w. Check "partctl health"; the next run continues the copy`, err)
 	}
 	return nil
 }
