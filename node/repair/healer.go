@@ -169,6 +169,7 @@ func NewHealer(cfg HealerConfig) *Healer {
 	h.notes.wake = make(chan struct{}, 1)
 	h.skipped.wake = make(chan struct{}, 1)
 	h.requests.wake = make(chan struct{}, 1)
+	h.requests.retry = make(chan struct{}, 1)
 	h.narrowRewriter = rewriter{Healer: h, swap: cfg.Records.Widen}
 	return h
 }

@@ -28,6 +28,8 @@ type passRequests struct {
 	now    atomic.Bool
 	narrow atomic.Bool // there are narrow parts, so a pass is due once they can be re-encoded
 	strays atomic.Bool // a stray could not be reported to the registry
+
+	retry chan struct{} // see RetrySoon
 }
 
 // RequestPass makes the Healer look for work in the registry's index soon. Call it if Notice may have missed some
@@ -35,6 +37,13 @@ type passRequests struct {
 func (h *Healer) RequestPass() {
 	h.requests.now.Store(true)
 	tick.Wake(h.requests.wake)
+}
+
+// RetrySoon ends the back-off after passes that could not heal. Call it when lost parts have been restored or deleted,
+// so that their slots settle and their chunks no longer count as missing. It does not block.
+func (h *Healer) RetrySoon() {
+	h.RequestPass()
+	tick.Wake(h.requests.retry)
 }
 
 // passTimer holds what the time of the next pass depends on. Only Healer.Run uses it.
@@ -88,7 +97,7 @@ func (t *passTimer) end(healed Healed, err error) {
 func (t *passTimer) await(ctx context.Context) error {
 	due, done := context.WithTimeout(ctx, t.wait)
 	defer done()
-	for pause := max(t.pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
+	for t.backOff(due); due.Err() == nil; _ = tick.Sleep(due, arrivalCheck) {
 		view := t.cfg.View()
 		if len(t.unsettled()) > 0 {
 			break
@@ -111,6 +120,19 @@ func (t *passTimer) await(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// backOff waits for t.pause. RetrySoon shortens that to the duration of the last pass.
+func (t *passTimer) backOff(ctx context.Context) {
+	least := max(min(t.pause, time.Since(t.began)), arrivalCheck)
+	if tick.Sleep(ctx, least) != nil {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-t.requests.retry:
+	case <-time.After(t.pause - least):
+	}
 }
 
 // wanted reports whether there is work that an early pass could do.

@@ -19,9 +19,17 @@ func (w *Work) openLostParts() *lost.Parts {
 	file := filepath.Join(w.cfg.DataDir, lostFile)
 	return lost.New(lost.Config{
 		Registry: w.cfg.Registry, Engine: w.cfg.Engine, Holders: w.cfg.View.Holders, Interval: w.cfg.HealInterval, Heal: w.cfg.Suspects.read.Add, Logger: w.cfg.Logger,
-		Corrupt: w.cfg.Suspects.corrupt.Add,
-		Save:    func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
+		Corrupt: w.cfg.Suspects.corrupt.Add, Resolved: w.retryHealing,
+		Save: func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
 	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
+}
+
+func (w *Work) retryHealing() {
+	for _, d := range w.cfg.Drives.List() {
+		if workers := d.Workers(); workers != nil {
+			workers.Healer.RetrySoon()
+		}
+	}
 }
 
 // HandleLost serves calls.Lost, a request from another node. For each lost part that this node has recorded, it

@@ -47,6 +47,7 @@ type Config struct {
 	Interval time.Duration             // between two attempts to read a lost part
 	Heal     func(repair.Suspect) bool // gets the chunks of a part that is readable again
 	Corrupt  func(repair.Suspect) bool // gets the chunks that a check finds corrupt
+	Resolved func()                    // is called when lost parts have been restored, replaced or deleted
 	Save     func([]Part) error        // must be durable
 	Logger   *slog.Logger
 }

@@ -25,6 +25,7 @@ func (p *Parts) Run(ctx context.Context) error {
 		pause := max(tendInterval, restFactor*time.Since(began))
 		if len(gone) > 0 && p.catchUp(ctx) == nil {
 			p.remove(p.obsolete(gone)...)
+			p.cfg.Resolved()
 		}
 		p.logNew(ctx)
 		switch {
