@@ -37,6 +37,10 @@ cost of re-encoding.`,
 }
 
 func printScheme(w io.Writer, s admin.Scheme) {
+	if s.Scheme.Data == 0 {
+		fmt.Fprintln(w, "The cluster has no scheme yet. Run \"partctl health\" to see what it waits for.")
+		return
+	}
 	fmt.Fprintf(w, "New data uses scheme %s.\n", s.Scheme)
 	if s.Paused {
 		fmt.Fprintln(w, "Re-encoding is paused until you run \"partctl scheme resume\".")

@@ -174,7 +174,7 @@ func (s *Service) openPiece(ctx context.Context, p piece) (payload, error) {
 // last. They are not skipped, because they may be up again.
 func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, error) {
 	if layout.AwaitsData(s.cfg.Holders.View().Groups, p.part.Layout) {
-		return nil, errReadTooEarly
+		return nil, ErrAwaitsData
 	}
 	return s.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: p.part.Layout.Scheme,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,6 +31,23 @@ func (s *site) refuses(text string, args ...string) {
 	if out, err := s.command(args...).CombinedOutput(); err == nil || !strings.Contains(string(out), text) {
 		s.T.Fatalf("partctl %v: %v, want a refusal with %q\n%s", args, err, text, out)
 	}
+}
+
+// lastDriveOf returns the ID of a node's last drive.
+func (s *site) lastDriveOf(node int) string {
+	s.T.Helper()
+	nodes, err := s.Admin(1).Nodes(s.T.Context())
+	s.Must(err)
+	dirs := s.Config().DriveDirs(node)
+	for _, n := range nodes.Nodes {
+		for _, drive := range n.Stores {
+			if strings.HasPrefix(drive.Dir, dirs[len(dirs)-1]) {
+				return drive.ID.String()
+			}
+		}
+	}
+	s.T.Fatalf("the drives %v are not listed", dirs)
+	return ""
 }
 
 // awaitNoWorkLeft waits until the garbage is freed, all slots have settled, and the cluster is healthy.
@@ -72,7 +90,8 @@ func (s *site) checkNotRestored() {
 	s.expect(http.StatusOK, "", "HEAD /data/large", "")
 	s.expect(http.StatusServiceUnavailable, why, "GET /data/large", "")
 	s.expect(http.StatusServiceUnavailable, why, "PUT /data/copy", "", "X-Amz-Copy-Source", "/data/large")
-	s.expect(http.StatusServiceUnavailable, why, "PUT /data/copy", "", "X-Amz-Copy-Source", "/data/large", "X-Amz-Server-Side-Encryption", "AES256")
+	s.expect(http.StatusServiceUnavailable, why, "PUT /data/copy", "", "X-Amz-Copy-Source", "/data/large",
+		"X-Amz-Server-Side-Encryption", "AES256")
 	if _, err := s.Client(s.Nodes()).GetObject(s.T.Context(), "data", "large", ""); err == nil || !strings.Contains(err.Error(), why) {
 		s.T.Errorf("the QingStor API answers %v", err)
 	}
@@ -97,19 +116,22 @@ func TestEachStageOfARestore(t *testing.T) {
 	s.refuses("needs 6 drives", "backup", "repair", whole, "--scheme", "4+2")
 	s.partctl(anyVerdict, nil, "backup", "repair", whole, "--dry-run")
 	s.AwaitStatus(1, "all nodes vote", func(got admin.Status) bool { return len(got.Voters) == 3 })
+	third := s.lastDriveOf(3)
 	s.Must(s.Kill(3))
 	s.refuses("of node node3 is offline", "backup", "repair", whole)
+	s.partctl(0, nil, "drive", "out", third, "--yes")
 	s.Must(s.Start(3))
 	s.AwaitReady()
-	s.AwaitStatus(1, "all drives are up", func(got admin.Status) bool { return got.Stores.Up == 3 })
 	s.expect(http.StatusServiceUnavailable, "being restored", "PUT /data/new", "text")
 
 	s.partctl(exitIncomplete, nil, "backup", "repair", half)
 	s.checkNotRestored()
 	s.expect(http.StatusPartialContent, first, "GET /data/large?partNumber=1", "")
 	s.expect(http.StatusOK, "", "PUT /data/new", "text")
-	s.refuses("already has scheme 2+1", "backup", "repair", whole, "--scheme", "1+2")
-	s.partctl(0, nil, "scheme", "set", "1+2", "--yes")
+	s.refuses("already has scheme 1+1", "backup", "repair", whole, "--scheme", "2+1")
+	s.partctl(0, nil, "drive", "in", third)
+	s.AwaitStatus(1, "all drives are up", func(got admin.Status) bool { return got.Stores.Up == 3 })
+	s.partctl(0, nil, "scheme", "set", "2+1", "--yes")
 
 	s.partctl(0, nil, "backup", "repair", whole)
 	s.expect(http.StatusOK, "", "PUT /data/copy", "", "X-Amz-Copy-Source", "/data/large")
@@ -120,15 +142,41 @@ func TestEachStageOfARestore(t *testing.T) {
 
 func TestARepairedClusterBecomesHealthy(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, shape{3, 2}, "PARTSTORE_SCHEME=4+2") // every large part is on all drives
+	t.Run("with new drives", func(t *testing.T) {
+		repairAfter(t, func(s *site) {
+			x := trial{client: &client{site: s}, faults: rand.New(rand.NewPCG(1, 1))}
+			x.loseDrives(3)
+			s.AwaitStatus(1, "the object is lost", func(got admin.Status) bool { return reports(got, admin.ReasonObjectsLost) })
+		})
+	})
+	t.Run("with the remaining drives", func(t *testing.T) {
+		repairAfter(t, func(s *site) {
+			drives := []string{s.lastDriveOf(1), s.lastDriveOf(2), s.lastDriveOf(3)}
+			for i := 1; i <= s.Nodes(); i++ {
+				s.Must(s.Kill(i))
+				s.Must(os.RemoveAll(s.Config().DriveDirs(i)[1]))
+				s.Must(s.Start(i))
+			}
+			s.AwaitReady()
+			s.AwaitStatus(1, "the drives are missed", func(got admin.Status) bool { return got.Stores.Missing == 3 && got.Stores.Up == 3 })
+			s.partctl(0, nil, "scheme", "set", "2+1", "--yes")
+			for _, drive := range drives {
+				s.partctl(0, nil, "drive", "remove", drive, "--override", "allow-data-loss", "--yes")
+			}
+		})
+	})
+}
+
+// repairAfter backs up a cluster, lets it lose three of its six drives, and repairs it.
+func repairAfter(t *testing.T, lose func(*site)) {
+	t.Parallel()
+	s := startSite(t, shape{3, 2}, "PARTSTORE_SCHEME=4+2", "PARTSTORE_GC_INTERVAL=1s") // every large part is on all drives
 	body, dir := strings.Repeat("text", 1<<18), filepath.Join(t.TempDir(), "backup")
 	s.expect(http.StatusOK, "", "PUT /data", "")
 	s.expect(http.StatusOK, "", "PUT /data/large", body)
 	s.partctl(0, nil, "backup", "create", dir)
 
-	x := trial{client: &client{site: s}, faults: rand.New(rand.NewPCG(1, 1))}
-	x.loseDrives(3)
-	s.AwaitStatus(1, "the object is lost", func(got admin.Status) bool { return reports(got, admin.ReasonObjectsLost) })
+	lose(s)
 	s.partctl(0, nil, "backup", "repair", dir)
 	s.expect(http.StatusOK, body, "GET /data/large", "")
 	s.awaitNoWorkLeft()

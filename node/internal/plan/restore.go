@@ -31,7 +31,9 @@ type Restore struct {
 
 // SpaceForRestore plans to store the parts that await their data in the groups of a class: those that exist, and `added`.
 // It changes nothing.
-func (p *Planner) SpaceForRestore(ctx context.Context, t metadata.Topology, class layout.Class, added []layout.Group, rebalance bool) (Restore, error) {
+func (p *Planner) SpaceForRestore(
+	ctx context.Context, t metadata.Topology, class layout.Class, added []layout.Group, rebalance bool,
+) (Restore, error) {
 	awaiting, err := p.Registry.AwaitingData(ctx)
 	if err != nil {
 		return Restore{}, err
