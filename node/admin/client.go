@@ -38,6 +38,7 @@ func NewClient(base, token string) (*Client, error) {
 	// token, and does not reach the node.
 	direct := http.DefaultTransport.(*http.Transport).Clone()
 	direct.Proxy = nil
+	direct.WriteBufferSize = 64 << 10 // sends each piece of a streamed body with one system call instead of three
 	return &Client{base: strings.TrimRight(base, "/"), token: token, http: &http.Client{Transport: direct}}, nil
 }
 
