@@ -64,10 +64,13 @@ if the service is not healthy or has a listen address that this machine lacks.`,
 	}
 	r := &nodeRestore{env: e}
 	flags := cmd.Flags()
-	flags.StringVar(&r.to.DataDir, "data-dir", "", "`directory` to restore to (env: "+dataDirEnv+") (default: the node's data directory; for a new cluster, first that of this machine's service)")
+	flags.StringVar(&r.to.DataDir, "data-dir", "",
+		"`directory` to restore to (env: "+dataDirEnv+") "+
+			"(default: the node's data directory; for a new cluster, first that of this machine's service)")
 	flags.StringSliceVar(&r.to.Drives, "drive-dirs", nil, "comma-separated `directories` for the node's additional drives (default: its store_dirs)")
 	flags.BoolVar(&r.replace, "replace", false, "move the data of an existing node aside without asking; required in scripts")
-	flags.BoolVar(&r.allowDataLoss, "allow-data-loss", false, "replace an existing node even if the backup is damaged, or the node is part of a cluster or already restored")
+	flags.BoolVar(&r.allowDataLoss, "allow-data-loss", false,
+		"replace an existing node even if the backup is damaged, or the node is part of a cluster or already restored")
 	flags.BoolVar(&r.noStart, "no-start", false, "do not start the service afterwards")
 	flags.BoolVar(&r.newCluster, "new-cluster", false, "restore a single node's backup like a cluster's, onto any nodes and drives")
 	flags.StringVar(&r.name, "name", "", "`name` of a new cluster's first node (default: its name setting, or the host name)")
@@ -175,7 +178,8 @@ func (r *nodeRestore) approve(ctx context.Context, plan *nodebackup.Restore, m *
 	if m.OfCluster() {
 		what = "the cluster"
 	}
-	ok, err := r.approved(ctx, r.replace, fmt.Sprintf("%s.\nThis moves that data aside, and restores %s as of %s. Later changes are lost.", there, what, timestamp(m.Created)))
+	ok, err := r.approved(ctx, r.replace,
+		fmt.Sprintf("%s.\nThis moves that data aside, and restores %s as of %s. Later changes are lost.", there, what, timestamp(m.Created)))
 	if err == nil && !ok {
 		err = fmt.Errorf("%w. %s. To move that data aside and restore the backup of %s, add --replace", errDeclined, there, timestamp(m.Created))
 	}
