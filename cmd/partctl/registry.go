@@ -84,7 +84,7 @@ func newRegistryBackup(e *env) *cobra.Command {
 		Long: `Write a consistent snapshot of the registry to a new file while the cluster keeps
 running. You can use any node. The backup is verified, and FILE
 appears only when it is complete and synced to disk. The backup contains only
-metadata, not object data. To back up a single node with its objects, use
+metadata, not object data. To back up the objects too, use
 "partctl backup create".
 
 The command fails if the drive of FILE is not mounted. If the cluster is newer
