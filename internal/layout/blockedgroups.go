@@ -103,14 +103,12 @@ func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first C
 		}
 	}
 	slices.SortStableFunc(slots, func(a, b uint8) int { return cmp.Compare(p.bytes[g.ID][a], p.bytes[g.ID][b]) })
+	now := p.tolerance(g.ID, 0, holders[0])
 	for i, slot := range slots {
 		if len(slots)-i < changes {
 			break
 		}
-		down, now := use(g.Slots[slot]) == UseDown, p.tolerance(g.ID, slot, holders[slot])
-		to, found := p.bestTaker(g.ID, slot, func(to int32) bool {
-			return p.fits(g.ID, slot, to) && (down || p.tolerance(g.ID, slot, to).covers(now))
-		})
+		to, found := p.rescuer(g.ID, slot, now, use(g.Slots[slot]) == UseDown)
 		if !found {
 			continue
 		}
@@ -120,8 +118,27 @@ func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first C
 		if changes--; changes <= 0 {
 			return first, true
 		}
+		now = p.tolerance(g.ID, slot, to)
 	}
 	return first, false
+}
+
+// rescuer returns the best taker for a slot whose drive is full or down. `now` is the group's fault tolerance. In a
+// full cluster there is usually no taker, so rescuer finds that out with cheap tests before it ranks them.
+func (p *Plan) rescuer(group GroupID, slot uint8, now tolerance, down bool) (to int32, ok bool) {
+	keeps := func(to int32) bool {
+		if now.level == LevelZone && p.others(group, int(slot), to).zone >= int(p.Groups[group].Scheme.Parity) {
+			return false
+		}
+		return p.tolerance(group, slot, to).covers(now)
+	}
+	accepts := func(to int32) bool { return p.fits(group, slot, to) && (down || keeps(to)) }
+	for taker := range int32(len(p.takers)) {
+		if accepts(taker) && !slices.Contains(p.slots[group], taker) {
+			return p.bestTaker(group, slot, accepts)
+		}
+	}
+	return 0, false
 }
 
 // Rewriter returns the drive whose node is responsible for re-encoding the part with layout l in group g. It goes

@@ -102,21 +102,9 @@ func (p *Plan) relieve() (c Change, ok bool) {
 		if byFill.key[from] <= p.fillLimit {
 			break
 		}
-		var closed []int32 // the zones to which no slot of the drive may move
-		for _, to := range byFill.order {
-			if byFill.key[to] >= byFill.key[from]-fillTolerance {
-				break
-			}
-			zone := p.places[to].zone
-			if slices.Contains(closed, zone) {
-				continue
-			}
-			if c, ok := p.relieveTo(from, to); ok {
-				return c, true
-			}
-			if !p.mayEnterZone(from, to) {
-				closed = append(closed, zone)
-			}
+		isEmptier := func(to int32) bool { return byFill.key[to] < byFill.key[from]-fillTolerance }
+		if c, ok := p.firstChange(from, byFill.order, isEmptier, p.relieveTo); ok {
+			return c, true
 		}
 	}
 	return Change{}, false

@@ -41,6 +41,8 @@ type Plan struct {
 	mostLoaded  ranking        // takers by descending removalGain; initBalance builds this ranking and leastLoaded
 	leastLoaded ranking
 
+	closedZones map[int32][]int32 // by taker; see firstChange
+
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
 	lastStep map[GroupID]int // by group: the index in schedule.Steps of the group's last step
 
@@ -149,6 +151,10 @@ func (p *Plan) Apply(c Change) {
 	}
 	if p.groups == nil {
 		return
+	}
+	delete(p.closedZones, from)
+	for _, holder := range p.slots[g.ID] {
+		delete(p.closedZones, holder)
 	}
 	p.groups[to] = append(p.groups[to], int32(g.ID))
 	if int(from) < len(p.groups) {
@@ -445,23 +451,41 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
 		p.initBalance()
 	}
-	var closed []int32 // the zones to which no slot of the drive `from` may move
 	for _, from := range p.mostLoaded.order {
-		closed = closed[:0]
-		for _, to := range p.leastLoaded.order {
-			if p.removalGain(from) <= p.additionCost(to)*(1+1e-9) { // the move would not improve the balance
-				break
-			}
-			zone := p.places[to].zone
-			if slices.Contains(closed, zone) {
-				continue
-			}
-			if c, ok := p.change(from, to); ok {
-				return c, true
-			}
-			if !p.mayEnterZone(from, to) {
-				closed = append(closed, zone)
-			}
+		improves := func(to int32) bool { return p.removalGain(from) > p.additionCost(to)*(1+1e-9) }
+		if c, ok := p.firstChange(from, p.leastLoaded.order, improves, p.change); ok {
+			return c, true
+		}
+	}
+	return Change{}, false
+}
+
+// changeFinder looks for a slot that can move between two takers.
+type changeFinder func(from, to int32) (Change, bool)
+
+// firstChange calls find for the receivers in order, while they improve the balance, and returns the first change
+// that it finds. It skips the zones that no slot of the sender may enter. The same senders are stuck at every step
+// of a schedule, so it remembers those zones until one of the sender's groups changes.
+func (p *Plan) firstChange(from int32, receivers []int32, improves func(int32) bool, find changeFinder) (Change, bool) {
+	mustMove := func(id int32) bool { return p.mustMove(GroupID(id), uint8(slices.Index(p.slots[id], from))) }
+	closed := p.closedZones[from]
+	for _, to := range receivers {
+		zone := p.places[to].zone
+		if slices.Contains(closed, zone) {
+			continue
+		}
+		if !improves(to) {
+			break
+		}
+		if c, ok := find(from, to); ok {
+			return c, true
+		}
+		if p.mayEnterZone(from, to) {
+			continue
+		}
+		closed = append(closed, zone)
+		if !slices.ContainsFunc(p.groups[from], mustMove) { // such a slot may crowd a zone
+			p.closedZones[from] = closed
 		}
 	}
 	return Change{}, false
@@ -482,6 +506,7 @@ func (p *Plan) mayEnterZone(from, to int32) bool {
 
 // initBalance builds the indexes that only Balance needs.
 func (p *Plan) initBalance() {
+	p.closedZones = map[int32][]int32{}
 	p.groups = make([][]int32, len(p.takers))
 	for i := range p.groups {
 		p.groups[i] = make([]int32, 0, p.held[i])

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -67,6 +68,15 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 	return layout.UseDown
 }
 
+// failedSearch records that no rescue was possible. A cluster can stay full for days, so the search is repeated
+// only when a drive's use changes, or after cacheFactor times its duration, but at most maxRescuePause.
+type failedSearch struct {
+	uses  map[layout.StoreID]layout.StoreUse
+	until time.Time
+}
+
+const maxRescuePause = 30 * time.Second
+
 // rescue returns the next move towards making a group accept uploads again. The move is nil if some group accepts
 // uploads, or if no move would help. The announcement is an event for operators, which the caller must record
 // before the move. It is nil if that event has already been recorded. version is the version of the topology t.
@@ -76,7 +86,8 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 		uses[s.ID] = c.use(s)
 	}
 	use := func(s layout.StoreID) layout.StoreUse { return uses[s] }
-	if !layout.Blocked(t.Groups, use) {
+	began := c.cfg.Now()
+	if !layout.Blocked(t.Groups, use) || began.Before(c.noRescue.until) && maps.Equal(uses, c.noRescue.uses) {
 		return nil, nil, nil
 	}
 	fleet.Bytes = layout.NewSlotBytes(t.Groups)
@@ -90,6 +101,7 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 		change, ok = fleet.Plan(t.Groups).Rescue(use)
 	}
 	if !ok {
+		c.noRescue = failedSearch{uses, c.cfg.Now().Add(min(cacheFactor*c.since(began), maxRescuePause))}
 		return nil, nil, nil
 	}
 	if use(change.Group.Slots[change.Slot]) == layout.UseDown {

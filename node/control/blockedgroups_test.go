@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -48,5 +49,37 @@ func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 		if f.held(1) != 0 || f.held(2) != 32 {
 			t.Errorf("the dead drive holds %d slots, and the new one %d", f.held(1), f.held(2))
 		}
+	})
+}
+
+func TestAFailedSearchForARescueIsNotRepeatedAtOnce(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		f := newFakeCluster(t, 12)
+		c := New(Config{SlotBytes: func(context.Context, metadata.Topology) (layout.SlotBytes, error) {
+			time.Sleep(time.Second)
+			bytes := layout.NewSlotBytes(f.t.Groups)
+			bytes[0][0] = 1000
+			return bytes, nil
+		}})
+		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
+		f.t.Groups = f.t.Groups[:1]
+		f.t.Groups[0].Slots = []layout.StoreID{store(1), store(2)}
+		free := map[layout.StoreID]int64{}
+		c.seen[node(1)] = &observation{}
+		c.seen[node(3)] = &observation{answers: true, report: Report{Free: free}}
+		search := func(when string, want bool) {
+			t.Helper()
+			if move, _, err := c.rescue(t.Context(), f.t, *c.fleet(f.t), 1); err != nil || (move != nil) != want {
+				t.Fatalf("%s: %+v, %v", when, move, err)
+			}
+		}
+		search("without space", false)
+		free[store(3)] = 1 << 30
+		search("right after a slow search", false)
+		c.seen[node(4)] = &observation{}
+		search("after a drive has changed", true)
+		delete(c.seen, node(4))
+		time.Sleep(maxRescuePause)
+		search("after the pause", true)
 	})
 }

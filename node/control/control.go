@@ -118,7 +118,8 @@ type leaderState struct {
 	// rescued holds the slots that were moved off an offline drive to unblock uploads (see blockedgroups.go). The
 	// value is the group's epoch just after that move. Every move raises the epoch, so the value distinguishes
 	// that move from a later move of the same slot.
-	rescued map[slotID]uint32
+	rescued  map[slotID]uint32
+	noRescue failedSearch
 
 	filled        fillState // the inputs of the last search in which Controller.fill could not assign any empty slot
 	fillCheckedAt time.Time // when the field `filled` was set
