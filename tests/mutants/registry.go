@@ -10,12 +10,12 @@ var registryMutants = []mutant{
 		name: "a part is restored with other content", file: "metadata/internal/catalog/maintenance/restorepart.go",
 		old:   " || old.BackupRef(x.Upload).ID != x.ID",
 		new:   "",
-		tests: "TestInvalidRestoreOfAPartIsRefused",
+		tests: "TestInvalidRestoreOfAPartIsRefused", in: catalog,
 	}, {
 		name: "a part is restored into slots that have moved", file: "metadata/internal/catalog/maintenance/restorepart.go",
 		old:   "!m.ForgetMoved(&p.Layout)",
 		new:   "false",
-		tests: "TestInvalidRestoreOfAPartIsRefused",
+		tests: "TestInvalidRestoreOfAPartIsRefused", in: catalog,
 	}, {
 		name: "the version rises without minimum versions", file: "metadata/clusterversion.go",
 		old:   "		err = r.askMinimumVersion(ctx, members.Members, v)\n",
