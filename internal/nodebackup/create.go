@@ -203,6 +203,10 @@ func (b *creation) follow() (last *Manifest, _ error) {
 	if last != nil && !last.sameOrigin(b.manifest) {
 		return nil, fmt.Errorf("%s has the backups of another cluster (node %s, cluster %s); use a new directory", b.path, last.NodeName, last.identity.Cluster)
 	}
+	if last != nil && last.succeeds(b.manifest) {
+		return nil, fmt.Errorf("backup %d in %s is of cluster %s, which was restored from this one; stop this cluster, or use a new directory",
+			last.Number, b.path, last.identity.Cluster)
+	}
 	if b.markerLost && b.Keep == 0 {
 		b.warn("%s is damaged, so up to %d backups are kept; set the number again with --keep", b.file(markerName), MaxKeep)
 	}

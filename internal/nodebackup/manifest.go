@@ -112,7 +112,8 @@ func parseIdentity(text []byte) (id datadir.Identity, _ error) {
 		Name         *string             `json:"name"`
 		Cluster      *layout.ClusterID   `json:"cluster"`
 		Predecessors *[]layout.ClusterID `json:"predecessors"`
-	}{&id.Version, &id.Name, &id.Cluster, &id.Predecessors}
+		RestoreHold  *bool               `json:"restore_hold"`
+	}{&id.Version, &id.Name, &id.Cluster, &id.Predecessors, &id.RestoreHold}
 	err := json.Unmarshal(text, &stable)
 	if err == nil && id.Version <= metadata.Known {
 		err = json.Unmarshal(text, &id)

@@ -70,7 +70,7 @@ func (b *creation) prune(ctx context.Context) (inventory, error) {
 	if slices.Contains(all.damaged, b.manifest.Number) {
 		return all, fmt.Errorf("the new backup cannot be read again: %w", ErrDamaged)
 	}
-	old := all.beyond(b.marker.Keep)
+	old := b.exceptNeededByRestore(all.beyond(b.marker.Keep), all)
 	if err := b.remove(old); err != nil {
 		return all, err
 	}

@@ -21,6 +21,8 @@ type BackupStart struct {
 	// and renew its hold, also after a restart.
 	Cluster bool             `json:"cluster"`
 	Version metadata.Version `json:"cluster_version"`
+	// AwaitsData says that some parts are only in the backup that the cluster was restored from.
+	AwaitsData bool `json:"awaits_data,omitempty"`
 
 	Others   []BackupPeer `json:"others,omitempty"`   // the other members that described themselves
 	Offline  []NodeRef    `json:"offline,omitempty"`  // the remaining ones

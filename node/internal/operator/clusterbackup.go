@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -33,8 +34,27 @@ func (o *Operator) ReportBackupEndpoint() admin.Binding {
 	return admin.ReportBackup.Handle(o.reportBackup)
 }
 
+var errRestoreUnfinished = fmt.Errorf(`%w: the restore is not finished, so a backup would lack data; run "partctl backup repair" first. `+
+	`If no backup has the remaining objects, run "partctl registry release"`, admin.ErrRefused)
+
+// awaitsData reports whether a restore has left parts without data. It refuses until the operator has accepted that.
+func (o *Operator) awaitsData(ctx context.Context, t metadata.Topology) (bool, error) {
+	if !layout.RestoredElsewhere(t.Groups) {
+		return false, nil
+	}
+	awaiting, err := o.open.Registry.AwaitingData(ctx)
+	if layout.AwaitsGroups(t.Groups) || awaiting.Parts > 0 && o.cfg.Dir.Identity().RestoreHold {
+		return true, errRestoreUnfinished
+	}
+	return awaiting.Parts > 0, err
+}
+
 func (o *Operator) startBackup(ctx context.Context, _ admin.None) (b admin.BackupStart, err error) {
-	if _, err := o.open.Registry.Topology(ctx); err != nil { // a node that has just started may not know all members yet
+	topology, err := o.open.Registry.Topology(ctx) // a node that has just started may not know all members yet
+	if err != nil {
+		return b, err
+	}
+	if b.AwaitsData, err = o.awaitsData(ctx, topology); err != nil {
 		return b, err
 	}
 	b.Version = o.open.Registry.Version()
