@@ -109,6 +109,10 @@ func printHardware(w io.Writer, s admin.Status) {
 	printField(w, "", offlineLines(s.Offline)...)
 	printField(w, "drives", fmt.Sprintf("%d up, %d down, %d fenced; %s of %s free", s.Stores.Up, s.Stores.Down,
 		s.Stores.Fenced, size(s.Stores.FreeBytes), size(s.Stores.CapacityBytes)))
+	if s.AwaitingData != nil && s.Groups.Total == 0 {
+		printField(w, "scheme", `none until "partctl backup repair" chooses one`)
+		return
+	}
 	printField(w, "scheme", s.Scheme.String())
 	printField(w, "groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable))

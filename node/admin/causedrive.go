@@ -127,7 +127,7 @@ func (s causeSearch) describeDrive(d nodeDrive) Cause {
 		return c
 	case d.Duty == "dead" && d.needed() && s.unreadable():
 		undo := Remedy{Text: "if you still have it, mount it again, and run partctl drive in " + d.argument()}
-		return Cause{Summary: "is marked dead, but may have the only copy of some data", Steps: []Remedy{undo, keepDrives}}
+		return Cause{Summary: "is marked dead, but may have the only copy of some data", Steps: append([]Remedy{undo}, s.whileUnreadable()...)}
 	case d.givenUp() && (d.Duty == "dead" || d.State != StoreDown || !s.unreadable()):
 		return s.stuckDrive(d)
 	case d.Hung:
@@ -212,7 +212,7 @@ func (s causeSearch) absentDrive(d nodeDrive) Cause {
 	}
 	switch {
 	case s.unreadable() && d.needed():
-		c.Steps = append(c.Steps, keepDrives)
+		c.Steps = append(c.Steps, s.whileUnreadable()...)
 		c.IfLost = []Remedy{acceptLoss}
 	case s.Leader == nil: // no command would be accepted
 	case d.superseded():
@@ -241,7 +241,7 @@ func (s causeSearch) absentDrive(d nodeDrive) Cause {
 // replace says how to replace a drive, unless that could lose data. `why` begins the sentence.
 func (s causeSearch) replace(why string, d nodeDrive) []Remedy {
 	if d.State == StoreDown && d.needed() && s.unreadable() {
-		return []Remedy{keepDrives}
+		return s.whileUnreadable()
 	}
 	dir := s.replacementPath(d)
 	steps := []Remedy{{

@@ -91,6 +91,10 @@ func (s causeSearch) describeOffline(c *Cause, n Node) {
 	case n.markedDead() && !s.unreadable() && s.Leader != nil:
 		c.Summary += ", and its drives are marked dead"
 		c.Findings = nil // they are the rebuild's
+	case n.markedDead() && s.Leader != nil && n.Contact != ContactRunning:
+		c.Summary += ", and its drives are marked dead"
+		start.Text = "unless you have removed it from the cluster, " + start.Text
+		c.Steps = []Remedy{start}
 	case n.Contact == ContactRunning:
 		c.Summary = n.Name + " is running, but is cut off from the cluster's gossip"
 		c.Steps = []Remedy{checkNetwork("", n.Name)}
@@ -130,7 +134,7 @@ func (s causeSearch) adviseOnLoss(c *Cause, n Node) {
 	case s.Leader == nil:
 		c.IfLost = []Remedy{{Text: "if a majority of the voters is lost permanently, follow docs/guides/recover-quorum.md"}}
 	case s.unreadable() && n.Needed() > 0:
-		c.Steps = append(c.Steps, keepDrives)
+		c.Steps = append(c.Steps, s.whileUnreadable()...)
 		c.IfLost = append(c.IfLost, acceptLoss)
 	case slices.ContainsFunc(n.Stores, func(d Store) bool { return s.evidence.Stuck[d.ID] }):
 		c.Summary += noTarget

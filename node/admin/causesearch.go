@@ -141,5 +141,15 @@ func (s causeSearch) addDrive(why, node, dir string) Remedy {
 // keepDrives takes the place of all advice that would give up an offline drive, while some data cannot be read.
 var keepDrives = Remedy{Text: "do not erase or replace any offline drive: some data cannot be read until enough of them are back"}
 
-var acceptLoss = Remedy{Text: `if nothing can be brought back, "Replace a drive" in docs/guides/drives.md shows how to give up that data. ` +
-	`"partctl backup repair DIR" then restores what a backup has`}
+var acceptLoss = Remedy{Text: `if nothing can be brought back, "Replace a drive" in docs/guides/drives.md shows how to give up that data`}
+
+// whileUnreadable returns keepDrives, and the repair from the last backup if there is one.
+func (s causeSearch) whileUnreadable() []Remedy {
+	if s.LastBackup == nil || s.LastBackup.Number == 0 {
+		return []Remedy{keepDrives}
+	}
+	return []Remedy{keepDrives, {
+		Text:     "if they do not come back, restore the unreadable data from the last backup, which rolls nothing back",
+		Commands: commands("partctl", "backup", "repair", s.LastBackup.Dir),
+	}}
+}

@@ -167,8 +167,8 @@ var findings = []finding{
 		code: ReasonRestoreUnfinished, health: HealthUnavailable, severity: SeverityWarning,
 		means: "the cluster's metadata was restored from a backup, but the data of some objects is not back yet",
 		risk:  "downloads of these objects get 503, and the backup has their only copy",
-		do:    "when all nodes have joined, [copy the data](../guides/back-up-and-restore.md#restore) with `partctl backup repair DIR`, or wait if that is running. It lists any objects that the backup lacks: run it with another backup directory, or delete them",
-		found: (*Status).unfinishedRestore,
+		do:    "when all nodes have joined, [copy the data](../guides/back-up-and-restore.md#restore) with `partctl backup repair DIR`, or wait if that is running. It lists any objects that the backup lacks: run it with another backup directory, delete them, or go on without them with `partctl registry release`",
+		found: func(s *Status) string { return when(s.inRestore(), s.unfinishedRestore()) },
 	},
 	{
 		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, alertAfter: 15 * time.Minute,
@@ -308,6 +308,13 @@ var findings = []finding{
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.PartsLost.nodes() },
 		cure:  func(*Status) [][]string { return commands("partctl", "object", "lost") },
+	},
+	{
+		code: ReasonRestoreUnfinished, health: HealthDegraded, severity: SeverityWarning,
+		means: "the restore hold was released, although the data of some objects is not back",
+		risk:  "downloads of these objects get 503, and new backups are incomplete",
+		do:    "run `partctl backup repair DIR`, which lists the objects that the backup lacks. Run it with another backup directory, or delete those versions. A locked version stays until its retention ends",
+		found: func(s *Status) string { return when(!s.inRestore(), s.unfinishedRestore()) },
 	},
 	{
 		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, alertAfter: 5 * time.Minute,

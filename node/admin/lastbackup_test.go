@@ -25,6 +25,7 @@ func TestTheAgeOfTheLastBackup(t *testing.T) {
 func TestAnUnfinishedRestoreIsNeitherFormingNorReadable(t *testing.T) {
 	for _, groups := range []int{0, 8} {
 		s := Status{Leader: &NodeRef{}, Survives: "node", Groups: GroupCounts{Total: groups, Whole: groups}, AwaitingData: &AwaitingData{Parts: 2}}
+		s.Upkeep.RestoreHolds = Lapses{{}}
 		s.Assess()
 		if s.Health != HealthUnavailable || s.Reasons[0].Code != ReasonRestoreUnfinished || s.has(ReasonNoGroups) {
 			t.Errorf("%d groups: health %s with %v", groups, s.Health, s.Reasons)

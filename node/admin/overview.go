@@ -149,7 +149,7 @@ func (s *Status) summary() string {
 
 func (s *Status) consequence() string {
 	switch {
-	case s.Leader != nil && s.AwaitingData != nil:
+	case s.Leader != nil && s.inRestore():
 		return "some data is still only in the backup"
 	case s.Leader != nil && s.Groups.Total == 0:
 		return "the cluster is still forming"
@@ -159,6 +159,8 @@ func (s *Status) consequence() string {
 		return s.Reasons[0].Risk
 	case len(s.Upkeep.PartsLost) > 0:
 		return "some objects are lost"
+	case s.AwaitingData != nil:
+		return "some objects were not restored"
 	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
 		return "some chunks are missing and could not be healed"
 	case len(s.Upkeep.DrivesIncomplete) > 0:

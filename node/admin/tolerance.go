@@ -153,7 +153,7 @@ func (s *Status) describeTolerance() string {
 	switch {
 	case s.Survives == "":
 		return "unknown."
-	case s.AwaitingData != nil:
+	case s.inRestore():
 		return "none. Some data is still only in the backup."
 	case s.Groups.Total == 0:
 		return "none. The cluster is still forming."
@@ -182,6 +182,9 @@ func (s *Status) describeTolerance() string {
 	}
 	if len(s.Voters) == 2 || len(s.Voters) == 1 && t.Nodes > 0 {
 		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", cmp.Or(when(len(s.Voters) == 2, "a voter"), names(s.Voters))))
+	}
+	if s.AwaitingData != nil {
+		text = append(text, "That excludes the objects that were not restored.")
 	}
 	if len(s.Fenced) > 0 {
 		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", count(len(s.Fenced), "fenced drive")))

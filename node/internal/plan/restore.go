@@ -86,9 +86,12 @@ func (r *Restore) measure(view *layout.View, fleet *layout.Fleet, forecast layou
 	if r.NeededBytes <= r.UsableBytes {
 		return
 	}
-	advice := "add drives or nodes, or choose a scheme with less parity"
-	if offline > 0 {
-		advice = "bring the offline drives back, or add drives or nodes"
+	advice := "add drives or nodes"
+	switch {
+	case offline > 0:
+		advice = "bring the offline drives back, or " + advice
+	case r.Scheme.Parity > 1:
+		advice += ", or choose a scheme with less parity"
 	}
 	r.Problem = fmt.Sprintf("there is not enough free space to store the data as %s; %s", r.Scheme, advice)
 }
