@@ -163,7 +163,7 @@ func (c *Cluster) announce(ctx context.Context, name string) reach {
 	return everyNode // it is the hold of a single node
 }
 
-// exchange sends leases to the other nodes, and adopts theirs.
+// exchange sends leases to the other nodes, and adopts theirs. Without leases, it asks only the voters.
 func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -171,6 +171,9 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 	responded := fanout.Map(servers, func(s metadata.Server) bool {
 		if s.Node == c.cfg.Self {
 			return true
+		}
+		if len(leases) == 0 && !s.Voter { // so that the cost of Confirm does not grow with the cluster
+			return false
 		}
 		theirs, err := c.cfg.Ask(ctx, s.Node, leases)
 		// Counting from before the request keeps nodes from prolonging each other's holds.
