@@ -61,8 +61,10 @@ func (x *trial) loseObjects() (lost []item) {
 func TestRepairBringsBackExactlyTheLostParts(t *testing.T) {
 	t.Parallel()
 	eachSeed(t, func(x *trial, _ uint64) {
-		first, _ := x.backUpUnderFaults()
-		x.change(30)
+		x.backUpUnderFaults()
+		first := x.position()
+		x.partctl(0, nil, "backup", "create", x.dir, "--quick") // it relies on what the disturbed backups have copied
+		x.change(60)
 		lost := x.loseObjects()
 
 		var result repaired

@@ -25,13 +25,14 @@ const adminToken = "PARTSTORE_ADMIN_TOKEN=the-token-of-the-backup-tests"
 type site struct {
 	*testprocess.Cluster
 	sealingKey string
+	program    string // partctl
 }
 
 func startSite(t testing.TB, shape shape, settings ...string) *site {
 	t.Helper()
 	key := make([]byte, 32)
 	rand.Read(key)
-	s := &site{sealingKey: base64.StdEncoding.EncodeToString(key)}
+	s := &site{sealingKey: base64.StdEncoding.EncodeToString(key), program: testbin.Path(t, "partctl")}
 	env := slices.Concat(settings, []string{adminToken, "PARTSTORE_IGNORE_SHARED_HARDWARE=true", "PARTSTORE_SEALING_KEYS=" + s.sealingKey})
 	s.Cluster = testprocess.Start(t, testprocess.Config{Nodes: shape.nodes, Drives: shape.drives, Env: env})
 	s.AwaitStatus(1, "the voters are chosen", func(status admin.Status) bool { return len(status.Voters) >= min(shape.nodes, 3) })
@@ -62,7 +63,7 @@ func (s *site) restoreMetadata(backup string, to shape) *site {
 		}
 	}
 	s.partctl(0, nil, "backup", "restore", backup, "--data-dir", cfg.DataDir(1))
-	restored := &site{Cluster: testprocess.Start(s.T, cfg), sealingKey: s.sealingKey}
+	restored := &site{Cluster: testprocess.Start(s.T, cfg), sealingKey: s.sealingKey, program: s.program}
 	restored.AccessKeyID, restored.SecretAccessKey = s.AccessKeyID, s.SecretAccessKey
 	for i := 2; i <= to.nodes; i++ {
 		restored.Must(restored.Start(i))
@@ -74,7 +75,7 @@ func (s *site) restoreMetadata(backup string, to shape) *site {
 
 // command returns a partctl that asks node 1.
 func (s *site) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(s.T.Context(), testbin.Path(s.T, "partctl"), args...)
+	cmd := exec.CommandContext(s.T.Context(), s.program, args...)
 	cmd.Env = append(os.Environ(), adminToken, "PARTSTORE_ADMIN="+s.AdminURL(1))
 	return cmd
 }
