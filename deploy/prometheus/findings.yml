@@ -144,7 +144,7 @@ groups:
           severity: critical
         annotations:
           summary: "Some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead."
-          description: "Impact: downloads of these objects fail. Fix: list the lost objects. If you still have a disk that you marked dead, it may restore them: mount it at a free path, and run partctl drive in ID and partctl drive add NODE:PATH. Otherwise upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes."
+          description: "Impact: downloads of these objects fail. Fix: list the lost objects. If you still have a disk that you marked dead, it may restore them: mount it at a free path, and run partctl drive in ID and partctl drive add NODE:PATH. If you have a backup, bring them back with partctl backup repair DIR. Otherwise upload each again, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes."
           runbook: docs/reference/health-codes.md#objects_lost
       - alert: PartstoreRegistryDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="registry_differs",severity="critical"}[2m])) > 0
