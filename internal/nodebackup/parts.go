@@ -127,7 +127,7 @@ func (d *Dir) verifyPart(ctx context.Context, ref backuppart.Ref, read func(byte
 	if err != nil {
 		return err
 	}
-	defer r.Close()
+	defer func() { _ = r.Close() }() // the data was verified as it was read
 	buf := blockBuffers.Get().(*[layout.BlockSize]byte)
 	defer blockBuffers.Put(buf)
 	hash := sha256.New()

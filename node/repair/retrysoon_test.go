@@ -2,12 +2,13 @@ package repair
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/partstore/partstore/internal/testbubble"
 )
 
 func TestRetrySoonEndsTheBackOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
 		const passTook = 3 * time.Second
 		h := &Healer{requests: passRequests{retry: make(chan struct{}, 1)}}
 		h.RetrySoon()

@@ -2,7 +2,6 @@ package verify
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -33,16 +32,16 @@ func WriteBackupWithInventory(w io.Writer, r pebble.Reader, info BackupInfo, uni
 		return err
 	}
 	return writeBackupRows(w, info, func(add rowVisitor) error {
-		if err := writeInventory(add, source, inventoryHead{inventoryFormat, unit, summary}); err != nil {
+		if err := writeInventory(add, source, backupinventory.Head{Format: inventoryFormat, Unit: unit, Summary: summary}); err != nil {
 			return err
 		}
 		return source(nil, add)
 	})
 }
 
-func writeInventory(add rowVisitor, source rowSource, head inventoryHead) error {
+func writeInventory(add rowVisitor, source rowSource, head backupinventory.Head) error {
 	w := &inventoryWriter{add: add}
-	text, err := json.Marshal(head)
+	text, err := head.Encode()
 	if err != nil {
 		return err
 	}
@@ -163,7 +162,7 @@ func SummarizeBackup(r io.Reader) (s backupinventory.Summary, _ error) {
 }
 
 func readSummary(r io.Reader) (backupinventory.Summary, error) {
-	var head inventoryHead
+	var head backupinventory.Head
 	err := readAllRows(r, func(key, value []byte) (err error) {
 		if bytes.Equal(key, []byte{inventoryPrefix, inventoryHeadRow}) {
 			head, err = decodeInventoryHead(value)

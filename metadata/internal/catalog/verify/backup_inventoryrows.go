@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 
@@ -22,7 +21,7 @@ const (
 	inventoryPrefix = 0 // no row of the registry begins with it
 	inventoryFormat = 1
 
-	inventoryHeadRow    = 'a' // the first row: an inventoryHead in JSON
+	inventoryHeadRow    = 'a' // the first row: an backupinventory.Head in JSON
 	inventoryChunksRow  = 'c'
 	inventoryPartRow    = 'p'
 	inventoryVersionRow = 'v'
@@ -32,14 +31,8 @@ const (
 
 func isInventoryRow(key []byte) bool { return len(key) >= 2 && key[0] == inventoryPrefix }
 
-type inventoryHead struct {
-	Format int                  `json:"format"`
-	Unit   backupinventory.Unit `json:"unit"`
-	backupinventory.Summary
-}
-
-func decodeInventoryHead(value []byte) (head inventoryHead, _ error) {
-	err := json.Unmarshal(value, &head)
+func decodeInventoryHead(value []byte) (head backupinventory.Head, _ error) {
+	err := head.Decode(value)
 	switch {
 	case head.Format > inventoryFormat:
 		return head, fmt.Errorf("%w: the inventory of the backup has format %d, but this release reads only %d; upgrade partctl",
