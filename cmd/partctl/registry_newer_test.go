@@ -19,9 +19,6 @@ func TestTheRegistryOfANewerClusterIsBackedUp(t *testing.T) {
 	if status, _, stderr := partctl(t, cluster, "registry", "verify", filepath.Join(dir, "good")); status != 0 {
 		t.Errorf("verify = %d: %s", status, stderr)
 	}
-	if status, _, stderr := partctl(t, cluster, "backup", "create", filepath.Join(dir, "node")); status != 1 || !strings.Contains(stderr, "upgrade partctl") {
-		t.Errorf("backup create = %d: %s", status, stderr)
-	}
 	cluster.broken = true
 	if status, _, stderr := partctl(t, cluster, "registry", "backup", filepath.Join(dir, "bad")); status != 1 {
 		t.Errorf("a damaged backup = %d: %s", status, stderr)

@@ -154,14 +154,15 @@ func NewHandler(cfg Config) http.Handler {
 		served[readBackupChunks.route] = h.started(http.HandlerFunc(h.backupChunks))
 	}
 	for _, b := range slices.Concat(h.bindService(), h.bindAccess(), h.bindBuckets(), h.bindTransfers(), cfg.Endpoints) {
-		if served[b.route] = h.answer(h.audited(b)); !b.route.early {
-			served[b.route] = h.started(served[b.route])
-		}
+		served[b.route] = h.answer(h.audited(b))
 		if b.upload {
 			served[b.route] = withTimedBody(served[b.route])
 		}
 		if b.route.token {
 			served[b.route] = h.withToken(served[b.route])
+		}
+		if !b.route.early {
+			served[b.route] = h.started(served[b.route])
 		}
 	}
 	mux := http.NewServeMux()

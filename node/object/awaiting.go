@@ -39,7 +39,7 @@ func (o *Reader) checkRestored(offset, length int64) error {
 
 // checkSourceRestored refuses a copy that would share parts that await their data, because the copy could not be read.
 func (s *Service) checkSourceRestored(ctx context.Context, source metadata.Object, byID bool) error {
-	if !layout.RestoredElsewhere(s.cfg.Holders.View().Groups) {
+	if s.cfg.Holders == nil || !layout.RestoredElsewhere(s.cfg.Holders.View().Groups) { // a shared copy needs no drives
 		return nil
 	}
 	opened, err := s.openSource(ctx, source, byID)

@@ -21,7 +21,7 @@ const (
 	inventoryPrefix = 0 // no row of the registry begins with it
 	inventoryFormat = 1
 
-	inventoryHeadRow    = 'a' // the first row: an backupinventory.Head in JSON
+	inventoryHeadRow    = 'a' // the first row: a backupinventory.Head in JSON
 	inventoryChunksRow  = 'c'
 	inventoryPartRow    = 'p'
 	inventoryVersionRow = 'v'
