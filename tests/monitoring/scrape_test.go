@@ -6,16 +6,21 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/testcert"
 	"github.com/partstore/partstore/internal/testcluster"
 	"github.com/partstore/partstore/internal/testprometheus"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // A Prometheus that scrapes a cluster has an answer to every query of the boards.
@@ -25,6 +30,7 @@ func TestEveryPanelShowsSomething(t *testing.T) {
 	}
 	t.Parallel()
 	c, work := startWatched(t)
+	backUp(t, c)
 	prometheus := testprometheus.Start(t, testprometheus.Config{
 		Targets: []string{c.Addrs(1).Admin, c.Addrs(2).Admin, c.Addrs(3).Admin}, Interval: time.Second,
 	})
@@ -38,6 +44,15 @@ func TestEveryPanelShowsSomething(t *testing.T) {
 			}
 		}
 	}
+}
+
+func backUp(t *testing.T, c *testcluster.Cluster) {
+	token, err := os.ReadFile(filepath.Join(c.Dir(1), datadir.TokenName))
+	c.Must(err)
+	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, strings.TrimSpace(string(token)))
+	c.Must(err)
+	_, err = nodebackup.Create(t.Context(), client, t.TempDir(), nodebackup.CreateOptions{Progress: func(nodebackup.Status) {}})
+	c.Must(err, "back up the cluster")
 }
 
 // startWatched starts a cluster whose nodes have all that a metric can be about. Work has
