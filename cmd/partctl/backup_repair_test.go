@@ -369,7 +369,7 @@ func TestBackupRepairContinues(t *testing.T) {
 	}
 
 	kill := func() { s.cluster.Must(s.cluster.Kill(1)) }
-	r, err := nodebackup.Repair(t.Context(), client, s.dir, nodebackup.RepairOptions{Progress: whenStoring(kill), RetryFor: 1})
+	r, err := nodebackup.Repair(t.Context(), client, s.dir, nodebackup.RepairOptions{Progress: whenStoring(kill), RetryFor: 2 * time.Second})
 	if !errors.Is(err, admin.ErrUnavailable) || r.Complete {
 		t.Fatalf("without the node: %+v, %v", r, err)
 	}

@@ -80,7 +80,7 @@ func Repair(ctx context.Context, c *admin.Client, path string, o RepairOptions) 
 	defer func() { err = errors.Join(err, source.engine.Close()) }()
 
 	r := &repairRun{RepairOptions: o, client: c, source: source, result: Repaired{DryRun: o.DryRun}}
-	err = r.run(ctx)
+	err = r.runWatched(ctx)
 	r.result.Warnings = source.warnings
 	return r.result, err
 }
