@@ -78,11 +78,11 @@ func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
 	writeBackupSummary(w, b.Summary)
 	fmt.Fprintf(w, "Copied %s.\n", size(b.Copied))
 	if b.Repaired > 0 {
-		unit := "chunks"
+		unit := "chunk"
 		if b.OfCluster() {
-			unit = "parts"
+			unit = "part"
 		}
-		fmt.Fprintf(w, "Warning: %d %s were damaged in the backup directory, and were copied again. Check its drive.\n", b.Repaired, unit)
+		fmt.Fprintf(w, "Warning: this run replaced %s in the backup directory. Check its drive.\n", countOf(b.Repaired, "damaged "+unit))
 	}
 	for _, n := range b.Deleted {
 		fmt.Fprintf(w, "Deleted the old backup %d.\n", n)
@@ -130,16 +130,20 @@ func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
 	if d.MissingChunks+d.LostParts == 0 {
 		return
 	}
-	missing := fmt.Sprintf("%d chunks", d.MissingChunks)
-	if d.MissingChunks == 0 {
-		missing = "some parts"
+	missing := fmt.Sprintf("%d chunks are", d.MissingChunks)
+	switch d.MissingChunks {
+	case 0:
+		missing = "some parts are"
+	case 1:
+		missing = "1 chunk is"
 	}
-	fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Warning: %s are missing or damaged. %s", missing, advice)))
+	fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Warning: %s missing or damaged. %s", missing, advice)))
 	if d.LostParts == 0 {
 		fmt.Fprintln(w, "No data is lost, because a restore rebuilds them from the other chunks.")
 		return
 	}
-	fmt.Fprintf(w, "%d parts are unreadable. They belong to incomplete uploads, or to these %d versions:\n", d.LostParts, d.LostVersions)
+	fmt.Fprintf(w, "%s cannot be read. Apart from any incomplete uploads, this affects %s:\n",
+		countOf(d.LostParts, "part"), countOf(d.LostVersions, "version"))
 	for _, v := range d.Lost {
 		fmt.Fprintf(w, "  %s  %s\n", terminal.Word(v.Bucket+"/"+v.Key), terminal.Word(v.Version))
 	}
@@ -201,7 +205,7 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "DAMAGED"))
 				continue
 			}
-			state := "complete"
+			state := "complete when made"
 			if b.Damaged {
 				state = "DAMAGED"
 			} else if !b.Complete() {
@@ -214,6 +218,9 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 			t.AppendRow(row(b.Number, timestamp(b.Created), of, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
 		}
 		t.Render()
+		if len(backups) > 0 {
+			fmt.Fprintln(w, `Only the metadata was checked. To find object data that was damaged after a backup, run "partctl backup verify".`)
+		}
 		slices.Sort(copies)
 		writeDamagedCopies(w, slices.Compact(copies))
 	}))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strconv"
 
 	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/systemd"
@@ -22,6 +23,7 @@ type restoredFirstNode struct {
 	restoredNode
 	AwaitedBytes int64    `json:"awaited_bytes"` // that the repair stores, without parity
 	Repair       []string `json:"repair_command"`
+	verify       []string
 }
 
 // restoreFirstNode restores the registry and the secrets as a new cluster, and says how to bring back its data.
@@ -47,6 +49,7 @@ func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m
 		return err
 	}
 	result := restoredFirstNode{AwaitedBytes: plan.AwaitedBytes, Repair: repair}
+	result.verify = []string{"partctl", "backup", "verify", r.from, "--backup", strconv.Itoa(m.Number)}
 	result.Restored, result.Pending = done, pendingAfter(plan.Report, false)
 	result.Start = []string{"partd", "serve", "--data-dir", plan.DataDir}
 	if service != nil {
@@ -60,7 +63,7 @@ func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m
 		progress.end()
 	}
 	err = errors.Join(err, r.print(result, func(w io.Writer) { result.write(w, plan) }))
-	return degradedIf(!m.Complete(), err)
+	return degradedIf(!m.Complete() || done.Damage.LostParts > 0, err)
 }
 
 // firstNodeTarget also returns the paths of the package's service, if that runs the node.
@@ -100,7 +103,8 @@ func (r *nodeRestore) checkReplaceable(m *nodebackup.Manifest, dataDir string, r
 		return nil
 	}
 	return fmt.Errorf("%w. The node in %s %s, run this while the cluster is up:\n  %s\n"+
-		"To start over from the backup instead, stop all nodes and add --replace --allow-data-loss",
+		`To start over from the backup instead, check it with "partctl backup verify". `+
+		"Then stop all nodes and add --replace --allow-data-loss, which also accepts a damaged backup",
 		errDeclined, dataDir, advice, terminal.Command(repair))
 }
 
@@ -130,20 +134,34 @@ func (r *restoredFirstNode) write(w io.Writer, plan *nodebackup.Restore) {
 	writeBackupSummary(w, r.Summary)
 	fmt.Fprintf(w, "Restored the metadata and secrets to %s, as the new cluster %s. The files belong to user %s.\n",
 		terminal.Word(r.DataDir), r.Cluster, r.owner())
-	if r.LostParts > 0 {
-		fmt.Fprintf(w, "Warning: the backup lacks %d parts; \"partctl backup verify\" lists their objects.\n", r.LostParts)
-	}
+	r.writeDataCheck(w)
 	writeBackupWarnings(w, r.Warnings)
 	if len(r.Settings.Saved) > 0 || r.Settings.Environment != "" {
 		fmt.Fprintf(w, "This machine's own settings apply. Those of the old nodes are in %s.\n",
 			terminal.Word(filepath.Join(r.DataDir, datadir.RestoredSettingsDir)))
 	}
-	printProblems(w, "The earlier data is here; delete it when you have checked the restore:", r.MovedAside)
+	printProblems(w, "The earlier data is here; keep it until the repair is complete and you have checked the restore:", r.MovedAside)
 	writeLockBuckets(w, plan.Report)
 	fmt.Fprintln(w, revocationWarning)
 	fmt.Fprintln(w, "Stop and disable any old nodes. They would accept the same keys, but as a separate store.")
 	r.writeNextSteps(w)
 	writePending(w, r.Pending)
+}
+
+// writeDataCheck says what is known about the object data, because the operator may be about to erase the old nodes.
+func (r *restoredFirstNode) writeDataCheck(w io.Writer) {
+	switch {
+	case r.DataUnchecked:
+		if r.LostParts > 0 {
+			fmt.Fprintf(w, "Warning: the backup lacks %s.\n", countOf(r.LostParts, "part"))
+		}
+		fmt.Fprintf(w, "The object data in the backup was NOT checked. Before you erase any old node or drive, run:\n  %s\n",
+			terminal.Command(r.verify))
+	case r.Damage.LostParts > 0:
+		writeDamage(w, r.Damage, "Do not erase the old nodes or drives, because they may have the only copy.")
+	default:
+		fmt.Fprintln(w, "The object data in the backup was checked, and all of it can be restored.")
+	}
 }
 
 func (r *restoredFirstNode) writeNextSteps(w io.Writer) {

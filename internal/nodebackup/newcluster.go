@@ -116,13 +116,6 @@ func (r *Restore) swappedDrives() (drives []admin.BackupDrive) {
 
 // buildNewNode writes the first node of a new cluster into the staging directories.
 func (r *Restore) buildNewNode(ctx context.Context) error {
-	if r.replacesObjects() && !r.AllowDataLoss {
-		damage, err := r.from.Verify(ctx, r.manifest, r.progress)
-		if err := cmp.Or(err, r.checkDamage(damage)); err != nil {
-			return err
-		}
-	}
-	r.progress(Status{Stage: "Restoring metadata"})
 	for _, k := range r.newNode.Stores {
 		disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: staged(k.Dir), ID: k.Store, Make: true, Cluster: r.newNode.Cluster})
 		if err != nil {

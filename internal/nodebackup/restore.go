@@ -55,6 +55,8 @@ type Restored struct {
 	MovedAside  []string         `json:"moved_aside,omitempty"`
 	Warnings    []string         `json:"warnings,omitempty"`
 	UpgradeHeld bool             `json:"-"`
+	// DataUnchecked says that the object data in the backup was not read, so Damage is unknown.
+	DataUnchecked bool `json:"data_unchecked,omitempty"`
 }
 
 // PlanRestore checks the registry of a backup and the target, whose paths are absolute. Without
@@ -99,6 +101,7 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 		return done, err
 	}
 	defer unlock()
+	done.DataUnchecked = r.newNode != nil && !r.replacesObjects()
 	if done.Damage, done.Cluster, err = r.build(ctx); err != nil {
 		if !datadir.Swapping(r.DataDir) {
 			err = errors.Join(err, r.removeStaging())
@@ -180,16 +183,18 @@ func (r *Restore) build(ctx context.Context) (damage Damage, cluster layout.Clus
 			return damage, cluster, err
 		}
 	}
-	if r.newNode != nil {
-		return damage, r.newNode.Cluster, r.buildNewNode(ctx)
+	if r.newNode == nil {
+		damage, err = r.copyChunks(ctx)
+	} else if r.replacesObjects() {
+		damage, err = r.from.Verify(ctx, r.manifest, r.progress)
 	}
-	if damage, err = r.copyChunks(ctx); err != nil {
-		return damage, cluster, err
-	}
-	if err := r.checkDamage(damage); err != nil {
+	if err := cmp.Or(err, r.checkDamage(damage)); err != nil {
 		return damage, cluster, err
 	}
 	r.progress(Status{Stage: "Restoring metadata"})
+	if r.newNode != nil {
+		return damage, r.newNode.Cluster, r.buildNewNode(ctx)
+	}
 	cluster, err = r.buildDataDir(ctx)
 	return damage, cluster, err
 }
@@ -197,7 +202,7 @@ func (r *Restore) build(ctx context.Context) (damage Damage, cluster layout.Clus
 // checkDamage refuses to replace a node with a backup that has lost data since it was made.
 func (r *Restore) checkDamage(damage Damage) error {
 	if lost := damage.LostParts - r.manifest.LostParts; lost > 0 && len(r.Occupied) > 0 && !r.AllowDataLoss {
-		return fmt.Errorf(`backup %d is damaged and has lost %d parts; "partctl backup verify" lists their objects. `+
+		return fmt.Errorf(`backup %d is damaged and has lost %d of its parts; "partctl backup verify" lists the objects. `+
 			"To replace the node anyway, add --allow-data-loss", r.manifest.Number, lost)
 	}
 	return nil

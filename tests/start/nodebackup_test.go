@@ -377,7 +377,7 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 	all[1].ctl(1, words("backup", "restore", dir, "--data-dir", all[1].dir, "--replace"), "nothing was restored", "--allow-data-loss")
 	all[1].partd("serve").ready()
 	root.on(all[1]).want("/objects/2", noise(2, size))
-	m.ctl(0, words("backup", "create", dir), "1 chunks were damaged", "Backup 2 is complete and verified")
+	m.ctl(0, words("backup", "create", dir), "replaced 1 damaged chunk in", "Backup 2 is complete and verified")
 	m.ctl(0, words("backup", "verify", dir, "--backup", "1"), "Backup 1 is intact")
 
 	flip(t, filepath.Join(dir, "1.registry"), "objects")
