@@ -21,7 +21,7 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 	if err != nil || b.noneIntact {
 		return err
 	}
-	if b.manifest.identity.RestoreHold || b.source.AwaitsData { // else a full drive would never take the first backup after a restore
+	if b.restoreUnfinished() { // else a full drive would never take the first backup after a restore
 		expendable = b.exceptNeededByRestore(expendable, all)
 	}
 	if b.manifest.download != nil {

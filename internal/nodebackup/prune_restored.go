@@ -23,6 +23,11 @@ func (b *creation) exceptNeededByRestore(numbers []int, all inventory) []int {
 	return slices.DeleteFunc(numbers, func(n int) bool { return needed[n] })
 }
 
+// restoreUnfinished reports whether the cluster has a restore hold, or parts that are only in a backup.
+func (b *creation) restoreUnfinished() bool {
+	return b.manifest.identity.RestoreHold || b.source.AwaitsData
+}
+
 // succeeds reports whether m is of a cluster that was restored from the cluster of other.
 func (m *Manifest) succeeds(other *Manifest) bool {
 	return m.identity.Cluster != other.identity.Cluster && slices.Contains(m.lineage(), other.identity.Cluster)

@@ -171,6 +171,9 @@ func (b *creation) giveUp(ctx context.Context, err error) error {
 	if numbers, _ := b.Numbers(); len(numbers) > 1 && b.marker.Keep > 2 && !b.noneIntact {
 		advice = "free some space, or keep fewer backups with --keep"
 	}
+	if b.restoreUnfinished() {
+		advice = "free some space, or finish the restore and release its hold so that backups from before it can be deleted"
+	}
 	if b.to.SharedWith != "" {
 		err = b.to.errShared()
 	} else {
