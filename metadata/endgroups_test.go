@@ -80,6 +80,9 @@ func TestSetClassReportsEndedGroupsAsAConflict(t *testing.T) {
 	if err := r.AddGroups(ctx, added); err != nil {
 		t.Fatal(err)
 	}
+	if err := r.AddGroupsTo(ctx, first, added); !errors.Is(err, ErrGroupsExist) {
+		t.Errorf("groups that were planned from an outdated topology: %v, want ErrGroupsExist", err)
+	}
 	if ended, err := r.EndGroups(ctx); err != nil || ended != 1 {
 		t.Fatalf("%d groups ended, want 1: %v", ended, err)
 	}

@@ -118,7 +118,7 @@ func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class l
 	}
 	if len(groups) > 0 {
 		k.cfg.Logger.Info("adding placement groups", "groups", len(groups), "scheme", class.Scheme, "stores", len(drives))
-		if err := k.cfg.Registry.AddGroups(ctx, groups); err != nil {
+		if err := k.cfg.Registry.AddGroupsTo(ctx, t, groups); err != nil {
 			return err
 		}
 	}

@@ -56,8 +56,12 @@ func (k *Keeper) createForRestore(ctx context.Context, t metadata.Topology, sche
 		class.Scheme = layout.AutoScheme(drives) // unlike in firstScheme, the operator has said that all nodes are there
 		class.Auto = !class.Scheme.IsTop()
 	}
-	if err := class.Scheme.Validate(); err != nil {
+	if err := class.Scheme.ValidateStored(); err != nil {
 		return plan.Restore{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	}
+	severalNodes := slices.ContainsFunc(drives, func(d layout.Candidate) bool { return d.Node != drives[0].Node })
+	if class.Scheme == layout.SingleCopy && severalNodes {
+		return plan.Restore{}, fmt.Errorf("%w: scheme 1+0 is only for a single node; choose a scheme with parity", admin.ErrRefused)
 	}
 	groups, err := plan.GroupsFor(t, class.Scheme, drives)
 	if err != nil {
@@ -66,9 +70,6 @@ func (k *Keeper) createForRestore(ctx context.Context, t metadata.Topology, sche
 	r, err := k.cfg.Planner.SpaceForRestore(ctx, t, class, groups, k.cfg.Rebalance)
 	if err != nil || dryRun || r.Problem != "" {
 		return r, err
-	}
-	if now, _ := k.cfg.Registry.LocalTopology(); len(now.Groups) != len(t.Groups) { // a concurrent call has added them
-		return r, metadata.ErrGroupsExist
 	}
 	if err := k.activateClass(ctx, t, class, drives); err != nil {
 		return r, err

@@ -139,7 +139,7 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
 	if len(groups) > 0 {
-		if err := p.Registry.AddGroups(ctx, groups); err != nil {
+		if err := p.Registry.AddGroupsTo(ctx, t, groups); err != nil {
 			return plan, err
 		}
 	}

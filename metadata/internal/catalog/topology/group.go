@@ -93,6 +93,12 @@ func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups
 // the group's scheme specifies.
 func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	t, _ := r.source.LocalTopology()
+	return r.AddGroupsTo(ctx, t, groups)
+}
+
+// AddGroupsTo is AddGroups for groups that were planned from t. It returns ErrGroupsExist if groups were added or
+// split since t was read.
+func (r *Catalog) AddGroupsTo(ctx context.Context, t Topology, groups []layout.Group) error {
 	groups = slices.Clone(groups)
 	for i := range groups {
 		groups[i].ID = layout.GroupID(len(t.Groups) + i)
