@@ -116,6 +116,7 @@ func TestEachStageOfARestore(t *testing.T) {
 	s.refuses("needs 6 drives", "backup", "repair", whole, "--scheme", "4+2")
 	s.partctl(anyVerdict, nil, "backup", "repair", whole, "--dry-run")
 	s.AwaitStatus(1, "all nodes vote", func(got admin.Status) bool { return len(got.Voters) == 3 })
+	s.refuses("only for a single node", "backup", "repair", whole, "--scheme", "1+0")
 	third := s.lastDriveOf(3)
 	s.Must(s.Kill(3))
 	s.refuses("of node node3 is offline", "backup", "repair", whole)
@@ -159,6 +160,10 @@ func TestARepairedClusterBecomesHealthy(t *testing.T) {
 			}
 			s.AwaitReady()
 			s.AwaitStatus(1, "the drives are missed", func(got admin.Status) bool { return got.Stores.Missing == 3 && got.Stores.Up == 3 })
+			_, err := admin.BeginBackupRepair.Call(s.T.Context(), s.Admin(1), admin.BackupRepairRequest{Bytes: 1})
+			if advice := fmt.Sprint(err); !strings.Contains(advice, "partctl health") || strings.Contains(advice, "allow-data-loss") {
+				t.Errorf("the advice for drives that have just gone offline: %s", advice)
+			}
 			s.partctl(0, nil, "scheme", "set", "2+1", "--yes")
 			for _, drive := range drives {
 				s.partctl(0, nil, "drive", "remove", drive, "--override", "allow-data-loss", "--yes")

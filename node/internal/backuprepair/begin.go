@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -21,6 +19,9 @@ const (
 	rescueTime = 15 * time.Second
 
 	addSpace = `add drives with "partctl drive add", then run this command again`
+	// regainDrives has no destructive command, because the drives may have been offline for only a moment.
+	regainDrives = `Bring offline nodes and drives back as "partctl health" advises, or ` + addSpace +
+		`. Only if they are lost permanently, follow "Repair lost objects" in docs/guides/back-up-and-restore.md`
 )
 
 // Begin checks that the announced parts can be stored. It creates the placement groups of a restored cluster.
@@ -56,8 +57,7 @@ func (s *Service) Begin(ctx context.Context, q admin.BackupRepairRequest) (p adm
 // checkDrives adapts a plan to the drives that accept writes now. After a loss, the forecast of the space is
 // unreliable. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
 func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, p *admin.BackupRepairPlan) {
-	nodes := s.Nodes(ctx)
-	online := countOnline(nodes)
+	online := countOnline(s.Nodes(ctx))
 	place, err := s.awaitPlacement(ctx, online.drives >= p.Scheme.FewestStores())
 	if err != nil || online.drives != p.Drives {
 		p.Nodes, p.Drives = online.nodes, online.drives
@@ -70,7 +70,7 @@ func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, 
 	case errors.Is(err, layout.ErrDrivesFull):
 		p.Problem = `the drives are full; free deleted data with "partctl gc run --override skip-grace", or ` + addSpace
 	case err != nil:
-		p.Problem = fmt.Sprintf("%v. %s", err, replacementAdvice(nodes))
+		p.Problem = fmt.Sprintf("%v. %s", err, regainDrives)
 	case p.NeededBytes > online.freeBytes+q.RemnantBytes:
 		p.Problem = "there is not enough free space to store the data; " + addSpace
 	default:
@@ -122,26 +122,4 @@ func countOnline(nodes []admin.Node) (online onlineDrives) {
 		}
 	}
 	return online
-}
-
-// replacementAdvice says how to make a group accept writes again.
-func replacementAdvice(nodes []admin.Node) string {
-	var commands strings.Builder
-	for _, node := range nodes {
-		for _, d := range node.Stores {
-			if d.State == admin.StoreUp || d.Duty == "dead" {
-				continue
-			}
-			command := []string{"partctl", "drive", "replace", d.ID.String(), "--override", "allow-data-loss"}
-			if node.Alive && d.Dir != "" {
-				command = append(command, "--with", d.Dir)
-			}
-			commands.WriteString("\n  " + terminal.Command(command))
-		}
-	}
-	advice := "Bring offline nodes and drives back, or " + addSpace
-	if commands.Len() > 0 {
-		advice += ". If drives are lost permanently, mount empty ones in their place, and first run:" + commands.String()
-	}
-	return advice
 }
