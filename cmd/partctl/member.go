@@ -176,6 +176,8 @@ type memberChange struct {
 	wait    time.Duration
 
 	drivesPending bool // a preview has said that drives would be marked dead
+
+	quiet bool // the change is a step of another, which reports the result
 }
 
 // newMemberChange adds the shared flags to a command. Only a verb that ends a
@@ -316,7 +318,7 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 		if err := c.ChangeMembers(ctx, change); err != nil {
 			return err
 		}
-		if l, err = m.await(ctx, c, l); err != nil {
+		if l, err = m.await(ctx, c, l); err != nil || m.quiet {
 			return err
 		}
 	}

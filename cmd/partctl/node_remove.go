@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -36,6 +37,9 @@ node drain" first. If the command is interrupted, run it again.`,
 			return fmt.Errorf("%w: %d slots of node %s are still needed; drain it first with \"partctl node drain\"", admin.ErrMargin, left, args[0])
 		}
 		if err := m.approveRemoval(ctx, node, "They hold no data that is needed."); err != nil {
+			return err
+		}
+		if err := m.releaseVote(ctx, c, node.ID); err != nil {
 			return err
 		}
 		if err := m.markDead(ctx, c, admin.StoreDecision{Duty: "dead", Reason: "decommissioned"}, node.ID); err != nil {
@@ -147,6 +151,28 @@ func (m *memberChange) approveRemoval(ctx context.Context, node admin.Node, effe
 		m.drivesPending = true
 	}
 	return err
+}
+
+// releaseVote demotes a voter whose removal was approved. A demotion has the same checks as a removal, so a refusal
+// comes before any drive is marked dead. The removal itself must be last, because the node may be serving this command.
+func (m *memberChange) releaseVote(ctx context.Context, c *admin.Client, id layout.NodeID) error {
+	if !m.yes {
+		return nil
+	}
+	l, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	votes := slices.ContainsFunc(l.Members, func(member admin.Member) bool {
+		return member.ID == id && member.Role != admin.RoleNonvoter && member.Wish != metadata.WishGone.String()
+	})
+	if outdated := m.version != 0 && m.version != l.Version; !votes && !outdated { // the cluster refuses an outdated version
+		return nil
+	}
+	demotion := *m
+	demotion.verb, demotion.quiet = metadata.MembersDemote, true
+	m.version = 0 // the demotion checks and raises it
+	return demotion.run(ctx, c, id.String(), "")
 }
 
 // markDead applies d to the drives of a node if the removal was approved.

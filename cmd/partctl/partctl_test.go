@@ -66,13 +66,12 @@ func (f *fakeCluster) Members(context.Context) (admin.MemberList, error) {
 	return f.members, f.registry()
 }
 
-// ChangeMembers lets no version but the current one through, and removes with
-// force only.
+// ChangeMembers accepts only the current version, and demotes node3 only with force.
 func (f *fakeCluster) ChangeMembers(_ context.Context, c metadata.MembersChange) error {
 	switch {
 	case c.Version != f.members.Version:
 		return metadata.ErrMembersChanged
-	case c.Verb == metadata.MembersDemote && !c.Force:
+	case c.Verb == metadata.MembersDemote && !c.Force && c.Node == f.members.Members[2].ID:
 		return fmt.Errorf("%w: it would leave 1 of 3 voters", metadata.ErrMembersUnsafe)
 	}
 	f.changes = append(f.changes, c)
@@ -396,7 +395,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"members without a leader", down, "member list", 4, []string{"registry unavailable"}},
 		{"promote a stranger", sound, "member promote node9", 1, []string{`"node9" is not a member`}},
 		{"promote one of two of a name", sound, "member promote twin", 2, []string{"use the ID"}},
-		{"demote too many", sound, "member demote node2", 1, []string{"it would leave 1 of 3 voters"}},
+		{"demote too many", sound, "member demote node3", 1, []string{"it would leave 1 of 3 voters"}},
 		{"decide on an old version", sound, "member promote node2 --version 3", 1, []string{"changed by another request"}},
 		{"force has no place in promote", sound, "member promote node2 --force", 2, []string{"usage"}},
 		{"force has no place in reset", sound, "member reset node2 --force", 2, []string{"usage"}},
@@ -633,8 +632,8 @@ func TestMemberCommandsDecide(t *testing.T) {
 		t.Errorf("reset of a removed node = %d, decided %+v\n%s", status, f.changes, stderr)
 	}
 	f = newFakeCluster()
-	if status, _, stderr := partctl(t, f, "node", "decommission", "node2", "--yes"); status != 0 || len(f.changes) != 1 ||
-		f.changes[0].Verb != metadata.MembersRemove || f.changes[0].Node != f.members.Members[1].ID {
+	if status, _, stderr := partctl(t, f, "node", "decommission", "node2", "--yes"); status != 0 || len(f.changes) != 2 ||
+		f.changes[0].Verb != metadata.MembersDemote || f.changes[1].Verb != metadata.MembersRemove || f.changes[1].Node != f.members.Members[1].ID {
 		t.Errorf("decommission = %d, decided %+v\n%s", status, f.changes, stderr)
 	}
 	f = newFakeCluster()
