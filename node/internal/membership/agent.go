@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/events"
@@ -110,6 +111,7 @@ func (a *Agent) LogForeignClusters(ctx context.Context) error {
 func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest) (formReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, formationTimeout)
 	defer cancel()
+	req.Knows = metadata.Known
 	return calls.JSON[formRequest, formReply](ctx, req, func(ctx context.Context, b []byte) ([]byte, error) {
 		return a.cfg.Calls.Peers.CallAddr(ctx, addr, calls.Form, b)
 	})
@@ -147,6 +149,9 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 		// The sender has no cluster yet, and asks only for the cluster ID. Accept the request only if this cluster
 		// has a quorum. The call to Members tests that, because it is a linearizable read.
 		if _, err := member.registry.Members(ctx); err != nil {
+			return formReply{}, err
+		}
+		if err := checkRelease(req.Knows, member.registry.Version()); err != nil {
 			return formReply{}, err
 		}
 		return a.formation.admitNew(), nil

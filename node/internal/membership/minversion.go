@@ -40,6 +40,15 @@ func (a *Agent) MinVersion() metadata.Version {
 	return max(metadata.Version1, a.cfg.Dir.Identity().Version)
 }
 
+// checkRelease refuses a new node that could never become a member, before it saves the cluster's secrets or ID.
+// A node that does not say what it knows supports at most version 9.
+func checkRelease(knows, cluster metadata.Version) error {
+	if max(knows, metadata.Version9) < cluster {
+		return fmt.Errorf("the joining node runs a release that is too old for cluster version %d; upgrade it, and join again", cluster)
+	}
+	return nil
+}
+
 // SetUpgradeHold sets or clears the upgrade hold on node, which may be the local node.
 func (a *Agent) SetUpgradeHold(ctx context.Context, node layout.NodeID, hold bool) error {
 	return a.sendMinVersion(ctx, node, formRequest{Kind: formHold, Hold: hold})

@@ -52,6 +52,8 @@ type formRequest struct {
 
 	// Run identifies the process that asks to join; see processReply. Releases before 0.6 omit it.
 	Run layout.RequestID `json:"run,omitzero"`
+	// Knows is the highest cluster version that the sender supports. Releases before 0.6 omit it.
+	Knows metadata.Version `json:"knows,omitempty"`
 }
 
 type formKind string

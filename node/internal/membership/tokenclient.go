@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/peer"
@@ -39,7 +40,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	defer cancel()
 	var lastRefusal error // the most recent error with which the member asked this machine to try again later, or nil
 	for elsewhere := false; ; {
-		details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+		details, err := presentToken(ctx, i, addr, tokenRequest{Elsewhere: elsewhere})
 		remote := (*peer.RemoteError)(nil)
 		switch {
 		case err == nil:
@@ -74,11 +75,18 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+	details, err := presentToken(ctx, i, addr, tokenRequest{})
 	if err != nil {
 		return layout.ClusterID{}, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 	}
 	return details.Cluster, nil
+}
+
+func presentToken(ctx context.Context, i peer.Invitation, addr string, req tokenRequest) (joinDetails, error) {
+	req.Knows = metadata.Known
+	return calls.JSON[tokenRequest, joinDetails](ctx, req, func(ctx context.Context, b []byte) ([]byte, error) {
+		return i.Accept(ctx, addr, b)
+	})
 }
 
 // acceptTimeout is the timeout for a call to Accept or InvitingCluster, including retries.

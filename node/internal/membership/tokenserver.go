@@ -63,6 +63,8 @@ type tokenRequest struct {
 	// Elsewhere is true if the joining machine has reached this node, but has found that the address which this
 	// node advertises to other nodes does not work. See adoptContactedAddress.
 	Elsewhere bool `json:"elsewhere,omitempty"`
+	// Knows is as in formRequest.
+	Knows metadata.Version `json:"knows,omitempty"`
 }
 
 // joinDetails is the response to a tokenRequest.
@@ -79,6 +81,7 @@ type joinDetails struct {
 const (
 	refusalExpired = "ended" // the token has expired
 	refusalWait    = "wait"  // the caller should try again
+	refusalTooOld  = "old"   // the caller must be upgraded
 )
 
 // HandleInvited serves a machine that has presented a valid join token, which expires at the time `until`. b is a
@@ -94,6 +97,9 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	member := a.member.Load()
 	if member == nil {
 		return nil, &peer.RemoteError{Code: refusalWait, Text: a.WhyStarting().Error()}
+	}
+	if err := checkRelease(req.Knows, member.registry.Version()); err != nil {
+		return nil, &peer.RemoteError{Code: refusalTooOld, Text: err.Error()}
 	}
 	err := member.registry.Require(metadata.Version3)
 	if err == nil {

@@ -1,0 +1,31 @@
+package released
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/metadata"
+)
+
+func TestRelease05IsToldThatItCannotJoin(t *testing.T) {
+	t.Parallel()
+	old := programsOf(t, releases(t)[metadata.Version9-1])
+	env := []string{"PARTSTORE_PEER_TLS=on", "PARTSTORE_ADMIN_TOKEN=the-token-of-the-join-test"}
+	c := start(t, testprocess.Config{Partd: today.partd, Dir: t.TempDir(), Nodes: 1, Env: env})
+	c.rises(today.knows)
+	invitation, err := c.Admin(1).Invite(t.Context(), time.Hour)
+	c.Must(err)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	dir := t.TempDir()
+	out, err := exec.CommandContext(ctx, old.partd, "join", invitation.Address, "--token", invitation.Token, "--data-dir", dir).CombinedOutput()
+	if saved, _ := os.ReadDir(dir); err == nil || len(saved) > 0 || !strings.Contains(string(out), "too old for cluster version") {
+		t.Errorf("join: %v, and it saved %v\n%s", err, saved, out)
+	}
+}
