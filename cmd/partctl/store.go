@@ -109,7 +109,7 @@ func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Comman
 var driveChanges = map[string]struct{ will, did string }{
 	"draining": {"This moves all data off %s.", `Started to drain %s. "partctl drive list" shows the progress.`},
 	"out":      {"This marks %s out, and rebuilds its data on other drives.", `Marked %s out. To undo this, run "partctl drive in".`},
-	"dead": {"This marks %s dead, and rebuilds its data on other drives if it can. This cannot be undone.",
+	"dead": {"This marks %s dead, and rebuilds its data on other drives if it can. The drive never returns automatically.",
 		`Marked %s dead. "partctl wait --for clean" waits for any rebuild.`},
 }
 

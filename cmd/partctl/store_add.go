@@ -96,7 +96,7 @@ func describeAdded(d admin.AddedDrive) string {
 
 // newStoreReplace marks a drive dead, or with --with, puts a new one in its place.
 func newStoreReplace(e *env) *cobra.Command {
-	cmd := newDriveStateCommand(e, "replace", "dead", "Replace a drive with a new one, or mark it dead permanently",
+	cmd := newDriveStateCommand(e, "replace", "dead", "Replace a drive with a new one, or mark it dead",
 		`With --with, add PATH as a new drive of the same node, and retire DRIVE. If DRIVE
 can still be read, it stays in use until its data has moved, and is then marked
 dead and closed. Otherwise it is marked dead at once, and its data is rebuilt.
@@ -104,7 +104,9 @@ PATH may be the old drive's mount point, once the new drive is mounted there.
 If the command is interrupted, run it again.
 
 Without --with, only mark the drive dead. Its chunks are rebuilt on other drives,
-and its node closes it, so that you can unmount it. This cannot be undone.`+safetyCheckHelp)
+and its node closes it, so that you can unmount it. A dead drive never returns
+automatically. If you still have it, run "partctl drive in", and then "partctl
+drive add" if it stays down.`+safetyCheckHelp)
 	cmd.Example = "  partctl drive replace node3:/mnt/drive2 --with /mnt/drive3\n" + cmd.Example
 	var q admin.DriveReplacement
 	flags, markDead := cmd.Flags(), cmd.RunE

@@ -17,7 +17,7 @@ type LastResort struct {
 
 // destructive are the commands that a finding may suggest only as a last resort, with their effects.
 var destructive = []struct{ command, effect string }{
-	{"partctl drive replace", "Marking a drive dead cannot be undone, and loses any data that has no other copy."},
+	{"partctl drive replace", "A dead drive never returns automatically, and any data that has no other copy is lost with it."},
 	{"partctl gc run --override", "Skipping the grace period fails running downloads of deleted objects."},
 	{"partctl scheme set 1+0", "Scheme 1+0 keeps one copy of each object, so a drive failure then loses data."},
 	{"partctl node decommission", "Decommissioning a node cannot be undone."},

@@ -80,6 +80,24 @@ func (s *scene) stopped(in Installation) {
 	s.Groups.WithoutMargin = 6
 }
 
+func (s *scene) backedUpAndUnreadable() {
+	s.missing()
+	s.Groups.Unreadable = 1
+	s.LastBackup = &LastBackup{Number: 1, Dir: "/backup"}
+}
+
+func (s *scene) deadNode() {
+	s.backedUpAndUnreadable()
+	s.stopped(Installation{})
+	s.drive.Duty = "dead"
+}
+
+func (s *scene) replacedAfterBackup() {
+	s.missing()
+	s.Groups.WithoutMargin, s.drive.Slots = 0, 0
+	s.node.RestoreHold = true
+}
+
 func TestAdviceFitsTheState(t *testing.T) {
 	unit := Installation{Unit: "partstore"}
 	for name, tc := range map[string]struct {
@@ -89,6 +107,11 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"missing":    {(*scene).missing, "n3: /mnt/d is missing", "mount it again", "start"},
 		"empty":      {func(s *scene) { s.missing(); s.drive.DirEmpty = true }, "n3: /mnt/d is empty", "replace n3:/mnt/d --with /mnt/d", "start"},
 		"needed":     {func(s *scene) { s.missing(); s.drive.DirEmpty = true; s.Groups.Unreadable = 1 }, "n3: /mnt/d is empty", "not erase", "drive replace"},
+		"backed up":  {(*scene).backedUpAndUnreadable, "n3: /mnt/d is missing", "backup repair /backup", "drive replace"},
+		"no backup":  {func(s *scene) { s.missing(); s.Groups.Unreadable = 1 }, "n3: /mnt/d is missing", "not erase", "backup repair"},
+		"dead node":  {(*scene).deadNode, "n3 is down, and its drives are marked dead", "you have removed it", "drive replace"},
+		"its backup": {(*scene).deadNode, "n3 is down", "backup repair /backup", "decommission"},
+		"restored":   {(*scene).replacedAfterBackup, "n3: /mnt/d is missing", "drive replace n3:/mnt/d", "--with"},
 		"replaced":   {(*scene).replaced, "Rebuilding n3:/mnt/d: ", "Nothing to do", "mount"},
 		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},

@@ -217,12 +217,17 @@ func (s causeSearch) absentDrive(d nodeDrive) Cause {
 	case s.Leader == nil: // no command would be accepted
 	case d.superseded():
 		c.Summary = "was lost, and another drive has taken its place"
-		c.Steps = []Remedy{{Text: "mark the old drive dead, which cannot be undone", Commands: commands("partctl", "drive", "replace", d.argument())}}
+		c.Steps = []Remedy{{Text: "mark the old drive dead", Commands: commands("partctl", "drive", "replace", d.argument())}}
 	case d.inDataDir() && missing:
 		c.Summary = "is missing from the data directory"
 		c.Steps = []Remedy{s.in.recreateDataDrive(d.node.Name, d.node.DataDir), replaceDataDisk}
 	case d.inDataDir():
 		c.Steps = append(c.Steps, replaceDataDisk)
+	case d.node.RestoreHold && missing && !d.needed() && !d.DirEmpty:
+		c.Steps = append(c.Steps, Remedy{
+			Text:     "if it is lost, or was replaced after the backup, check that your objects are readable, and then mark it dead",
+			Commands: commands("partctl", "drive", "replace", d.argument()),
+		})
 	case d.DirEmpty && filepath.IsAbs(d.Dir):
 		c.Steps = []Remedy{{
 			Text:     "unless you can bring the old drive back, rebuild onto the empty one; this marks the old one dead",

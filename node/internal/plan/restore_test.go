@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -40,10 +41,23 @@ func TestSpaceForARestore(t *testing.T) {
 		}
 		groups := withScheme([]layout.Group{{Purpose: layout.Purpose{Scheme: coded, Ended: true, AwaitsData: true}}}, added, tc.scheme)
 		fleet.Bytes = layout.NewSlotBytes(groups)
+		awaiting := []layout.Tally{{Parts: tc.parts, Bytes: tc.parts * tc.size}}
 		r := Restore{Scheme: tc.scheme}
-		r.measure(&layout.View{}, fleet, fleet.Forecast(groups, true), []layout.Tally{{Parts: tc.parts, Bytes: tc.parts * tc.size}})
+		r.measure(&layout.View{}, fleet, fleet.Forecast(groups, true), awaiting)
 		if fits := r.Problem == ""; fits != tc.fits {
 			t.Errorf("%s: %+v, want it to fit: %t", tc.name, r, tc.fits)
+		}
+		if tc.fits {
+			continue
+		}
+		if strings.Contains(r.Problem, "less parity") != (tc.scheme == coded) || strings.Contains(r.Problem, "offline") {
+			t.Errorf("%s: wrong advice: %s", tc.name, r.Problem)
+		}
+		fleet.Offline = map[layout.StoreID]bool{{1}: true}
+		r = Restore{Scheme: tc.scheme}
+		r.measure(&layout.View{}, fleet, fleet.Forecast(groups, true), awaiting)
+		if !strings.HasSuffix(r.Problem, "bring the offline drives back, or add drives or nodes") {
+			t.Errorf("%s: wrong advice with an offline drive: %s", tc.name, r.Problem)
 		}
 	}
 }
