@@ -228,7 +228,7 @@ func TestADigestCutsItsBatch(t *testing.T) {
 	}
 }
 
-func logOf(t *testing.T, index uint64, commands ...txn.Command) *raft.Log {
+func logOf(t testing.TB, index uint64, commands ...txn.Command) *raft.Log {
 	t.Helper()
 	var p txn.CommandBatch
 	for _, cmd := range commands {

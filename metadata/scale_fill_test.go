@@ -79,14 +79,14 @@ func fillPut(i int, at layout.RegistryTime, groups []layout.Group) PutObject {
 
 // filler applies commands to a state machine directly, without Raft.
 type filler struct {
-	t       *testing.T
+	t       testing.TB
 	db      *pebble.DB
 	machine *catalog.Machine
 	objects int
 }
 
 // openFiller opens or creates the rows in dir. Its memtables and cache are larger than a node's.
-func openFiller(t *testing.T, dir string) *filler {
+func openFiller(t testing.TB, dir string) *filler {
 	t.Helper()
 	opts := snapshot.Options(vfs.Default)
 	if *fillObjects > 100_000 {
