@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -33,11 +34,16 @@ type Coder struct {
 	Err      error // the first error
 }
 
+// encoders keeps buffers for Encode, which would otherwise grow a new one in many steps.
+var encoders = sync.Pool{New: func() any { return new(Coder) }}
+
 // Encode calls code with an encoding Coder, and returns the encoded bytes.
 func Encode(code func(*Coder)) ([]byte, error) {
-	c := &Coder{}
+	c := encoders.Get().(*Coder)
+	defer encoders.Put(c)
+	*c = Coder{Buf: c.Buf[:0]}
 	code(c)
-	return c.Buf, c.Err
+	return append([]byte(nil), c.Buf...), c.Err
 }
 
 // Decode calls code with a Coder that decodes b. It fails unless code consumes all of b.

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -59,7 +58,12 @@ func CodeTexts(c *codec.Coder, v *map[string]string, maxEntries, maxBytes int) {
 		maxBytes -= len(*name) + len(*value)
 	}
 	if !c.Decoding {
-		for _, name := range slices.Sorted(maps.Keys(*v)) {
+		names := make([]string, 0, 8) // on the stack
+		for name := range *v {
+			names = append(names, name)
+		}
+		slices.Sort(names)
+		for _, name := range names {
 			value := (*v)[name]
 			pair(&name, &value)
 		}

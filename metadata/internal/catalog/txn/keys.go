@@ -111,7 +111,7 @@ const (
 	RestFormat   = 4
 )
 
-func RowKey(kind byte, id []byte) []byte    { return append([]byte{kind}, id...) }
+func RowKey(kind byte, id []byte) []byte    { return slices.Concat([]byte{kind}, id) }
 func RequestKey(id layout.RequestID) []byte { return RowKey(RowRequest, id[:]) }
 
 // RefusalKey returns the key under which the error result of a failed command is stored, so that a duplicate of
@@ -126,7 +126,8 @@ func Be64(b []byte, v uint64) []byte { return binary.BigEndian.AppendUint64(b, v
 func MetaKey() []byte                { return []byte{RowMeta} }
 
 func ExpiryKey(t layout.RegistryTime, target []byte) []byte {
-	return append(Be64([]byte{RowExpiry}, uint64(t)), target...)
+	key := append(make([]byte, 0, 1+8+len(target)), RowExpiry)
+	return append(Be64(key, uint64(t)), target...)
 }
 
 // Successor returns the smallest key that is greater than every key with the given prefix, or nil if there is no
