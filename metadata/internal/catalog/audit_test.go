@@ -36,6 +36,7 @@ func (b *bench) plant(key, value []byte) {
 	} else {
 		noErrors(b.t, b.DB.Set(key, value, pebble.NoSync))
 	}
+	b.dropCachedRows()
 }
 
 func encodeRow(t testing.TB, code func(*codec.Coder)) []byte {

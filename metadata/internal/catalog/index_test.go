@@ -168,6 +168,7 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	if err := b.DB.DeleteRange([]byte{txn.RowTally}, []byte{txn.RowTally + 1}, pebble.NoSync); err != nil {
 		t.Fatal(err)
 	}
+	b.dropCachedRows()
 	queue, err := b.reader().Garbage(nil, 1)
 	if err != nil || len(queue) != 1 {
 		t.Fatalf("garbage queue = %+v, %v", queue, err)

@@ -90,7 +90,7 @@ func (m *Machine) dispatch(cmd txn.Command) (txn.Result, error) {
 // refuses the command if one of them has since been deleted and created again under the same name (see
 // txn.PinBuckets).
 func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
-	if replaced, err := txn.AnyReplaced(m.Batch, x.Buckets); replaced || err != nil {
+	if replaced, err := m.AnyReplaced(x.Buckets); replaced || err != nil {
 		return txn.Refuse(txn.ErrBucketReplaced), err
 	}
 	if txn.ValidDate(x.Now) {

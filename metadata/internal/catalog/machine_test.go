@@ -116,6 +116,13 @@ func (b *bench) applyBytes(batches ...[]byte) (all []txn.Result) {
 	return all
 }
 
+// dropCachedRows makes the machine read its rows from Pebble again, as it does after any abandoned batch.
+func (b *bench) dropCachedRows() {
+	b.t.Helper()
+	b.Begin()
+	noErrors(b.t, b.Abandon())
+}
+
 func (b *bench) must(cmd txn.Command) txn.Result {
 	b.t.Helper()
 	r := b.apply(cmd)[0]

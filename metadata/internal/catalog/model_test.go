@@ -789,6 +789,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		}
 		feeds.compare(t, one)
 		if step == upgrade || r.IntN(10) == 0 {
+			two.dropCachedRows() // the rows must not depend on what a node has cached
 			two.applyBytes(pending...)
 			pending = nil
 			if one.hash() != two.hash() {

@@ -159,6 +159,7 @@ func TestRestoreSkipsChangeNumbersAndHoldsLockBuckets(t *testing.T) {
 		if _, err := BeginHistory(s.DB, nil); err != nil {
 			t.Fatal(err)
 		}
+		s.dropCachedRows()
 		if next := s.write("a", 1); next.Seq != last.Seq+objects.SeqGap+1 {
 			t.Errorf("change number %d follows %d", next.Seq, last.Seq)
 		}

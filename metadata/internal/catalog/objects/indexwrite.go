@@ -3,7 +3,6 @@ package objects
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -96,14 +95,10 @@ func (m *Machine) deriveStored(key []byte) (Derived, error) {
 	if m.KnownAbsent(key) {
 		return Derived{}, nil
 	}
-	value, closer, err := m.Batch.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return Derived{}, nil
+	value, found, err := m.Value(key)
+	if !found {
+		return Derived{}, err
 	}
-	if err != nil {
-		return Derived{}, fmt.Errorf("row %q: %w", key, err)
-	}
-	defer closer.Close()
 	return Derive(key, value, m.PurposeOf)
 }
 

@@ -39,7 +39,8 @@ const (
 // copy of the state cannot be read or written, or that the log contains something that this binary cannot decode.
 // The caller must then discard the batch and stop using the copy.
 //
-// Only one goroutine at a time may use a Machine. Queries read the database directly.
+// Only one goroutine at a time may use a Machine. Queries read the database directly. Nothing else may write to the
+// database while the Machine is in use, because the Machine caches rows.
 type Machine struct {
 	DB    *pebble.DB
 	Batch *pebble.Batch // the uncommitted writes; reads from it see those writes and DB
@@ -61,8 +62,16 @@ type Machine struct {
 	FeedsTouched bool // whether a change feed or one of its consumers was written since the last call of RaiseGenerations
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
+	decoder    codec.Coder         // reused by Get
 	absent     []byte              // a key that was just found to have no row; see noteAbsent
 	nextExpiry layout.RegistryTime // no row expires before this time
+
+	// These answer lookups without Pebble. They include the writes of the open batch.
+	hot   hotRows
+	fresh freshKeys
+
+	filters        tableFilters
+	batchCommitted bool // whether Batch was committed since the last Begin
 }
 
 // OpenMachine returns a Machine that continues from the last log entry applied to db. Before the first write, the
@@ -74,7 +83,17 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 }
 
 // Begin opens the Pebble batch that the following commands write to.
-func (m *Machine) Begin() { m.Batch, m.absent = m.DB.NewIndexedBatch(), m.absent[:0] }
+func (m *Machine) Begin() {
+	if m.batchCommitted {
+		m.Batch.Reset()
+	} else { // the writes of the last batch were discarded, so forget what was learned from them
+		m.Batch = m.DB.NewIndexedBatch()
+		m.hot = hotRows{}
+		m.fresh = freshKeys{}
+	}
+	m.batchCommitted = false
+	m.absent = m.absent[:0]
+}
 
 // CommitBatch records the index and term of the last applied log entry, and commits the batch.
 func (m *Machine) CommitBatch(index, term uint64) error {
@@ -83,7 +102,9 @@ func (m *Machine) CommitBatch(index, term uint64) error {
 		return err
 	}
 	// The write is not synced. After a crash, the lost entries are applied again from the Raft log.
-	return m.Batch.Commit(pebble.NoSync)
+	err := m.Batch.Commit(pebble.NoSync)
+	m.batchCommitted = err == nil
+	return err
 }
 
 // BatchSize returns the size of the open batch in bytes.
@@ -121,20 +142,6 @@ func (m *Machine) remember(key []byte, successes bool, decide func() (Result, er
 func (m *Machine) NextSequence() uint64 {
 	m.Meta.sequence++
 	return m.Meta.sequence
-}
-
-// Get reads a row, taking the open batch into account, and decodes it with code. It reports whether the row
-// exists.
-func (m *Machine) Get(key []byte, code func(*codec.Coder)) (bool, error) {
-	found, err := GetRow(m.Batch, key, code)
-	if !found && err == nil {
-		m.noteAbsent(key)
-	}
-	return found, err
-}
-
-func (m *Machine) Has(key []byte) (bool, error) {
-	return GetRow(m.Batch, key, nil)
 }
 
 // PutFor is like Put, but the row is deleted once registry time has advanced by d.

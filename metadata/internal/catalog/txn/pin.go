@@ -50,15 +50,10 @@ func (id *BucketIdentity) accepts(b *BucketIdentity) bool {
 	return b.Owner == id.Owner && b.Created.UnixMicro() <= id.Created.UnixMicro()
 }
 
-// replaced reports whether the pinned name now belongs to a bucket that the pin does not accept. It returns false
-// if no bucket has the name, because the command or query then reports the missing bucket itself.
-func (id *BucketIdentity) replaced(rows pebble.Reader) (bool, error) {
-	var stored BucketIdentity
-	found, err := GetRow(rows, BucketKey(id.Name), func(c *codec.Coder) {
-		stored.Code(c)
-		c.Take(len(c.Buf))
-	})
-	return found && !id.accepts(&stored), err
+// codeFromRow decodes the identity at the start of a bucket's row, and skips the rest.
+func (id *BucketIdentity) codeFromRow(c *codec.Coder) {
+	id.Code(c)
+	c.Take(len(c.Buf))
 }
 
 // Pins holds the pinned buckets of one request.
@@ -136,9 +131,30 @@ func (r *Client) SuspectPins(ctx context.Context) []BucketIdentity {
 
 // AnyReplaced reports whether one of the buckets has been replaced.
 func AnyReplaced(rows pebble.Reader, buckets []BucketIdentity) (bool, error) {
-	for i := range buckets {
-		if replaced, err := buckets[i].replaced(rows); replaced || err != nil {
-			return replaced, err
+	return anyReplaced(buckets, func(key []byte) (stored BucketIdentity, found bool, err error) {
+		found, err = GetRow(rows, key, stored.codeFromRow)
+		return stored, found, err
+	})
+}
+
+// AnyReplaced is like the function AnyReplaced, for the rows that a command sees.
+func (m *Machine) AnyReplaced(buckets []BucketIdentity) (bool, error) {
+	return anyReplaced(buckets, func(key []byte) (stored BucketIdentity, found bool, err error) {
+		found, err = m.Get(key, stored.codeFromRow)
+		return stored, found, err
+	})
+}
+
+// anyReplaced reports whether a pinned name now belongs to a bucket that the pin does not accept. A name without a
+// bucket does not count, because the command or query then reports the missing bucket itself.
+func anyReplaced(pins []BucketIdentity, read func(key []byte) (BucketIdentity, bool, error)) (bool, error) {
+	for _, pin := range pins {
+		stored, found, err := read(BucketKey(pin.Name))
+		if err != nil {
+			return false, err
+		}
+		if found && !pin.accepts(&stored) {
+			return true, nil
 		}
 	}
 	return false, nil

@@ -41,6 +41,8 @@ func (m *Machine) Set(key, value []byte) error {
 		m.absent = m.absent[:0]
 	}
 	m.touch(key)
+	m.hot.set(key, value)
+	m.fresh.add(key)
 	return m.Batch.Set(key, value, nil)
 }
 
@@ -51,6 +53,7 @@ func (m *Machine) Delete(key []byte) error {
 		}
 	}
 	m.touch(key)
+	m.hot.drop(key)
 	return m.Batch.Delete(key, nil)
 }
 
@@ -64,6 +67,9 @@ func (m *Machine) DeleteSpan(from, to []byte) error {
 		return fmt.Errorf("rows %q are indexed and must be deleted one by one", from[0])
 	}
 	m.touch(from)
+	if isHot(from) {
+		m.hot = hotRows{}
+	}
 	return m.Batch.DeleteRange(from, to, nil)
 }
 
