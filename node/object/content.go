@@ -55,28 +55,14 @@ const maxContentIdle = 24 * time.Hour
 // If adopt fails with an error that rules out a later commit, the chunks are deleted immediately. After any other
 // error they are left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
-	committer, ok := s.cfg.Registry.(ContentCommitter)
-	if !ok {
+	if _, ok := s.cfg.Registry.(ContentCommitter); !ok {
 		return s.registryLacks("ContentCommitter")
 	}
-	content := metadata.Content{ID: layout.NewUploadID()}
-	var err error
-	if p.Key, content.DataKey, err = s.keyForWrite(ctx, d.Bucket, content.ID, requestedSSE(d.SSE, d.Encrypt), nil); err != nil {
-		return err
-	}
-	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: content.ID}})
+	staged, err := s.StageContent(ctx, d, p)
 	if err != nil {
 		return err
 	}
-	return s.record(ctx, part, func(is metadata.Part) error {
-		content.Part = is
-		return committer.CommitContent(ctx, content, func() error { return adopt(content) })
-	}, func(l *label) (err error) {
-		content.ID = layout.NewUploadID()
-		l.ref.ID = content.ID
-		content.DataKey, err = s.sealDataKey(ctx, sse.Of(content.DataKey), content.ID, p.Key)
-		return err
-	})
+	return s.CommitStaged(ctx, d, staged, adopt)
 }
 
 // BeginContent starts a hidden upload, u. Add n parts with PutContentPart, and then propose a command that adopts
@@ -106,14 +92,12 @@ func (s *Service) FindContent(ctx context.Context, bucket, key string, id layout
 
 // PutContentPart stores one part of a hidden upload. It may have any size up to 5 GiB.
 func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p Payload) (part metadata.Part, err error) {
-	if p.Key, err = s.openDataKey(ctx, u.ID, u.DataKey); err != nil {
+	defer s.busy.begin(u.ID)()
+	staged, err := s.StagePart(ctx, u, number, p)
+	if err != nil {
 		return part, err
 	}
-	if err := p.sum(u.Checksum.Algorithm); err != nil {
-		return part, err
-	}
-	bucket, key := u.Destination()
-	return s.addPart(ctx, u.UploadRef, p, label{ref: metadata.UploadRef{Bucket: bucket, Key: key, ID: u.ID}, number: number})
+	return s.CommitStagedPart(ctx, u, number, staged)
 }
 
 // abortIdleContent aborts the hidden uploads that have been idle for maxContentIdle, for example because a node
