@@ -404,6 +404,10 @@ type Config struct {
 	DialPeer        func(ctx context.Context, network, addr string) (net.Conn, error)
 	GossipReachable func(addr string) bool
 
+	// DialS3 opens connections to the S3 targets of replication and migration. Tests set it to simulate each node's
+	// link. Default: the real network.
+	DialS3 func(ctx context.Context, network, addr string) (net.Conn, error)
+
 	// StoreFS is the file system of the drives, and Now returns the wall-clock time. Tests set them to simulate
 	// failing or full drives and wrong clocks. Defaults: the operating system's file system and time.Now.
 	StoreFS vfs.FS

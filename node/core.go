@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/background"
 	"github.com/partstore/partstore/node/internal/backupsend"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/census"
 	"github.com/partstore/partstore/node/internal/clientload"
 	"github.com/partstore/partstore/node/internal/clock"
@@ -65,7 +66,9 @@ type core struct {
 	notifications *notify.Service
 	kms           *kms.Keys
 	objects       *object.Service
+	carriers      *carry.Pool
 	migrator      *migrate.Migrator
+	carrier       *carry.Carrier
 	lifecycle     *object.Lifecycle
 	backups       *backups.Schedule // nil if automatic registry backups are disabled
 	keys          *keycheck.Scanner
@@ -160,7 +163,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.registry, Ring: c.ring, RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
 		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(cfg.Now()) },
 	}
-	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume}
+	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume, DialS3: cfg.DialS3}
 	c.onClose(closeData, func() error { c.targets.Close(); return nil })
 	c.notifications = notify.New(notify.Config{
 		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
@@ -176,7 +179,9 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
 		DefaultEncryption: cfg.DefaultEncryption,
 	})
+	c.carriers = c.newCarriers()
 	c.migrator = c.newMigrator(c.objects)
+	c.carrier = c.newCarrier()
 	c.lifecycle = &object.Lifecycle{
 		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
 		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
@@ -219,7 +224,7 @@ func (c *core) createManagement() {
 	c.status = status.NewCluster(c.reporter, status.ClusterConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
-		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events,
+		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events, Carriers: c.carriers, Carrier: c.carrier,
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
 		GCGrace: cfg.GCGrace,
 	})

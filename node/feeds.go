@@ -31,8 +31,8 @@ func (c *core) runFeeds(ctx context.Context) error {
 // newSyncer returns a Syncer, which copies the objects of a replicated bucket to its destination.
 func (c *core) newSyncer() *replicate.Syncer {
 	return &replicate.Syncer{
-		Registry: c.registry, Consumers: c.registry, Objects: c.objects, Targets: c.targets,
-		Replicas: &replica.Sender{Objects: c.objects, Registry: c.forClients()},
+		Registry: c.registry, Consumers: c.registry, Objects: c.objects, Targets: c.targets, Carriers: c.carriers,
+		Replicas: &replica.Sender{Objects: c.objects, Registry: c.forClients(), Carriers: c.carriers},
 		Event:    c.events.LimitedWarnings(),
 	}
 }

@@ -19,7 +19,7 @@ import (
 func (c *core) newMigrator(objects *object.Service) *migrate.Migrator {
 	m := migrate.New(migrate.Config{
 		Registry: c.registry, Store: objects, Source: c.migrationSource, Leads: c.registry.Leads, TellLeader: c.sendMigrationHint,
-		Interval: c.cfg.FeedInterval, Logger: c.log.With("component", "migration"), Memory: c.memory,
+		Interval: c.cfg.FeedInterval, Logger: c.log.With("component", "migration"), Memory: c.memory, Carriers: c.carriers,
 		Warn: func(reason string) {
 			c.events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventKey, Reason: reason})
 		},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/peer"
 )
 
@@ -41,6 +42,8 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Suspect:   respond(func() struct{} { return struct{}{} }),
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 
+		peer.ServiceCarry: respond(func() carry.Report { return carry.Report{Declined: true} }),
+
 		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
@@ -62,6 +65,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		peer.ServiceReadIndex: raw(c.registry.HandleReadIndex),
 		peer.ServiceTerm:      raw(c.registry.HandleTerm),
 		peer.ServiceMembers:   calls.Handler(c.member.HandleMembers),
+		peer.ServiceCarry:     calls.Handler(c.carrier.Handle),
 		calls.Status:          respond(c.status.Own),
 		calls.Figures:         calls.Handler(c.status.HandleFigures),
 		calls.Backups:         calls.Handler(c.status.HandleBackups),

@@ -77,6 +77,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 		idle := &object.IdleUploads{Lifecycle: c.lifecycle, Registry: c.registry, MaxIdle: c.cfg.MaxUploadIdle, Receiving: c.anyReceiving}
 		w.spawn("idle uploads", idle.Run)
 	}
+	w.spawn("carrier", c.onceServing(c.carrier.Run))
 	w.spawn("change feed", c.onceServing(c.runFeeds))
 	if c.cfg.DefaultEncryption {
 		w.spawn("replication check", c.warnOfPlainReplication)

@@ -75,12 +75,7 @@ func (m *Migrator) carryOut(ctx context.Context, t *transfer) error {
 		}
 		return t.inUpload(ctx, kind, t.copyRanges)
 	}
-	return t.retry(ctx, func() error {
-		if err := t.copyWhole(ctx); !errors.Is(err, errReadAgain) {
-			return err
-		}
-		return t.copyWhole(ctx)
-	})
+	return t.retry(ctx, func() error { return t.copyWhole(ctx) })
 }
 
 // retry repeats a step that may have failed by chance, so that one broken connection does not restart a large object.
@@ -127,8 +122,22 @@ func (t *transfer) adopt(ctx context.Context, c metadata.Content, verified bool)
 	return t.Registry.FillStub(ctx, t.stub, f)
 }
 
-// copyWhole stores bytes that it cannot verify only if the previous read had the same.
-func (t *transfer) copyWhole(ctx context.Context) (err error) {
+// verdict is what a read of a whole version has shown.
+type verdict struct {
+	Verified bool
+	Checksum metadata.Checksum // of the bytes that were read
+}
+
+// readWhole passes a version to put, and sets v before the payload ends. Bytes that it cannot verify reach their end
+// only if the previous read had the same.
+func (t *transfer) readWhole(ctx context.Context, v *verdict, put func(object.Payload) error) error {
+	if err := t.readOnce(ctx, v, put); !errors.Is(err, errReadAgain) {
+		return err
+	}
+	return t.readOnce(ctx, v, put)
+}
+
+func (t *transfer) readOnce(ctx context.Context, v *verdict, put func(object.Payload) error) (err error) {
 	var body io.ReadCloser = http.NoBody
 	if t.stub.Size > 0 {
 		if body, err = t.from.Open(ctx, t.stub, object.Span{Length: t.stub.Size}); err != nil {
@@ -142,8 +151,6 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 		sum = c.Algorithm.New()
 		data = io.TeeReader(body, sum)
 	}
-	var verified bool
-	var computed metadata.Checksum
 	r := newCheckedReader(data, t.stub.Size, func(whole []byte) (err error) {
 		var e evidence
 		if source.PartCount(t.stub) == 0 {
@@ -151,9 +158,9 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 		}
 		if sum != nil {
 			e.checksum = sum.Sum(nil)
-			computed = metadata.Checksum{Algorithm: t.facts.Checksum.Algorithm, Sum: e.checksum}
+			v.Checksum = metadata.Checksum{Algorithm: t.facts.Checksum.Algorithm, Sum: e.checksum}
 		}
-		if verified, err = e.verify(t.stub, t.facts); verified || err != nil {
+		if v.Verified, err = e.verify(t.stub, t.facts); v.Verified || err != nil {
 			return err
 		}
 		previous := t.seen
@@ -165,12 +172,7 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 		}
 		return nil
 	})
-	return r.store(func(p object.Payload) error {
-		return t.Store.PutContent(ctx, t.draft(), p, func(c metadata.Content) error {
-			c.Part.Checksum = computed
-			return t.adopt(ctx, c, verified)
-		})
-	})
+	return r.store(put)
 }
 
 // inUpload has copyAll fill a hidden upload that computes the given kind of checksum.
@@ -198,7 +200,7 @@ func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll
 			if e.pieces[i].Length == 0 {
 				return nil
 			}
-			return e.pieces[i].confirm(ctx, from, t.stub)
+			return t.confirmPiece(ctx, from, e.pieces[i])
 		})
 	}
 	if err != nil {
@@ -215,24 +217,30 @@ func (t *transfer) putPart(ctx context.Context, u metadata.Upload, n int, r *che
 	return part, err
 }
 
+// readPart passes the source's nth part to put.
+func (t *transfer) readPart(ctx context.Context, from source.Bucket, n int, put func(object.Payload) error) (piece, error) {
+	body, span, err := from.OpenPart(ctx, t.stub, n)
+	if err != nil {
+		return piece{}, err
+	}
+	defer body.Close()
+	if span.Length > t.maxPart {
+		return piece{}, source.ErrNoParts
+	}
+	r := newCheckedReader(body, span.Length, nil)
+	err = r.store(put)
+	return piece{span, r.sums.MD5}, err
+}
+
 // copyParts keeps the source's part boundaries, without which a multipart ETag cannot be verified.
 func (t *transfer) copyParts(ctx context.Context, u metadata.Upload) (e evidence, err error) {
 	count := source.PartCount(t.stub)
 	sums := make([]checksum.Part, count)
 	e.pieces = make([]piece, count)
 	err = t.eachPart(ctx, count, func(ctx context.Context, from source.Bucket, i int) error {
-		body, span, err := from.OpenPart(ctx, t.stub, i+1)
-		if err != nil {
-			return err
-		}
-		defer body.Close()
-		if span.Length > t.maxPart {
-			return source.ErrNoParts
-		}
-		r := newCheckedReader(body, span.Length, nil)
-		part, err := t.putPart(ctx, u, i+1, r)
+		part, read, err := t.copyPart(ctx, from, u, i+1)
 		if err == nil {
-			sums[i], e.pieces[i] = checksum.Part{Sum: part.Checksum.Sum, Size: span.Length}, piece{span, r.sums.MD5}
+			sums[i], e.pieces[i] = checksum.Part{Sum: part.Checksum.Sum, Size: read.Length}, read
 		}
 		return err
 	})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
@@ -64,7 +65,7 @@ type Store interface {
 	Abort(ctx context.Context, ref metadata.UploadRef) error
 }
 
-// Config says what a Migrator works with. Everything but Memory, Warn and Local is required.
+// Config says what a Migrator works with. Everything but Memory, Carriers, Warn and Local is required.
 type Config struct {
 	Registry Registry
 	Store    Store
@@ -78,6 +79,8 @@ type Config struct {
 	Logger   *slog.Logger
 	// Memory pays for the transfers from a target beyond 16 at a time. Without it, there are none.
 	Memory *shares.Pool
+	// Carriers lets other nodes copy large parts.
+	Carriers *carry.Pool
 	// Warn records an event for the operator, and must not block.
 	Warn func(reason string)
 	// Local is set on a node that runs on a MinIO volume.
@@ -87,8 +90,9 @@ type Config struct {
 // Migrator is one node's part in all migrations.
 type Migrator struct {
 	Config
-	maxPart int64     // a larger object is copied in ranges
-	hints   chan Hint // on their way to the leader
+	staging stagingStore // Store, if it is one
+	maxPart int64        // a larger object is copied in ranges
+	hints   chan Hint    // on their way to the leader
 	meter   meter
 	warned  sync.Map // the buckets and keys that noteReplacedKey has reported
 
@@ -99,8 +103,9 @@ type Migrator struct {
 
 // New returns a Migrator. It serves reads at once, and copies while Run is running.
 func New(cfg Config) *Migrator {
+	staging, _ := cfg.Store.(stagingStore)
 	return &Migrator{
-		Config: cfg, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
+		Config: cfg, staging: staging, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
 		jobs: map[string]*job{}, slots: map[string]targetSlots{},
 	}
 }

@@ -208,9 +208,15 @@ func (c *Client) call(ctx context.Context, to target, service string, request []
 	return response, nil
 }
 
+// ServiceCarry is the service that transfers parts for replication and migration. It delays its responses on purpose,
+// so its calls are not reported to ClientConfig.Observe.
+const ServiceCarry = "carry"
+
 // doRequest makes one small HTTP request, limited by Timeout, and returns the response body.
 func (c *Client) doRequest(ctx context.Context, to target, method, path string, body []byte) ([]byte, error) {
-	defer c.observe("call", time.Now())
+	if path != callPath+ServiceCarry {
+		defer c.observe("call", time.Now())
+	}
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	req, err := c.request(bounded, to, method, path, bytes.NewReader(body))

@@ -154,6 +154,13 @@ func (c *Client) WithBucket(name string) (*Client, error) {
 	return &with, nil
 }
 
+// DialWith makes c open its connections with dial. Call it before c is used.
+func (c *Client) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
+	if network, ok := c.transport.(*http.Transport); ok {
+		network.DialContext = dial
+	}
+}
+
 // Close closes idle connections. Running requests continue.
 func (c *Client) Close() {
 	if network, ok := c.transport.(*http.Transport); ok {
@@ -191,10 +198,6 @@ type Request struct {
 // Do sends r once. A status of 300 or more is an *Error. The caller closes the response's body.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	x := newExchange(ctx, c.stall)
-	pace := c.pacer
-	if r.Unpaced {
-		pace = nil
-	}
 	req := &http.Request{Method: r.Method, URL: c.address(r), Header: make(http.Header, len(r.Header)+5)}
 	maps.Copy(req.Header, c.header.Clone())
 	for name, values := range r.Header {
@@ -211,6 +214,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			x.end()
 			return nil, errors.New("the request has a size but no body")
 		}
+		pace := c.throttleFor(ctx, r, r.Size)
 		req.Body, req.ContentLength, hash = io.NopCloser(&upload{x, r.Body, pace}), r.Size, signature.UnsignedPayload
 	}
 	accepted := req.Header[acceptHeader]
@@ -237,11 +241,11 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		return nil, err
 	}
 	x.watchdog.Stop()
-	body := &download{x, resp.Body, pace}
+	body := &download{x, resp.Body, c.throttleFor(ctx, r, resp.ContentLength)}
 	resp.Body = body
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		defer resp.Body.Close()
-		body.pacer = nil
+		body.pacer = new(pacer)
 		document, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorDocument)) // the status is enough
 		return nil, c.newError(resp, document)
 	}

@@ -82,7 +82,7 @@ func TestPacerKeepsTheRate(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p, start := newPacer(1000), time.Now()
 		for range 100 {
-			p.wait(t.Context(), 50)
+			p.Spend(t.Context(), 50)
 		}
 		if got := time.Since(start); got != 5*time.Second-burst {
 			t.Errorf("5,000 bytes at 1,000 a second took %v", got)

@@ -49,7 +49,7 @@ func (x *exchange) explain(err error) error {
 type upload struct {
 	*exchange
 	body  io.Reader
-	pacer *pacer
+	pacer throttle
 }
 
 func (u *upload) Read(p []byte) (int, error) {
@@ -60,8 +60,8 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	u.watchdog.Stop()
 	defer u.watchdog.Reset(u.stall)
-	n, err := u.body.Read(u.pacer.portion(p))
-	u.pacer.wait(u.ctx, n)
+	n, err := u.body.Read(u.pacer.Portion(p))
+	u.pacer.Spend(u.ctx, n)
 	u.window.Moved(n)
 	return n, err
 }
@@ -70,14 +70,14 @@ func (u *upload) Read(p []byte) (int, error) {
 type download struct {
 	*exchange
 	body  io.ReadCloser
-	pacer *pacer
+	pacer throttle
 }
 
 func (d *download) Read(p []byte) (int, error) {
 	d.watchdog.Reset(d.stall)
-	n, err := d.body.Read(d.pacer.portion(p))
+	n, err := d.body.Read(d.pacer.Portion(p))
 	d.watchdog.Stop()
-	d.pacer.wait(d.ctx, n)
+	d.pacer.Spend(d.ctx, n)
 	d.window.Moved(n)
 	return n, d.explain(err)
 }

@@ -28,11 +28,18 @@ type client struct {
 
 // do sends a request. It refuses a response that is not from a replica.
 func (c client) do(ctx context.Context, op string, r remote.Request) (*http.Response, error) {
+	return c.doWith(ctx, op, r, c.dest.Do)
+}
+
+// transport sends a request as remote.Client.Do does.
+type transport func(context.Context, remote.Request) (*http.Response, error)
+
+func (c client) doWith(ctx context.Context, op string, r remote.Request, send transport) (*http.Response, error) {
 	query := url.Values{Parameter: {op}, "source": {fmt.Sprintf("%016x", uint64(c.source))}}
 	maps.Copy(query, r.Query)
 	r.Method, r.Query = cmp.Or(r.Method, http.MethodPost), query
 	before := c.session.snapshot()
-	resp, err := c.dest.Do(ctx, r)
+	resp, err := send(ctx, r)
 	if err != nil {
 		return nil, err
 	}

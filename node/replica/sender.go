@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -70,6 +71,8 @@ type Sender struct {
 
 	// Registry stores the checkpoints. Without it, a replica that has seen one refuses the sender.
 	Registry sourceRegistry
+	// Carriers lets other nodes send large parts. Optional.
+	Carriers *carry.Pool
 }
 
 // Sync makes the replica's versions of a key match the source. A version that is refused does not

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -41,11 +43,16 @@ func (k *keySync) put(ctx context.Context, v *version, data *object.Snapshot, wa
 		return k.putParts(ctx, v, data, was)
 	case len(data.Parts) == 0:
 		return k.sendRange(ctx, opPut, change(v, was), v, data, object.Span{Length: v.Size})
+	case k.Carriers.Shares(v.Size):
+		// An upload counts toward a quota in addition to the version that it replaces. A single request does not.
+		if err := k.putParts(ctx, v, data, was); was.ID == "" || remote.Code(err) != "QuotaExceeded" {
+			return err
+		}
 	}
-	return k.sendPart(ctx, opPut, change(v, was), v, data, 0, 0)
+	return k.sendRange(ctx, opPut, withPart(change(v, was), &data.Parts[0]), v, data, object.Span{Length: v.Size})
 }
 
-// putParts sends a version of several parts, with the same part boundaries.
+// putParts sends a version through an upload, with the same part boundaries.
 func (k *keySync) putParts(ctx context.Context, v *version, data *object.Snapshot, was entry) error {
 	header, err := k.post(ctx, opBegin, change(v, was))
 	if err != nil {
@@ -60,7 +67,7 @@ func (k *keySync) putParts(ctx context.Context, v *version, data *object.Snapsho
 		offsets[i] = offsets[i-1] + data.Parts[i-1].Size
 	}
 	err = inflight.EachPart(ctx, len(offsets), func(ctx context.Context, i int) error {
-		return k.sendPart(ctx, opPart, request(), v, data, i, offsets[i])
+		return k.sendPart(ctx, withPart(request(), &data.Parts[i]), data, object.Span{Offset: offsets[i], Length: data.Parts[i].Size})
 	})
 	if err == nil {
 		r := change(v, was)
@@ -76,15 +83,26 @@ func (k *keySync) putParts(ctx context.Context, v *version, data *object.Snapsho
 	return err
 }
 
-// sendPart makes the part with index i, which starts at offset, the body of r.
-func (k *keySync) sendPart(ctx context.Context, op string, r remote.Request, v *version, data *object.Snapshot, i int, offset int64) error {
-	part := &data.Parts[i]
+// sendPart adds some bytes of a version to an upload, from any node. That changes no version, so it needs no checkpoint.
+func (k *keySync) sendPart(ctx context.Context, r remote.Request, data *object.Snapshot, span object.Span) error {
+	part := carry.Part{Consumer: k.consumer, Dest: k.dest, Data: data, Span: span, Proof: modeHeader}
+	resp, err := k.doWith(ctx, opPart, r, func(ctx context.Context, r remote.Request) (*http.Response, error) {
+		return k.Carriers.Send(ctx, part, r)
+	})
+	if err != nil {
+		return err
+	}
+	return resp.Body.Close()
+}
+
+// withPart adds the number and the digests of a part to r.
+func withPart(r remote.Request, part *metadata.Part) remote.Request {
 	r.Query.Set("part", strconv.Itoa(int(part.Number)))
 	r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(part.ETag[:]))
 	if sum := part.Checksum; len(sum.Sum) > 0 {
 		r.Header.Set("X-Amz-Checksum-"+strings.ToLower(sum.Algorithm.String()), checksum.Encode(sum.Sum))
 	}
-	return k.sendRange(ctx, op, r, v, data, object.Span{Offset: offset, Length: part.Size})
+	return r
 }
 
 // sendRange makes some bytes of a version the body of r.

@@ -48,6 +48,11 @@ func (l link) mark(r remote.Request) remote.Request {
 // do sends a request about an object, and returns the headers of the response. what completes "cannot".
 func (l link) do(ctx context.Context, what string, r remote.Request) (http.Header, error) {
 	resp, err := l.dest.Do(ctx, l.mark(r))
+	return headersOf(what, r, resp, err)
+}
+
+// headersOf checks and closes the response to a request about an object.
+func headersOf(what string, r remote.Request, resp *http.Response, err error) (http.Header, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot %s: %w", what, err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -139,13 +138,4 @@ func (l link) snapshot(ctx context.Context, want *goal) error {
 		return errReplaced
 	}
 	return cmp.Or(l.checkEncryption(want.object), l.mayRead(ctx, want.object))
-}
-
-// open returns some bytes of a version.
-func open(ctx context.Context, data *object.Snapshot, p piece) (io.ReadCloser, error) {
-	body, err := data.Open(ctx, p.offset, p.size)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the source: %w", err)
-	}
-	return body, nil
 }

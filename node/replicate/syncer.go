@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -44,6 +45,7 @@ type Syncer struct {
 	Objects  *object.Service
 	Targets  Clients
 	Replicas *replica.Sender
+	Carriers *carry.Pool // lets other nodes send large parts; optional
 
 	// These are needed for all methods but Sync and Compare.
 	Consumers consumerRegistry
@@ -59,6 +61,7 @@ type link struct {
 	consumer metadata.Consumer
 	plan     *plan
 	dest     *remote.Client
+	carriers *carry.Pool // nil unless it sends the parts of an upload
 }
 
 func (s *Syncer) link(ctx context.Context, c metadata.Consumer) (l link, err error) {

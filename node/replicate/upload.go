@@ -3,12 +3,10 @@ package replicate
 import (
 	"cmp"
 	"context"
-	"crypto/md5"
 	"encoding/base64"
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -21,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/inflight"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -49,6 +48,9 @@ func (l link) upload(ctx context.Context, want goal) (err error) {
 	o := want.object
 	header := l.creationHeaders(want)
 	pieces, multipart := split(o, want.data.Parts)
+	if multipart && l.Carriers.Shares(o.Size) {
+		l.carriers = l.Carriers
+	}
 	for {
 		if multipart {
 			err = l.putMultipart(ctx, want.data, header, pieces)
@@ -62,6 +64,8 @@ func (l link) upload(ctx context.Context, want goal) (err error) {
 			withoutChecksums(pieces)
 		case remote.Status(err) == http.StatusNotImplemented && header.Get(taggingHeader) != "":
 			header.Del(taggingHeader)
+		case remote.Code(err) == "InvalidPart" && l.carriers != nil: // a late duplicate of an encrypted part has another ETag
+			l.carriers = nil
 		case err == nil && sse.Of(o.DataKey).IsKMS():
 			have, err := l.head(ctx, o.Key, false)
 			return cmp.Or(err, checkEncrypted(have, o))
@@ -81,37 +85,19 @@ func refusesChecksum(err error) bool {
 
 // put sends one piece of an object as the body of r, and returns its ETag at the destination.
 func (l link) put(ctx context.Context, what string, data *object.Snapshot, r remote.Request, p piece) (etag string, err error) {
-	if p.md5 == nil {
-		if p.md5, err = l.digest(ctx, data, p); err != nil {
-			return "", err
-		}
+	header := http.Header{}
+	if p.md5 != nil {
+		header.Set("Content-Md5", base64.StdEncoding.EncodeToString(p.md5))
 	}
-	header := http.Header{"Content-Md5": {base64.StdEncoding.EncodeToString(p.md5)}}
 	maps.Copy(header, r.Header)
 	if sum := p.checksum; sum.Algorithm != 0 {
 		header.Set(checksumPrefix+sum.Algorithm.String(), checksum.Encode(sum.Sum))
 	}
-	body, err := open(ctx, data, p)
-	if err != nil {
-		return "", err
-	}
-	defer body.Close()
-	r.Method, r.Key, r.Header, r.Body, r.Size = http.MethodPut, data.Object.Key, header, body, p.size
-	response, err := l.do(ctx, what, r)
+	r.Method, r.Key, r.Header = http.MethodPut, data.Object.Key, header
+	part := carry.Part{Consumer: l.consumer, Dest: l.dest, Data: data, Span: object.Span{Offset: p.offset, Length: p.size}, Proof: "Etag"}
+	resp, err := l.carriers.Send(ctx, part, l.mark(r))
+	response, err := headersOf(what, r, resp, err)
 	return response.Get("Etag"), err
-}
-
-func (l link) digest(ctx context.Context, data *object.Snapshot, p piece) ([]byte, error) {
-	body, err := open(ctx, data, p)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	h := md5.New()
-	if _, err := io.Copy(h, body); err != nil {
-		return nil, fmt.Errorf("cannot read the source: %w", err)
-	}
-	return h.Sum(nil), nil
 }
 
 type completion struct {

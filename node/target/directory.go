@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"reflect"
 	"sync"
 	"time"
@@ -67,6 +68,8 @@ type Directory struct {
 	Ring     sealing.Ring // encrypts the credentials in the registry
 	// OpenVolume opens the MinIO volume of a target whose URL is file:///PATH. If it is nil, such targets are refused.
 	OpenVolume func(dir string) (*miniovolume.Volume, error)
+	// DialS3 opens the connections to S3 targets. Default: the real network.
+	DialS3 func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	mu      sync.Mutex
 	clients map[string]*client // by target name
@@ -223,6 +226,9 @@ func (d *Directory) client(t metadata.Target) (*client, error) {
 		d.clients = map[string]*client{}
 	}
 	outdated, d.clients[t.Name] = d.clients[t.Name], c
+	if outdated != nil && outdated.s3 != nil && c.s3 != nil {
+		c.s3.Replace(outdated.s3)
+	}
 	return c, nil
 }
 
@@ -253,6 +259,9 @@ func (d *Directory) newClient(t metadata.Target) (*client, error) {
 			Endpoint: t.URL, Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Secret: secrets.Secret,
 			SessionToken: secrets.Token, VirtualHost: t.VirtualHost, RootCAs: roots, Bandwidth: t.Bandwidth,
 		})
+		if err == nil && d.DialS3 != nil {
+			c.s3.DialWith(d.DialS3)
+		}
 	default:
 		err = fmt.Errorf("target %q has the unknown type %q", t.Name, t.Type)
 	}

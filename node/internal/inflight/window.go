@@ -17,8 +17,8 @@ const (
 	Max = 256
 )
 
-// transferMemory is what a transfer takes besides its payload: a connection with its buffers, and goroutines.
-const transferMemory = 128 << 10
+// TransferMemory is what a transfer takes besides its payload: a connection with its buffers, and goroutines.
+const TransferMemory = 128 << 10
 
 // A Window admits the transfers of one link. It is safe for concurrent use.
 type Window struct {
@@ -75,7 +75,7 @@ func (w *Window) try(count *int) (end func()) {
 		if w.memory == nil || !w.memory.Ample() {
 			return nil
 		}
-		if lease = w.memory.LeaseFor(context.Background(), shares.Reading); !lease.Try(transferMemory) {
+		if lease = w.memory.LeaseFor(context.Background(), shares.Reading); !lease.Try(TransferMemory) {
 			return nil
 		}
 		w.leases++

@@ -70,7 +70,7 @@ func TestTheWindowFollowsTheRoundTrip(t *testing.T) {
 }
 
 func TestTheWindowStaysWithinHalfOfTheMemory(t *testing.T) {
-	for extra, memory := range map[float64]*shares.Pool{0: nil, 21: shares.New(40 * transferMemory)} {
+	for extra, memory := range map[float64]*shares.Pool{0: nil, 21: shares.New(40 * TransferMemory)} {
 		testbubble.Run(t, func(t *testing.T) {
 			l := &link{roundTrip: 100 * time.Millisecond}
 			if _, running := l.load(t, New(memory), time.Minute); running > Min+extra+1 || running < Min+extra/2 {

@@ -95,6 +95,7 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.addDrives(cl)
 	m.addGarbageCollection(cl)
 	m.addHealing(cl)
+	m.addCarrying(cl)
 	m.addLifecycle(cl)
 	m.addScrub(cl)
 	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
@@ -189,6 +190,16 @@ func (m *metrics) addGarbageCollection(cl *Cluster) {
 		}
 		return all
 	})
+}
+
+// addCarrying adds the metrics of the transfers that the leader hands to other nodes.
+func (m *metrics) addCarrying(cl *Cluster) {
+	m.counter("partstore_carried_bytes_total",
+		"Bytes of the parts that this node replicated or migrated for the leader. Excludes failed transfers and the leader's own.",
+		func() int64 { return cl.open.Carrier.Carried() })
+	m.counter("partstore_carrier_failures_total",
+		"Parts that one node failed to replicate or migrate and another then copied. Counted on the leader, whose log names the node.",
+		func() int64 { return cl.open.Carriers.Failures() })
 }
 
 // addHealing adds the metrics of healing, which rebuilds missing or damaged chunks, and of re-encoding.

@@ -21,6 +21,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/internal/background"
 	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/carry"
 	"github.com/partstore/partstore/node/internal/census"
 	"github.com/partstore/partstore/node/internal/clientload"
 	"github.com/partstore/partstore/node/internal/clock"
@@ -90,6 +91,8 @@ type ClusterConfig struct {
 	Lifecycle  *object.Lifecycle
 	Backups    *backups.Schedule // nil if the node makes no backups
 	Events     *events.Recorder
+	Carriers   *carry.Pool
+	Carrier    *carry.Carrier
 
 	Scheme                 layout.Scheme
 	Rebalance              bool
