@@ -14,6 +14,7 @@ const packetSize = 4 << 10
 type Link struct {
 	Rate     atomic.Int64 // bytes per second in each direction; 0 is unlimited
 	Silent   atomic.Bool  // it loses everything
+	Frozen   atomic.Bool  // it holds everything back, like a process that is stopped
 	Sent     atomic.Int64 // bytes
 	PauseOne atomic.Int64 // a time.Duration for which the next full packet to the host delays its connection, like a retransmission
 
@@ -40,6 +41,9 @@ func carry(src, dst net.Conn, from, to *Link) {
 		}
 		if from.Silent.Load() || to.Silent.Load() {
 			continue
+		}
+		for from.Frozen.Load() || to.Frozen.Load() {
+			time.Sleep(10 * time.Millisecond)
 		}
 		if n == packetSize {
 			time.Sleep(time.Duration(to.PauseOne.Swap(0)))

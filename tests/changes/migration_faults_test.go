@@ -46,6 +46,44 @@ func TestMigrationUnderFaults(t *testing.T) {
 	}
 }
 
+// A node is frozen or killed while it copies a large object. Clients overwrite and delete objects before it comes back.
+func TestMigrationLosesCarriers(t *testing.T) {
+	t.Parallel()
+	s := startLinkedSite(t, 3)
+	rng, more := testrand.New(t), testrand.More(t)
+	for round := 0; round < 2 || more(); round++ {
+		var all []*faultyMigration
+		s.loseCarrier(rng, round%2 == 1, func(node int) {
+			m := &faultyMigration{store: &memoryStore{}, hidden: map[[2]string]bool{}}
+			for i := range 3 {
+				m.store.put(fmt.Sprint(i), largeBody(m.data()))
+			}
+			m.store.add(storedVersion{key: "read twice", data: largeBody(m.data()), etag: "opaque"})
+			m.migration = s.newMigration(fmt.Sprint("round-", round, "-", len(all)), m.store, "old")
+			m.via = node
+			m.start()
+			m.until("a copy", func(status admin.Migration) bool { return status.Copied.Versions > 0 })
+			all = append(all, m)
+		}, func(int) {
+			for _, m := range all {
+				m.push("PUT", fmt.Sprint(rng.IntN(3)), m.data())
+				m.until("the copies", func(status admin.Migration) bool {
+					if status.Failed > 0 {
+						t.Fatalf("the source is blamed: %+v", status)
+					}
+					return status.State == admin.MigrationCopied
+				})
+				m.push("DELETE", fmt.Sprint(rng.IntN(3)), "")
+			}
+		})
+		for _, m := range all {
+			m.await(admin.MigrationCopied)
+			m.inject(sourceDown)
+			m.bucket().wantVersions("when the carrier is back", m.expected())
+		}
+	}
+}
+
 func (m *faultyMigration) run() {
 	m.damage = damaging(func(*http.Request) bool { return m.broken.Add(-1) >= 0 })
 	for range 40 {

@@ -76,6 +76,7 @@ var twoParts = []int{5<<20 + 1, 7}
 type migration struct {
 	site
 	name    string
+	via     int // the node that gets the requests; 0 for the first that runs
 	fault   atomic.Pointer[fault]
 	held    atomic.Int64
 	started atomic.Bool
@@ -194,7 +195,7 @@ func contentMD5(body string) string {
 
 // running returns a node that is not stopped.
 func (m *migration) running() (i int) {
-	for i = 1; i < m.Nodes && m.Node(i) == nil; {
+	for i = max(m.via, 1); i < m.Nodes && m.Node(i) == nil; {
 		i++
 	}
 	return i

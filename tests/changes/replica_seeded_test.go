@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"crypto/md5"
 	"encoding/xml"
 	"flag"
@@ -21,7 +22,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-var accidents = flag.Int("accidents", 8, "how many accidents each run of TestAccidentsOfAReplicatedBucket causes; -for adds runs")
+var accidents = flag.Int("accidents", 9, "how many accidents each run of TestAccidentsOfAReplicatedBucket causes; -for adds runs")
 
 // stock is what a bucket has: for each key and version ID, the ETag and the MD5 of the bytes, or "marker".
 type stock map[[2]string]string
@@ -72,6 +73,7 @@ type accidentRun struct {
 	*testing.T
 	rand          *rand.Rand
 	first, second site
+	links         linkedSite // of first
 	source        bucketClient
 	replica       *destination
 	snapshots     map[site][]string
@@ -81,7 +83,8 @@ type accidentRun struct {
 }
 
 // While clients write, append and rename, either side is rolled back, wiped, damaged, hidden or slow, or
-// loses its leader. Idle and the lag must always be true, and only an operator may cause the loss of what the replica alone has.
+// loses its leader or a node that carries bytes. Idle and the lag must always be true, and
+// only an operator may cause the loss of what the replica alone has.
 func TestAccidentsOfAReplicatedBucket(t *testing.T) {
 	t.Parallel()
 	seed, more := testrand.Seed(t), testrand.More(t)
@@ -99,7 +102,7 @@ func TestAccidentsOfAReplicatedBucket(t *testing.T) {
 }
 
 func (o *accidentRun) causeAccidents() {
-	all := []func(){o.snapshot, o.snapshot, o.rollBackSource, o.rollBackReplica, o.wipeReplica, o.hideReplica, o.damageReplica, o.slowDown}
+	all := []func(){o.snapshot, o.snapshot, o.rollBackSource, o.rollBackReplica, o.wipeReplica, o.hideReplica, o.damageReplica, o.slowDown, o.loseCarriers}
 	for i := range *accidents {
 		if i%len(all) == 0 {
 			o.rand.Shuffle(len(all), func(a, b int) { all[a], all[b] = all[b], all[a] })
@@ -112,7 +115,8 @@ func (o *accidentRun) causeAccidents() {
 func newAccidentRun(t *testing.T, r *rand.Rand, versioned bool, nodes, replicaNodes int) *accidentRun {
 	quick := func(c *node.Config) { c.ElectionTimeout = 500 * time.Millisecond } // an extra election is just another accident
 	o := &accidentRun{T: t, rand: r, second: startSite(t, replicaNodes, quick), snapshots: map[site][]string{}, versioned: versioned}
-	o.first = startSite(t, nodes, quick, func(c *node.Config) { c.ReplicationScanInterval = 300 * time.Millisecond })
+	o.links = startLinkedSite(t, nodes, quick, func(c *node.Config) { c.ReplicationScanInterval = 300 * time.Millisecond })
+	o.first = o.links.site
 	o.source, o.replica = o.first.newSource("photos"), o.first.addReplica("photos", o.second)
 	o.snapshots[o.second] = []string{o.second.snapshot()} // it is empty
 	if versioned {
@@ -207,6 +211,29 @@ func (o *accidentRun) slowDown() {
 		if err != nil || len(page.Entries) == 0 {
 			o.Fatalf("after %d renames, the replica has none of the names: %v", n, err)
 		}
+	}
+}
+
+// loseCarriers freezes one node while it sends a large object, and kills one. The objects must arrive without them, and are
+// deleted before the nodes come back.
+func (o *accidentRun) loseCarriers() {
+	if o.first.Nodes == 1 {
+		return
+	}
+	for _, kill := range []bool{false, true} {
+		versions := map[string]string{}
+		o.links.loseCarrier(o.rand, kill, func(node int) {
+			key := fmt.Sprint("large/", o.rand.Uint32())
+			written := o.first.bucketAt(o.first.s3URL(node), "photos").ok("PUT", key, "", largeBody(key))
+			versions[key] = cmp.Or(written.Header.Get("X-Amz-Version-Id"), "null")
+		}, func(node int) {
+			source := o.first.bucketAt(o.first.s3URL(node), "photos")
+			source.awaitAgreement("without the carrier", o.replica)
+			for key, id := range versions {
+				source.ok("DELETE", key, "versionId="+id, "")
+			}
+			source.awaitAgreement("after the deletes", o.replica)
+		})
 	}
 }
 
