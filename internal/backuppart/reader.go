@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	// ErrChecksum reports a part whose bytes do not have its SHA-256. The stream continues with the next part.
-	ErrChecksum = errors.New("the part does not match its SHA-256")
+	// ErrChecksum reports a part whose bytes do not match its SHA-256 or CRC. The stream continues with the next part.
+	ErrChecksum = errors.New("the part does not match its checksum")
 	// ErrMalformed reports a stream that a Writer cannot have written.
 	ErrMalformed = errors.New("the stream of parts is damaged")
 	// ErrCutOff reports a stream that could not be read to its end.
@@ -29,6 +29,7 @@ type Reader struct {
 	// The state of the current part.
 	hash       hash.Hash
 	sum        Sum
+	crc        uint32
 	partLeft   int64
 	recordLeft int
 	outcome    error // nil until the part has ended; io.EOF if it is intact
@@ -52,6 +53,7 @@ func (r *Reader) Next() (h Header, _ error) {
 	}
 	r.hash.Reset()
 	r.sum = Sum{}
+	r.crc = 0
 	r.partLeft = h.Size
 	r.outcome = nil
 	return h, nil
@@ -103,6 +105,7 @@ func (r *Reader) readData(p []byte) (int, error) {
 		return 0, cutOff(err)
 	}
 	r.hash.Write(p[:n])
+	r.crc = crc32.Update(r.crc, crc32.IEEETable, p[:n])
 	r.recordLeft -= n
 	r.partLeft -= int64(n)
 	if r.partLeft == 0 {
@@ -120,14 +123,25 @@ func (r *Reader) advance() error {
 	case kind == recordData && r.recordLeft > 0 && int64(r.recordLeft) <= r.partLeft:
 	case kind == recordLost, kind == recordRetry:
 		r.outcome = &Failure{Lost: kind == recordLost, Reason: string(payload)}
-	case kind != recordSum || len(payload) != len(r.sum) || r.partLeft > 0:
+	case r.partLeft > 0:
 		return ErrMalformed
-	case Sum(r.hash.Sum(nil)) != Sum(payload):
-		r.outcome = ErrChecksum
+	case kind == recordSum && len(payload) == sha256.Size:
+		r.endPart(Sum(r.hash.Sum(nil)) == Sum(payload))
+	case kind == recordCRC && len(payload) == crc32.Size:
+		r.endPart(r.crc == binary.LittleEndian.Uint32(payload))
 	default:
-		r.sum, r.outcome = Sum(payload), io.EOF
+		return ErrMalformed
 	}
 	return nil
+}
+
+func (r *Reader) endPart(intact bool) {
+	if !intact {
+		r.outcome = ErrChecksum
+		return
+	}
+	r.sum = Sum(r.hash.Sum(nil))
+	r.outcome = io.EOF
 }
 
 // readRecord reads the next record. It leaves the payload of recordData in the stream, and sets r.recordLeft instead.

@@ -17,6 +17,7 @@ import (
 //	    recordPart    the fields of Ref (little-endian), the label, and a CRC-32 (IEEE) of both
 //	    recordData    stored bytes; any number of these records
 //	    recordSum     the SHA-256 of all stored bytes, or else
+//	    recordCRC     their CRC-32 (IEEE, little-endian), or else
 //	    recordLost    the reason why the part cannot be read, or else
 //	    recordRetry   the reason why it cannot be read now
 //	recordEnd         no payload
@@ -24,6 +25,7 @@ const (
 	recordPart  = 'P'
 	recordData  = 'D'
 	recordSum   = 'S'
+	recordCRC   = 'C'
 	recordLost  = 'L'
 	recordRetry = 'R'
 	recordEnd   = 'E'
@@ -54,7 +56,7 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Reason }
 
-// Writer writes a stream. For each part, call Begin, then Write, and then End or Fail. Its errors end the stream.
+// Writer writes a stream. For each part, call Begin, then Write, and then End, EndWithCRC or Fail. Its errors end the stream.
 type Writer struct {
 	out  *bufio.Writer
 	head [recordHeadSize]byte
@@ -90,6 +92,11 @@ func (w *Writer) Write(p []byte) (n int, _ error) {
 
 // End completes the current part. The Reader compares sum with the bytes that it has received.
 func (w *Writer) End(sum Sum) error { return w.record(recordSum, sum[:]) }
+
+// EndWithCRC is like End, for a sender that has no saved SHA-256. A CRC-32 (IEEE) protects the transfer at a fraction of the cost.
+func (w *Writer) EndWithCRC(crc uint32) error {
+	return w.record(recordCRC, binary.LittleEndian.AppendUint32(nil, crc))
+}
 
 // Fail abandons the current part.
 func (w *Writer) Fail(f *Failure) error {

@@ -3,9 +3,12 @@ package backuppart
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -27,6 +30,18 @@ func streamOf(parts ...[]byte) []byte {
 	return out.Bytes()
 }
 
+func streamWithCRCs(parts ...[]byte) []byte {
+	var out bytes.Buffer
+	w := NewWriter(&out)
+	for _, data := range parts {
+		w.Begin(headerOf(data))
+		w.Write(data)
+		w.EndWithCRC(crc32.ChecksumIEEE(data))
+	}
+	w.Close()
+	return out.Bytes()
+}
+
 func TestTheStreamFormatIsStable(t *testing.T) {
 	const want = "50330000000100000000000000000000000000000002000300000000000000030000000000000000000000000000006c6162656cc83ffc87" +
 		"4403000000616263" +
@@ -35,11 +50,20 @@ func TestTheStreamFormatIsStable(t *testing.T) {
 	if got := fmt.Sprintf("%x", streamOf([]byte("abc"))); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+	const wantEnd = "4403000000616263" + "4304000000c2412435" + "4500000000"
+	if got := fmt.Sprintf("%x", streamWithCRCs([]byte("abc"))); !strings.HasSuffix(got, wantEnd) {
+		t.Errorf("got %s, want it to end with %s", got, wantEnd)
+	}
 }
 
 func TestPartsOfAnySizeArrive(t *testing.T) {
+	checkPartsArrive(t, streamOf)
+	checkPartsArrive(t, streamWithCRCs)
+}
+
+func checkPartsArrive(t *testing.T, encode func(...[]byte) []byte) {
 	parts := [][]byte{{7}, {}, bytes.Repeat([]byte("abc"), maxDataSize), make([]byte, maxDataSize)}
-	r := NewReader(bytes.NewReader(streamOf(parts...)))
+	r := NewReader(bytes.NewReader(encode(parts...)))
 	for i, want := range parts {
 		h, err := r.Next()
 		if err != nil || h.Ref != headerOf(want).Ref || string(h.Label) != "label" {
@@ -84,7 +108,11 @@ func TestAFailureSpoilsOnlyItsPart(t *testing.T) {
 // A caller that reads exactly the size of a part never sees its end.
 func TestADamagedPartNeverArrivesInFull(t *testing.T) {
 	data := []byte("content")
-	stream := streamOf(data)
+	checkDamageIsFound(t, data, streamOf(data))
+	checkDamageIsFound(t, data, streamWithCRCs(data))
+}
+
+func checkDamageIsFound(t *testing.T, data, stream []byte) {
 	for at := range stream {
 		flipped := bytes.Clone(stream)
 		flipped[at] ^= 1
@@ -106,11 +134,15 @@ func TestADamagedPartNeverArrivesInFull(t *testing.T) {
 
 func FuzzPartStream(f *testing.F) {
 	f.Add(streamOf([]byte("one"), nil, []byte("three")))
+	f.Add(streamWithCRCs([]byte("one"), nil))
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		r := NewReader(bytes.NewReader(stream))
 		for h, err := r.Next(); err == nil; h, err = r.Next() {
 			data, err := io.ReadAll(r)
-			if sum := sha256.Sum256(data); err == nil && (int64(len(data)) != h.Size || !bytes.Contains(stream, sum[:])) {
+			sum := sha256.Sum256(data)
+			crc := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(data))
+			hasChecksum := bytes.Contains(stream, sum[:]) || bytes.Contains(stream, crc)
+			if err == nil && (int64(len(data)) != h.Size || !hasChecksum) {
 				t.Errorf("accepted %d bytes as %+v", len(data), h)
 			}
 		}

@@ -164,7 +164,7 @@ func (b *creation) storePart(ctx context.Context, stream *backuppart.Reader, c *
 	return err
 }
 
-// writePart writes the current part of a stream, and then its SHA-256, which the stream has verified.
+// writePart writes the current part of a stream, and then its SHA-256.
 func writePart(w chunkstore.Writer, stream *backuppart.Reader, size int64, written func(bytes int)) error {
 	buf := blockBuffers.Get().(*[layout.BlockSize]byte)
 	defer blockBuffers.Put(buf)

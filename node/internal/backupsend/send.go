@@ -7,9 +7,9 @@ package backupsend
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"time"
 
@@ -144,11 +144,11 @@ func (t *transfer) send(ctx context.Context, p *part) error {
 	if err := t.out.Begin(backuppart.Header{Ref: p.ref, Label: p.label}); err != nil {
 		return err
 	}
-	sum := sha256.New()
+	sum := crc32.NewIEEE()
 	for p.failure == nil {
 		data, err := p.reader.Next()
 		if err == io.EOF {
-			return t.out.End(backuppart.Sum(sum.Sum(nil)))
+			return t.out.EndWithCRC(sum.Sum32())
 		}
 		if err != nil { // Opening reads a stripe, so this cannot repeat without progress.
 			p.closeReader()
