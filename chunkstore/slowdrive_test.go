@@ -31,6 +31,7 @@ type spinningDrive struct {
 	seeks    int     // number of reads that needed a seek
 	ahead    int64   // bytes requested by read-ahead
 	starts   []int64 // start offsets of the read-ahead requests
+	evicted  int64
 	syncs    int
 	written  int64 // the highest offset written in any segment file
 	extended int   // number of writes that raised written

@@ -197,6 +197,7 @@ func (d *Dir) check(ctx context.Context, b batch, test chunkTest, read func(byte
 		if c.intact, err = test(ctx, c, read); err != nil {
 			return err
 		}
+		d.storeOf(c.id).Evict(c.id)
 		d.corruptMu.Lock()
 		if delete(d.corrupt, c.id); !c.intact {
 			d.corrupt[c.id] = true

@@ -35,3 +35,10 @@ func ReadAhead(file File, start, end int64) {
 		f.ReadAhead(start, end)
 	}
 }
+
+// Evict removes a range of a file from the page cache, if the file supports that. Unlike DropCache, it is only a hint.
+func Evict(file File, start, end int64) {
+	if f, ok := file.(interface{ Evict(start, end int64) }); ok {
+		f.Evict(start, end)
+	}
+}

@@ -61,3 +61,8 @@ func (f *osFile) ReadAhead(start, end int64) {
 		return err
 	})
 }
+
+// Evict ignores errors, which only leave the range cached.
+func (f *osFile) Evict(start, end int64) {
+	_ = f.control("fadvise", func(fd int) error { return unix.Fadvise(fd, start, end-start, unix.FADV_DONTNEED) })
+}

@@ -232,3 +232,4 @@ func (f *revocableFile) Medium() (Medium, error) {
 }
 
 func (f *revocableFile) ReadAhead(start, end int64) { ReadAhead(f.File, start, end) }
+func (f *revocableFile) Evict(start, end int64)     { Evict(f.File, start, end) }
