@@ -26,7 +26,7 @@ type outcome struct {
 // turnResult is what one store did in one round.
 type turnResult struct {
 	report.Report
-	seeks int64 // on a model drive
+	Seeks int64 `json:"seeks"` // on a model drive
 }
 
 // errSkipped marks a row that this machine cannot measure. It does not fail the run.
@@ -43,6 +43,12 @@ func compare(ctx context.Context, o options) (err error) {
 			return err
 		}
 	}
+	m := examineMachine(ctx, o)
+	runs, err := loadRuns(o, m, sections)
+	if err != nil {
+		return err
+	}
+	o.firstRound = runs.Count * o.repeats
 	// Connect first, so that a wrong address or key fails at once. Clean up last, because a store
 	// may delete in the background.
 	others := make([]*bucket, len(sections))
@@ -58,7 +64,7 @@ func compare(ctx context.Context, o options) (err error) {
 		}
 		defer func() { err = errors.Join(err, others[i].remove(ctx)) }()
 	}
-	c := comparison{machine: examineMachine(ctx, o), options: o}
+	c := comparison{machine: m, options: o}
 	if c.drive, c.driveErr = measureDrive(ctx, o.dir, o.repeats); c.driveErr != nil {
 		fmt.Fprintln(os.Stderr, "bench: continuing without the drive's limit:", c.driveErr)
 	}
@@ -66,6 +72,10 @@ func compare(ctx context.Context, o options) (err error) {
 	for i, s := range sections {
 		outcomes, err := s.measure(ctx, o, others[i])
 		c.tables, failures = append(c.tables, table{s, outcomes}), append(failures, err)
+	}
+	if o.runs != "" && ctx.Err() == nil && errors.Join(failures...) == nil {
+		runs.add(&c)
+		failures = append(failures, runs.save(o.runs))
 	}
 	text := c.markdown()
 	fmt.Print(text)
@@ -91,7 +101,8 @@ func (s section) measure(ctx context.Context, o options, other *bucket) (outcome
 			if err != nil {
 				return outcome{workload: w, err: err}
 			}
-			return takeTurns(w, o.repeats, buckets, func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, nil) })
+			turn := func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, nil) }
+			return takeTurns(w, o.firstRound, o.repeats, buckets, turn)
 		}
 	}
 	for _, w := range s.workloads {
@@ -137,11 +148,11 @@ func (s section) start(ctx context.Context, o options) (b *bucket, remove func()
 }
 
 // takeTurns gives each store one turn in each round. The store that goes first alternates.
-func takeTurns(w workload, rounds int, buckets []*bucket, turn func(*bucket) (turnResult, error)) outcome {
+func takeTurns(w workload, firstRound, rounds int, buckets []*bucket, turn func(*bucket) (turnResult, error)) outcome {
 	out := outcome{workload: w}
 	for round := range rounds {
 		for place := range buckets {
-			i := (round + place) % len(buckets)
+			i := (firstRound + round + place) % len(buckets)
 			rep, err := turn(buckets[i])
 			if err != nil {
 				return outcome{workload: w, err: fmt.Errorf("%s: %w", buckets[i].system, err)}
@@ -204,7 +215,7 @@ func measureOnNewCluster(ctx context.Context, o options, w workload, rounds int)
 	case killed, frozen:
 		fault = inject
 	}
-	out := takeTurns(w, rounds, []*bucket{b}, func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, fault) })
+	out := takeTurns(w, 0, rounds, []*bucket{b}, func(b *bucket) (turnResult, error) { return b.turn(ctx, w, o.duration, fault) })
 	return out.turns[0], out.err
 }
 
@@ -278,6 +289,6 @@ func (b *bucket) turn(ctx context.Context, w workload, duration time.Duration, f
 	if w.slow && rep.Operations[string(w.verb)].P50 < syncDelay.Seconds()*1000 {
 		return rep, fmt.Errorf("%w: its writes do not wait for fsync or fdatasync in the given processes", errSkipped)
 	}
-	rep.seeks, err = b.drive.seeksSince(before, w, rep.Bytes)
+	rep.Seeks, err = b.drive.seeksSince(before, w, rep.Bytes)
 	return rep, err
 }

@@ -38,7 +38,7 @@ func planOf(t *testing.T, args ...string) ([]section, error) {
 
 func TestBadFlagsAreRefused(t *testing.T) {
 	for _, args := range []string{"-repeats 0", "-duration 0s", "-s3-pids 1,x", "-s3-single-pids -1", "-partload -report x", "-partload -s3-single x", "-only PUT 4",
-		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload"} {
+		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload", "-s3-three x -partload", "-runs x -setting a=b"} {
 		if _, err := parse(strings.Fields(args)...); err == nil {
 			t.Errorf("%s was accepted", args)
 		}
@@ -74,7 +74,7 @@ func TestPlanStaysWithinItsBytes(t *testing.T) {
 }
 
 func TestOnlySelectsRows(t *testing.T) {
-	for only, want := range map[string]int{"HEAD": 2, "One node: HEAD": 1, "frozen": 1, "put 5MiB": 0} {
+	for only, want := range map[string]int{"HEAD": 3, "One node: HEAD": 1, "frozen": 1, "put 5MiB": 0} {
 		sections, err := planOf(t, "-only", only)
 		got := 0
 		for _, s := range sections {
@@ -95,7 +95,7 @@ func rated(rate int64) turnResult {
 func TestStoresTakeTurnsAndRatiosPairTheirRounds(t *testing.T) {
 	w, order, rates := workload{verb: putPart, size: miB, clients: 8, limit: 8}, "", []int64{100, 50, 400, 200, 400, 100}
 	buckets := []*bucket{{system: "A"}, {system: "B"}}
-	out := takeTurns(w, 3, buckets, func(b *bucket) (turnResult, error) {
+	out := takeTurns(w, 0, 3, buckets, func(b *bucket) (turnResult, error) {
 		order += b.system
 		return rated(rates[len(order)-1]), nil
 	})
@@ -103,7 +103,7 @@ func TestStoresTakeTurnsAndRatiosPairTheirRounds(t *testing.T) {
 		t.Errorf("the order is %s", order)
 	}
 	failing := func(err error) outcome {
-		return takeTurns(w, 3, buckets, func(b *bucket) (turnResult, error) {
+		return takeTurns(w, 0, 3, buckets, func(b *bucket) (turnResult, error) {
 			if b.system == "B" {
 				return turnResult{}, err
 			}

@@ -78,7 +78,7 @@ const syncDelay = 20 * time.Millisecond
 // delaySyncs delays each fsync and fdatasync of the processes until restore is called.
 func delaySyncs(ctx context.Context, pids []int) (restore func(), err error) {
 	if len(pids) == 0 {
-		return nil, errors.New("its process IDs are unknown; set -s3-pids or -s3-single-pids")
+		return nil, errors.New("its process IDs are unknown; set -s3-pids, -s3-three-pids or -s3-single-pids")
 	}
 	const calls = "fsync,fdatasync"
 	args := []string{"-f", "-q", "-o", os.DevNull, "-e", "trace=" + calls, "-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, syncDelay.Microseconds())}

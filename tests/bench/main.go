@@ -1,4 +1,4 @@
-// Bench measures Partstore on this machine through S3, on one node and on six, and compares it with
+// Bench measures Partstore on this machine through S3, on one, three and six nodes, and compares it with
 // other running S3 stores. It prints tables and can write them into docs/reference/benchmarks.md.
 // It expects partd, partload and slowdisk in -bin, and keeps the nodes' data under -dir.
 //
@@ -20,7 +20,10 @@ import (
 	"time"
 )
 
-const nodes = 6
+const (
+	nodes       = 6
+	defaultTurn = 3 * time.Second
+)
 
 // options are the flags.
 type options struct {
@@ -33,8 +36,11 @@ type options struct {
 	partload, summary bool
 	maxGB             float64
 	other, single     otherStore // of six nodes, and of one
+	three             otherStore // of three nodes
 	spinning          otherStore // of one node on a model drive
 	otherVersion      string
+	runs              string
+	firstRound        int // counts the rounds of the earlier runs in that file
 }
 
 func main() {
@@ -53,19 +59,21 @@ func main() {
 func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.StringVar(&o.bin, "bin", "bin", "`directory` of partd, partload and slowdisk")
 	f.StringVar(&o.dir, "dir", "bin/bench", "`directory` for the nodes' data during the run")
-	f.DurationVar(&o.duration, "duration", 3*time.Second, "`time` for each store in each round of a row")
+	f.DurationVar(&o.duration, "duration", defaultTurn, "`time` for each store in each round of a row")
 	f.IntVar(&o.repeats, "repeats", 5, "`number` of rounds for each row")
 	f.StringVar(&o.only, "only", "", "run only the rows whose name or table heading contains `text`")
 	f.BoolVar(&o.summary, "summary", false, "run only the README's rows and the spinning drive")
 	f.Float64Var(&o.maxGB, "max-gb", 60, "most `GB` of payload and parity to write to all stores together")
 	f.BoolVar(&o.tls, "tls", true, "mutual TLS between the nodes in all rows, as on separate hosts")
 	f.StringVar(&o.report, "report", "", "write the results section of this Markdown `file`")
+	f.StringVar(&o.runs, "runs", "", "add this run to those in `file`, unless a row fails, and report all of them together")
 	f.StringVar(&o.setting, "setting", "", "measure only what this `NAME=VALUE` of partd costs, as a ratio to the default")
 	f.BoolVar(&o.partload, "partload", false, "run the partload matrix and Go's benchmarks instead of the S3 rows")
 	f.StringVar(&o.results, "results", "bin/bench-results", "with -partload: `directory` for the figures, a file for each commit")
 	f.BoolVar(&o.fresh, "fresh", false, "with -partload: discard the saved figures of this commit")
 	f.BoolVar(&o.micro, "micro", true, "with -partload: run Go's benchmarks too")
 	o.other.flags(f, "s3", "six nodes")
+	o.three.flags(f, "s3-three", "three nodes")
 	o.single.flags(f, "s3-single", "one node")
 	o.spinning.flags(f, "s3-spinning", "one node on a model of a spinning drive")
 	f.StringVar((*string)(&o.spinning.drive), "s3-spinning-drive", "", "`directory` of the running slowdisk that holds that store's data")
@@ -78,6 +86,7 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.Visit(func(set *flag.Flag) { chosen = chosen || set.Name == "tls" })
 	o.tls = o.tls && (chosen || !o.partload) // that matrix has its own rows with TLS
 	o.single.name, o.spinning.name = o.other.name, o.other.name
+	o.three.name = o.other.name
 	switch {
 	case f.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q; quote a value that contains spaces", f.Arg(0))
@@ -89,6 +98,8 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 		return o, errors.New("set both -s3-spinning and -s3-spinning-drive")
 	case (o.summary || o.spinning.endpoints != "") && (o.partload || o.setting != ""):
 		return o, errors.New("-summary and -s3-spinning apply only to the S3 rows; remove -partload and -setting")
+	case (o.runs != "" || o.three.endpoints != "") && (o.partload || o.setting != ""):
+		return o, errors.New("-runs and -s3-three apply only to the S3 rows; remove -partload and -setting")
 	case o.partload && o.single.endpoints != "":
 		return o, errors.New("-partload measures only six nodes; remove -s3-single")
 	}

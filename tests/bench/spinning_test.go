@@ -55,7 +55,7 @@ func TestColdReadsMustComeFromTheDrive(t *testing.T) {
 func TestReportShowsSeeksAndShortTurns(t *testing.T) {
 	for seconds, short := range map[float64]bool{1.5: true, 3.1: false} {
 		mine, theirs := rated(100), rated(50)
-		mine.seeks, mine.Seconds, theirs.seeks, theirs.Seconds = 200, 3, 400, seconds
+		mine.Seeks, mine.Seconds, theirs.Seeks, theirs.Seconds = 200, 3, 400, seconds
 		out := outcome{workload: workload{verb: putPart, size: miB, clients: 8, limit: 8}, turns: [2][]turnResult{{mine}, {theirs}}}
 		s := section{spinning: true, other: otherStore{endpoints: "one"}}
 		text := comparison{options: options{duration: 3 * time.Second}, tables: []table{{s, []outcome{out}}}}.markdown()
@@ -67,7 +67,7 @@ func TestReportShowsSeeksAndShortTurns(t *testing.T) {
 
 func TestSummarySelectsTheRowsOfTheReadme(t *testing.T) {
 	sections, err := planOf(t, "-summary")
-	if err != nil || len(sections) != 3 || len(sections[0].workloads) != 5 || !sections[2].spinning {
+	if err != nil || len(sections) != 4 || len(sections[0].workloads) != 5 || !sections[3].spinning {
 		t.Errorf("-summary selects %v: %v", sections, err)
 	}
 }

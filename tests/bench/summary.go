@@ -21,6 +21,9 @@ func over(reports []report.Report, figure func(report.Report) float64) (s series
 	return s
 }
 
+// with returns the values of both series.
+func (s series) with(more series) series { return slices.Sorted(slices.Values(slices.Concat(s, more))) }
+
 func (s series) median() float64 {
 	switch n := len(s); {
 	case n == 0:

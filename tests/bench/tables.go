@@ -17,6 +17,8 @@ type comparison struct {
 	drive    series // MiB/s
 	driveErr error
 	tables   []table
+
+	earlierRuns int // whose figures are included
 }
 
 type table struct {
@@ -37,7 +39,11 @@ func (c comparison) markdown() string {
 	} else {
 		fmt.Fprintf(&b, "- **Drive limit:** %s MiB/s%s, from\n  `fio %s`.\n", c.drive.number(), c.drive.span(), strings.Join(fioArgs(), " "))
 	}
-	fmt.Fprintf(&b, "- **Method:** medians of %d rounds. A turn lasts %s, unless a note below its table says otherwise.\n", o.repeats, o.duration)
+	rounds := fmt.Sprintf("%d rounds", o.repeats)
+	if runs := c.earlierRuns + 1; runs > 1 {
+		rounds = fmt.Sprintf("%d rounds in %d separate runs", runs*o.repeats, runs)
+	}
+	fmt.Fprintf(&b, "- **Method:** medians of %s. A turn lasts %s, unless a note below its table says otherwise.\n", rounds, o.duration)
 	if o.tls {
 		b.WriteString("  Partstore's nodes use TLS among themselves, which is their default on separate hosts.\n")
 	}
@@ -145,7 +151,7 @@ func (out outcome) ratios() (ratios series) {
 // seeks returns a store's seeks per request.
 func (out outcome) seeks(store int) (seeks series) {
 	for _, turn := range out.turns[store] {
-		seeks = append(seeks, float64(turn.seeks)/float64(turn.Operations[string(out.verb)].Count))
+		seeks = append(seeks, float64(turn.Seeks)/float64(turn.Operations[string(out.verb)].Count))
 	}
 	slices.Sort(seeks)
 	return seeks

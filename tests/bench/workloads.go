@@ -157,7 +157,7 @@ type section struct {
 }
 
 // expansion is the bytes that reach the drive for each byte of payload: one node has no parity,
-// and six use 4+2.
+// three use 2+1, and six use 4+2.
 func (s section) expansion() float64 {
 	if s.nodes == 1 {
 		return 1
@@ -170,6 +170,7 @@ func plan(o options) ([]section, error) {
 	var sections []section
 	for _, s := range []section{
 		{title: "One node", nodes: 1, other: o.single, workloads: comparedWorkloads()},
+		{title: "Three nodes (2+1)", nodes: 3, other: o.three, workloads: comparedWorkloads()},
 		{title: "Six nodes (4+2)", nodes: nodes, other: o.other, workloads: comparedWorkloads()},
 		{title: "One node on a spinning drive (a model)", nodes: 1, other: o.spinning, spinning: true, workloads: spinningWorkloads(o.duration)},
 		{title: "Signatures, TLS and failures on six nodes", nodes: nodes, own: true, workloads: ownWorkloads()},
@@ -177,6 +178,7 @@ func plan(o options) ([]section, error) {
 		s.workloads = slices.DeleteFunc(s.workloads, func(w workload) bool {
 			return o.summary && !w.summary && !s.spinning || o.tls && w.tls || !strings.Contains(s.title+": "+w.String(), o.only)
 		})
+		s.extendLimits(o.duration)
 		if len(s.workloads) > 0 {
 			sections = append(sections, s)
 		}
@@ -192,6 +194,16 @@ func plan(o options) ([]section, error) {
 		}
 	}
 	return nil, fmt.Errorf("this run writes at least %.1f GB; raise -max-gb, or lower -repeats", need)
+}
+
+// extendLimits raises the limits for turns that are longer than the default, so that they do not end early.
+func (s section) extendLimits(turn time.Duration) {
+	factor := int((turn + defaultTurn - 1) / defaultTurn)
+	for i, w := range s.workloads {
+		if !s.spinning || !w.large() { // the others already depend on the turn
+			s.workloads[i].limit *= factor
+		}
+	}
 }
 
 // scaleLimits scales the limits to a whole number of requests for each client, so that no client
