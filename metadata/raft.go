@@ -143,6 +143,7 @@ func (r *Raft) openCopy() (err error) {
 	}
 	files := cfg.journal()
 	files.Covered, files.Fail = r.snapshots.HighestIndex, r.fail
+	files.Storing = r.sendEarly
 	if r.journal, err = journal.Open(files); err != nil {
 		return err
 	}

@@ -32,6 +32,13 @@ func (r *Raft) latestServers() []raft.Server {
 	return r.servers()
 }
 
+// sendEarly overlaps the leader's append with those of the other voters. On a fast drive, that is not worth a message.
+func (r *Raft) sendEarly(entries []*raft.Log) {
+	if r.hasStarted() && r.latency.fastest() >= slowDriveAppend {
+		r.transport.SendEarly(entries)
+	}
+}
+
 // hasStarted reports whether r.raft is set.
 func (r *Raft) hasStarted() bool { return isClosed(r.started) }
 

@@ -92,6 +92,9 @@ func runSimulation(t *testing.T, seed uint64) (lasted time.Duration, hits map[st
 		w.calm = weather{delay: w.slowdown * time.Millisecond}
 		w.net.setWeather(w.calm)
 		trackMinVersions(w)
+		if seed%2 == 0 { // leaders then send entries before they have stored them
+			w.slowDownLogs(w.slowdown * slowDriveAppend)
+		}
 		w.form(3 + rng.IntN(4))
 		w.within(10*time.Minute, "version that rises", func() bool { return w.theLeader().RaiseVersion(t.Context(), Known) == nil })
 		w.allHave(Known)

@@ -54,6 +54,10 @@ type Config struct {
 	// Accept is called for each entry before the entry is stored. It returns an error to reject the entry.
 	Accept func(*raft.Log) error
 
+	// Storing, unless nil, is called with accepted entries, in their envelopes, just before they are written. It must
+	// not block or change them.
+	Storing func([]*raft.Log)
+
 	// Covered returns the index of the last entry that a snapshot covers.
 	Covered func() uint64
 

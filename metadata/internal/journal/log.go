@@ -238,6 +238,9 @@ func (c *Log) store(logs []*raft.Log) error {
 		// cover it.
 		stored[i] = &raft.Log{Index: l.Index, Term: l.Term, Type: l.Type, Data: l.Data, Extensions: l.Extensions}
 	}
+	if c.cfg.Storing != nil {
+		c.cfg.Storing(stored)
+	}
 	err := c.mirror.writeBoth(func(to *Journal) error { return to.Log.StoreLogs(stored) }, func() error { return c.inner.StoreLogs(stored) })
 	if err != nil {
 		return c.checkWriteError(err)
