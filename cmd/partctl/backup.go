@@ -205,7 +205,7 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "DAMAGED"))
 				continue
 			}
-			state := "complete when made"
+			state := "complete"
 			if b.Damaged {
 				state = "DAMAGED"
 			} else if !b.Complete() {
