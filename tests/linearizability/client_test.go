@@ -22,7 +22,21 @@ import (
 // errWrong reports an answer that is wrong whatever happened before.
 var errWrong = errors.New("wrong answer")
 
-// perform makes one request to node i and says what was answered. The error is
+// errDown reports that a node refused the connection, so that nothing was sent.
+var errDown = errors.New("the node is down")
+
+// performOnAny calls perform on the first node from i on that is not down, and also returns that node. Without
+// this, a long outage would leave too many indefinite operations to check.
+func (c *cluster) performOnAny(ctx context.Context, i int, in history.Input, body []byte) (history.Output, int, error) {
+	for ; ; i = i%nodes + 1 {
+		if out, err := c.perform(ctx, i, in, body); !errors.Is(err, errDown) {
+			return out, i, err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// perform makes one request to node i and says what was answered. The error is errDown, or is
 // about answers no history could excuse. Body is what PutPart and PutObject send.
 func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []byte) (history.Output, error) {
 	if in.Kind == history.SetQuota {
@@ -65,10 +79,7 @@ func (c *cluster) perform(ctx context.Context, i int, in history.Input, body []b
 	}
 	resp, err := d.send(c, ctx, i, r)
 	if errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil {
-		// The node is down and nothing was sent, so another is asked: what nodes
-		// that are away for long would leave open is too much to be decided.
-		time.Sleep(10 * time.Millisecond)
-		return c.perform(ctx, i%nodes+1, in, body)
+		return history.Output{}, errDown
 	}
 	if err != nil {
 		return history.Output{}, nil // no response, or only part of one

@@ -58,6 +58,7 @@ type tally struct {
 	answers, conditional, versioned map[history.Outcome]int
 	dialects                        map[string]int // answers by each
 	probes, elections               int
+	nonVoterReads                   int64
 	tried, hit                      map[string]int
 }
 
@@ -98,6 +99,9 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	r.report()
 	if r.counted >= *histories && r.rounds > 2 && (r.versioned[history.Locked] == 0 || r.versioned[history.OverQuota] == 0) {
 		t.Error("the histories have no refusal by a lock, or none by a quota")
+	}
+	if r.rounds > 2 && r.nonVoterReads == 0 {
+		t.Error("the histories have no read through a non-voter")
 	}
 	for _, k := range r.available {
 		if r.tried[k.name] > 1 && r.hit[k.name] == 0 && !t.Failed() {
@@ -173,6 +177,8 @@ func (r *campaign) round(n int) {
 	for _, w := range works {
 		working.Go(func() { w.run(clients, stop) })
 	}
+	nonVoterReads := make(chan int64, 1)
+	go func() { nonVoterReads <- r.c.countNonVoterReads(clients) }()
 	r.n.beforeThaw = func(node int) {
 		for _, w := range works {
 			w.askFrozen(clients, node)
@@ -191,6 +197,8 @@ func (r *campaign) round(n int) {
 		w.waiting.Wait()
 	}
 	end.Stop()
+	cancel()
+	r.nonVoterReads += <-nonVoterReads
 	if err != nil {
 		t.Errorf("round %d: %v", n, err)
 		return
@@ -299,6 +307,7 @@ func (r *campaign) report() {
 		r.dialects[qingStor], r.dialects[s3], r.conditional[history.OK], r.conditional[history.NotFound], r.conditional[history.Refused], r.conditional[history.Unknown])
 	fmt.Fprintf(&b, "in versioned buckets: %d ok, %d not found, %d locked, %d over quota, %d without an answer\n",
 		r.versioned[history.OK], r.versioned[history.NotFound], r.versioned[history.Locked], r.versioned[history.OverQuota], r.versioned[history.Unknown])
+	fmt.Fprintf(&b, "reads through non-voters: at least %d\n", r.nonVoterReads)
 	fmt.Fprintf(&b, "%-30s %6s %6s\n", "fault", "tried", "hit")
 	for _, k := range r.available {
 		fmt.Fprintf(&b, "%-30s %6d %6d\n", k.name, r.tried[k.name], r.hit[k.name])

@@ -15,6 +15,7 @@
 // within two minutes. Histories with fewer than 60 definite responses do not count. A history ends
 // after 32 indefinite operations, because each one doubles the search space. A versioned bucket is
 // checked as a whole instead of key by key, so its history ends after 10 indefinite writes.
+// A run also fails if none of its checked reads went through a non-voter.
 package linearizability
 
 import (
@@ -24,6 +25,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -95,6 +97,8 @@ type cluster struct {
 	network  *lan.Network // nil: all share loopback
 	ownDisks bool         // every registry has one
 	end      func()       // stops the nodes and removes their data
+
+	reads atomic.Pointer[readCounts] // counts the reads that begin now; see countNonVoterReads
 }
 
 // scope collects cleanups, so that a long run can end each cluster before it starts the next.
@@ -123,6 +127,7 @@ func start(test *testing.T, name string, env ...string) *cluster {
 	must(err)
 	t.Cleanup(func() { must(os.RemoveAll(dir)) })
 	c := &cluster{ownDisks: noDisks() == nil, end: t.end}
+	c.reads.Store(new(readCounts))
 	cfg := testprocess.Config{Partd: partd, Dir: dir, Nodes: nodes, Env: env}
 	for i := 1; c.ownDisks && i <= nodes; i++ {
 		must(mountRegistry(cfg.DataDir(i)))

@@ -125,8 +125,12 @@ func (w *work) one(ctx context.Context, rnd *rand.Rand, as *history.Client, spea
 // do performs an operation and records it.
 func (w *work) do(ctx context.Context, node int, as *history.Client, in history.Input, body []byte) history.Output {
 	op := as.Begin(in)
-	out, err := w.c.perform(ctx, node, in, body)
+	reads := w.c.reads.Load()
+	out, responder, err := w.c.performOnAny(ctx, node, in, body)
 	op.End(out)
+	if in.Kind.Reads() && out.Outcome != history.Unknown {
+		reads[responder].Add(1)
+	}
 	w.asked.Add(1)
 	if out.Outcome == history.Unknown && (w.versioned == nil || !in.Kind.Reads()) {
 		w.unanswered.Add(1)
@@ -138,7 +142,7 @@ func (w *work) do(ctx context.Context, node int, as *history.Client, in history.
 // probe asks for what was never there. Only 404 and "I do not know" are right;
 // an abort may always be told that there is nothing.
 func (w *work) probe(ctx context.Context, node int, in history.Input, body []byte) {
-	out, err := w.c.perform(ctx, node, in, body)
+	out, _, err := w.c.performOnAny(ctx, node, in, body)
 	if err == nil && in.Kind != history.Abort && (out.Outcome == history.OK || out.Outcome == history.Refused) {
 		err = fmt.Errorf("%w: %s of an upload that never was: %s", errWrong, in.Kind, out.Outcome)
 	}
