@@ -27,8 +27,9 @@ const (
 	spaceHeld       = "Lifecycle rules are paused. The space of deleted objects is not freed"
 	releaseAdvice   = ". After you have checked your objects and rules, run"
 	replicationRisk = ". To list the versions, tags and locks that only the replicas have, run"
-	copyBackAdvice  = "If it lists tags or locks (update), set them again here. If it lists versions, save them"
-	resumeRisk      = ", which destroys what the dry run still lists, run"
+	copyBackAdvice  = "If it lists tags or locks (update), set them again here. " +
+		"If it lists versions, save them (add --target if there are several targets)"
+	resumeRisk = ", which destroys what the dry run still lists, run"
 )
 
 // pendingAfter lists what is paused or held once a backup is restored, in the order to follow.
