@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -26,6 +27,7 @@ func TestOtherNodesCarry(t *testing.T) {
 		{"exact", carriedCopiesAreExact},
 		{"late", latePartsChangeNothing},
 		{"limit", carriersFollowAChangedLimit},
+		{"promoted", promotionFreesUnfinishedCopies},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(linkedSite{s.in(t), s.hosts}, other.in(t), c.name) })
 	}
@@ -158,5 +160,34 @@ func carriersFollowAChangedLimit(s linkedSite, other site, name string) {
 	source.awaitAgreement("with a higher limit", replica)
 	if got, want := s.carried()-before, int64(2*len(largeBody(name))); got != want {
 		s.T.Errorf("other nodes carried %d bytes, want %d", got, want)
+	}
+}
+
+// The source is lost after a part has arrived, so it can neither complete nor abort its upload.
+func promotionFreesUnfinishedCopies(s linkedSite, other site, name string) {
+	source, replica := s.newSource(name), s.addReplica(name, other)
+	var lost atomic.Bool
+	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if lost.Load() {
+			outage(w, r, store)
+			return
+		}
+		if addsPart(r) {
+			lost.Store(true)
+		}
+		store.ServeHTTP(w, r)
+	}, replica)
+	uploadBytes := func() int64 {
+		list, err := other.Admin(1).Buckets(s.T.Context())
+		s.Must(err)
+		i := slices.IndexFunc(list.Buckets, func(b admin.Bucket) bool { return b.Name == name })
+		return list.Buckets[i].UploadBytes
+	}
+	source.replicate(ruleTo(name))
+	source.ok("PUT", "large", "", largeBody(name))
+	s.Eventually("the part has arrived", func() bool { return uploadBytes() > 0 })
+	s.Must(other.Admin(1).PromoteReplica(s.T.Context(), name))
+	if n := uploadBytes(); n != 0 {
+		s.T.Errorf("unfinished copies still take %d bytes of the promoted bucket", n)
 	}
 }

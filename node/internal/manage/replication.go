@@ -225,9 +225,27 @@ func (o *Operator) PromoteReplica(ctx context.Context, bucket string) error {
 	if err := checkBucketArgument(bucket); err != nil {
 		return err
 	}
-	err := o.Registry.PromoteReplica(ctx, bucket)
+	unfinished, err := o.Registry.HiddenUploads(ctx, bucket) // after the promotion, clients can open some too
+	if err != nil {
+		return err
+	}
+	if err = o.Registry.PromoteReplica(ctx, bucket); err == nil {
+		o.abortCopies(ctx, unfinished)
+	}
 	if errors.Is(err, metadata.ErrNotReplica) {
 		return fmt.Errorf("%w: %q is not a replica", admin.ErrRefused, bucket)
 	}
 	return o.explainRestore(ctx, bucket, err)
+}
+
+// abortCopies frees the space and quota of uploads that the source of a promoted replica can neither complete nor abort.
+// It ignores errors, because the promotion has succeeded, and the uploads expire after a day.
+func (o *Operator) abortCopies(ctx context.Context, uploads []metadata.UploadRef) {
+	const atOnce = 64
+	var aborts errgroup.Group
+	aborts.SetLimit(atOnce)
+	for _, u := range uploads {
+		aborts.Go(func() error { return o.Registry.AbortUpload(ctx, u) })
+	}
+	_ = aborts.Wait()
 }

@@ -247,6 +247,17 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 	})
 }
 
+// HiddenUploads returns the open hidden uploads whose content is meant for a bucket.
+func (r *Catalog) HiddenUploads(ctx context.Context, bucket string) ([]UploadRef, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (open []UploadRef, err error) {
+		err = eachHiddenUpload(rows, bucket+"/", func(u UploadRow) error {
+			open = append(open, u.UploadRef)
+			return nil
+		})
+		return open, err
+	})
+}
+
 // IdleHiddenUploads returns the hidden uploads that appear to be abandoned. These are:
 //
 //   - uploads whose last activity (their creation or their newest part) is earlier than the given time;
