@@ -55,7 +55,9 @@ func (r *savedRuns) add(c *comparison) {
 				all[store] = append(all[store], out.turns[store]...)
 			}
 			r.Turns[name] = all
-			t.outcomes[i].turns = all
+			if len(all[0]) > 0 { // also if this run has skipped the row
+				t.outcomes[i] = outcome{workload: out.workload, turns: all}
+			}
 		}
 	}
 }

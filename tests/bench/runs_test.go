@@ -12,7 +12,7 @@ func TestSeparateRunsGiveOneMedianAndRange(t *testing.T) {
 	w := workload{verb: putPart, size: miB, clients: 8, limit: 8}
 	sections := []section{{spinning: true, other: otherStore{endpoints: "one"}, workloads: []workload{w}}}
 	var c comparison
-	for _, rate := range []int64{200, 400, 50} {
+	for _, rate := range []int64{200, 400, 50, 0} {
 		runs, err := loadRuns(o, machine{Commit: "c0ffee"}, sections)
 		if err != nil {
 			t.Fatal(err)
@@ -21,12 +21,16 @@ func TestSeparateRunsGiveOneMedianAndRange(t *testing.T) {
 		mine.Seeks = 600
 		out := outcome{workload: w, turns: [2][]turnResult{{mine}, {rated(100)}}}
 		c = comparison{options: o, drive: series{float64(rate)}, tables: []table{{sections[0], []outcome{out}}}}
+		if rate == 0 {
+			c.drive = nil
+			c.tables[0].outcomes[0] = outcome{workload: w, err: errSkipped}
+		}
 		runs.add(&c)
 		if err := runs.save(o.runs); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, want := range []string{"3 rounds in 3 separate runs", "200 MiB/s (50.0–400)", "| 100 MiB/s | 2.00 (0.50–4.00) | 3.00 |"} {
+	for _, want := range []string{"in 4 separate runs", "3 of 4 rounds", "200 MiB/s (50.0–400)", "| 100 MiB/s | 2.00 (0.50–4.00) | 3.00 |"} {
 		if !strings.Contains(c.markdown(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, c.markdown())
 		}

@@ -57,9 +57,23 @@ func (c comparison) markdown() string {
 				notes += fmt.Sprintf("\n%s: %s\n", out.workload, firstLine(out.err))
 			}
 		}
-		b.WriteString(notes + t.shortTurns(o.duration))
+		b.WriteString(notes + t.fewerRounds((c.earlierRuns+1)*o.repeats) + t.shortTurns(o.duration))
 	}
 	return b.String()
+}
+
+// fewerRounds lists the rows that some runs have skipped.
+func (t table) fewerRounds(rounds int) string {
+	var list string
+	for _, out := range t.outcomes {
+		if n := len(out.turns[0]); out.err == nil && n < rounds {
+			list += fmt.Sprintf("- %s: %d of %d rounds\n", out.workload, n, rounds)
+		}
+	}
+	if list == "" {
+		return ""
+	}
+	return "\nThese rows were not measured in every run:\n\n" + list
 }
 
 // shortTurns lists the rows in which a turn reached its limit before the time was up.
