@@ -121,16 +121,16 @@ func (s *repairSite) erase(node int, drives ...int) {
 	s.cluster.Eventually("the node has started", func() bool { _, err := s.cluster.Admin(node).Buckets(s.t.Context()); return err == nil })
 }
 
-// followAdvice runs the commands that a repair prints when no group accepts writes.
-func (s *repairSite) followAdvice(commands int) {
+// followAdvice replaces the erased drives of node 1 as in the guide, to which a repair refers when no group accepts writes.
+func (s *repairSite) followAdvice(drives int) {
 	s.t.Helper()
 	status, _, stderr := s.run("backup repair", s.dir)
-	advice := strings.Split(stderr, "\n  partctl ")[1:]
-	if status != 1 || len(advice) != commands {
+	if status != 1 || !strings.Contains(stderr, `"Repair lost objects"`) || strings.Contains(stderr, "allow-data-loss") {
 		s.t.Fatalf("status %d: %s", status, stderr)
 	}
-	for _, command := range advice {
-		s.replaceDrive(command)
+	for drive := 1; drive <= drives; drive++ {
+		dir := fmt.Sprintf("%s-drive%d", s.cluster.Dir(1), drive)
+		s.replaceDrive(fmt.Sprintf("drive replace node1:%s --with %[1]s --override allow-data-loss", dir))
 	}
 }
 
