@@ -1,4 +1,4 @@
-# Few linters, each wanted. internal/lint holds the rules only this repository
+# Few linters, each wanted. tests/lint holds the rules only this repository
 # knows. scripts/lint pins the version.
 version: "2"
 linters:

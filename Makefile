@@ -17,7 +17,7 @@ release:
 test:
 	@scripts/test
 
-## lint: gofmt, golangci-lint, internal/lint
+## lint: gofmt, golangci-lint, tests/lint
 lint:
 	@scripts/lint
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 
 	"github.com/partstore/partstore/internal/layout"

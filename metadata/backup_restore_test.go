@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // A restored backup becomes a working cluster. Every node that joins has the backup's contents, and writes made

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // Below Version7, CreateBucketWithPolicy needs two commands instead of one. The result must be the same in both

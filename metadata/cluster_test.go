@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/partstore/partstore/internal/layout"

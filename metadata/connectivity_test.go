@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // firewall blocks the Peers calls and Raft connections that are opened in certain directions. Connections opened

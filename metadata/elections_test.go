@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // newQuietWorld starts a simulated cluster with the production election timeout on a fast network.

@@ -3,7 +3,7 @@ package metadata
 import (
 	"testing"
 
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // newWorldWithoutMarks starts a simulated cluster that never saves marks (see marks.go) periodically. It also

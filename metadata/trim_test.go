@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // A node that was offline receives all the entries that it missed, even if they do not fit into one message.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/history"
 )
 
 // This file implements the clients of the simulated cluster (see world). They record their operations for the

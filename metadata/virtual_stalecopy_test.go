@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var oldDisks = flag.Int("virtual.olddisks", 2, "runs of TestADiskThatWentBackInTimeShows")

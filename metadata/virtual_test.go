@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/history"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var virtualSeed = flag.Uint64("virtual.seed", 0, "run only this seed")

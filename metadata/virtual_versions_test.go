@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/history"
 )
 
 // versionedBuckets provides the simulated clients with a bucket that has versioning, object lock and a quota. It

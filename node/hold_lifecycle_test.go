@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/object"

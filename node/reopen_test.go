@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // runNode runs a node on the loopback interface. The node bootstraps a cluster once expect nodes are online, so

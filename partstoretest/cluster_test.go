@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/testcert"
 )
 
 func TestANodeIsTrustedByItsAuthority(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/hostile"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node/admin"
 )
 

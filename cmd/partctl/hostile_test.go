@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/hostile"
+	"github.com/partstore/partstore/internal/test/hostile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/traffic"
 )

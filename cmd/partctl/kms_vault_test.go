@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"

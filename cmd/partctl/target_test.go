@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/testcert"
 )
 
 func testTargets(n realNode) {

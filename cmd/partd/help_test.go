@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/testcli"
+	"github.com/partstore/partstore/internal/test/testcli"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated references")

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/partstore/partstore/internal/hostile"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/test/hostile"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/miniocompat"
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/s3/signature"

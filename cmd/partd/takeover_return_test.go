@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/admin"
 )
 

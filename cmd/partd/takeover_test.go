@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/miniocompat"
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/ports"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 

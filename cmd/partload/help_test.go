@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/testcli"
+	"github.com/partstore/partstore/internal/test/testcli"
 )
 
 func TestEveryCommandHasASummaryAndAnExample(t *testing.T) {

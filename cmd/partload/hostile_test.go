@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/partstore/partstore/internal/hostile"
+	"github.com/partstore/partstore/internal/test/hostile"
 )
 
 // What a server answers is shown to people, and does nothing else to them.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/report"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 func verify(t *testing.T, path string, args ...string) (int, report.Verification, string) {

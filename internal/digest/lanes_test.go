@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 func randomBytes(rnd *rand.Rand, n int) []byte {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestMapRunsConcurrentlyAndKeepsTheOrder(t *testing.T) {

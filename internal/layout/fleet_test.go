@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // newFleet returns a fleet of n nodes with one drive each, spread over the given number of zones.

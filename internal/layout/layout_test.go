@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 func TestAttemptIDKeepsItsFields(t *testing.T) {

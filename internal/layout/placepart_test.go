@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // testView returns a view of n nodes with one drive each, spread over the given number of zones, with groups for

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // Holdings returns how many slots each drive holds.

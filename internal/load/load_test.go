@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // These cases have no counterpart in the scripts, because MinIO's mc behaves differently.

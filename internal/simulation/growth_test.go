@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // At every size, the fullest drive has at most 1.3 times the data of the emptiest, and adding a

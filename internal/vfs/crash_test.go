@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
 

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // machine simulates a machine's name resolution and routing table. A name that is not in hosts does not resolve.

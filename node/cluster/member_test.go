@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 )
 
 func sampleMember() Member {

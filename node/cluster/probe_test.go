@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // lossyLoop is a transport that drops the first packets, as many as the field drop says, and delivers all later

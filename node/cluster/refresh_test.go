@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 func TestRefreshFindsANodeThatSeemsOffline(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/console"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcluster"
 )
 
 const zipFileSize = 5<<30/10000 + 1

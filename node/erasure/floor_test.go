@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 func TestOnlyFailedAndHungChunksTakeAWriteToItsFloor(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 func TestEverySizeComesBackUnderEveryLoss(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/testcert"
 )
 
 func loaded(t testing.TB, pair testcert.Pair, dir string) *Certificate {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/frugal"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/frugal"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testpipe"
 
 	"github.com/partstore/partstore/node/shares"
 )

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testpipe"
 )
 
 // A client counts as slow if it sends or receives less than minSpeed while the node is waiting for it.

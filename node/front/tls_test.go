@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testcert"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testpipe"
 )
 
 // serveOneByTLS is like serveOne, but the listener has a certificate. It returns the client's end before any

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // The client pauses in the middle of a WriteBuffers call for longer than the write deadline, so the write must

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/object"

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/peer"
 )
 

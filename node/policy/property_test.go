@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"

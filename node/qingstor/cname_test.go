@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 )

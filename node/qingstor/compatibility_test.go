@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 var update = flag.Bool("update", false, "update docs/reference/qingstor.md and testdata/routes.txt")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 )
 
 // What may be allocated besides for the items of the lists that a body may have,

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/node/front"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/node/front"
 )
 

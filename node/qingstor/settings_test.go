@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )

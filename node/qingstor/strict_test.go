@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 )
 
 // Every setting is accepted as it is, and refused with an unknown or repeated member in any of its objects.

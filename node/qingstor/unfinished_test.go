@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func serve(t *testing.T, stall time.Duration, h http.HandlerFunc) *Client {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/node/s3"
 )
 

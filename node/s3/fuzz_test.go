@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/node/front"
 )
 

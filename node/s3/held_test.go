@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testhold"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testhold"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"

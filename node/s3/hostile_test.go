@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // Requests that are large or odd are answered, and cost little; no answer is a bug's.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/hostile"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var awkwardTexts = append(slices.Sorted(maps.Values(hostile.Texts)),

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
 )

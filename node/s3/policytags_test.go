@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // grant returns a statement that allows all users an action on objects if a condition holds.

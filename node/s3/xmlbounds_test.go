@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 )
 
 func TestExpensiveXMLIsRefusedBeforeParsing(t *testing.T) {

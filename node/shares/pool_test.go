@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // client returns a Client with user u and the address 127.0.0.a.

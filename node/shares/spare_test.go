@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestSpareMemoryLeavesEnoughForClients(t *testing.T) {

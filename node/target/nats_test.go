@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/partstore/partstore/internal/testcert"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // natsServer is a real nats-server on a loopback port.

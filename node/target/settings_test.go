@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 )

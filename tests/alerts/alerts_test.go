@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testprometheus"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testprometheus"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 

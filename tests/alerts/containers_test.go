@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

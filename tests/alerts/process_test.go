@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcert"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 var buckets = []string{"plain", "versioned", "locked"}

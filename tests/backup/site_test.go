@@ -10,8 +10,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/node/admin"
 )
 

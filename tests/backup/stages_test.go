@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testlink"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testlink"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 )
 

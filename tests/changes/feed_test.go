@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

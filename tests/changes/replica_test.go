@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/remote"
 )

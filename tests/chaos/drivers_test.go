@@ -16,9 +16,9 @@ import (
 	"github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testcert"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"

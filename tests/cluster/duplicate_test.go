@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testrand"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 )
 

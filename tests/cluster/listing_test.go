@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // listings walks lists of objects, uploads and parts, each page through another

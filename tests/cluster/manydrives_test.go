@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

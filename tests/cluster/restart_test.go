@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -21,8 +21,8 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

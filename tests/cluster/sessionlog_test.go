@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/support"
 	"github.com/partstore/partstore/node/traffic"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node/datadir"
 )
 

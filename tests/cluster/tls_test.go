@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // clusterCopy is a Compose cluster with its own directory and free ports, so that a test can destroy it.

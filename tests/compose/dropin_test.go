@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // The commands run as written, except for the name of the bucket. The cluster is already up, so

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

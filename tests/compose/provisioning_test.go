@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // The blocks run as written, except for the host port and the directory of the files.

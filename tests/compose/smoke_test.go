@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/node"
 )
 

@@ -9,7 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	attacks "github.com/partstore/partstore/internal/hostile"
+	attacks "github.com/partstore/partstore/internal/test/hostile"
 )
 
 // objectsPayload leaves a mark in the storage of the origin that it runs in.

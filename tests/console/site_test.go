@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcluster"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

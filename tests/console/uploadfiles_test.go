@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 const uploadPartSize = 16 << 20

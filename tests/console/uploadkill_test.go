@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/ports"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")

@@ -68,7 +68,7 @@ func loaded(t *testing.T) string {
 }
 
 // commands returns the first sh block under a heading such as "guides/install.md#run-a-container".
-// This module does not depend on the main one, so it cannot use internal/manual.
+// This module does not depend on the main one, so it cannot use internal/test/manual.
 func commands(t *testing.T, ref string) string {
 	t.Helper()
 	page, anchor, _ := strings.Cut(ref, "#")

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/load/mix"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 type streamName string

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/node/admin"
 )
 

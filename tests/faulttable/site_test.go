@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/test/testbin"
 )
 
 var (

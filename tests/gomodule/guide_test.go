@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 func TestAnotherModuleFollowsTheGuide(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/partstore/partstore/internal/history"
+	"github.com/partstore/partstore/internal/test/history"
 )
 
 // Bodies say what they are, so that a reader of an object can tell which parts

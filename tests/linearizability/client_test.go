@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/history"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // errWrong reports an answer that is wrong whatever happened before.

@@ -9,9 +9,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/partstore/partstore/internal/history"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/history"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // dialect is what differs between two ways to ask for the same.

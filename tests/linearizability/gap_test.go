@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var (

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/history"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 const (

@@ -31,9 +31,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 var (

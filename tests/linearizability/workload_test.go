@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/history"
+	"github.com/partstore/partstore/internal/test/history"
 )
 
 // What a history is made of.

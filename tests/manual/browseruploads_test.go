@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // Node.js stands in for the browser. It does not enforce CORS, so curl sends the preflights.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // Each size in the table gets the scheme that it shows, and its placement tolerates exactly the failures that it shows.

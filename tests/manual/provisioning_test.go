@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // tests/compose runs the Compose file. This test takes the document and the secrets from that section.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // createProxyCertificate creates the files that the guides' proxies need, and returns the certificate.

@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 var podVariable = regexp.MustCompile(`\{name: (AWS_\w+), value: (\S+)\}`)

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testcert"
-	"github.com/partstore/partstore/internal/testcluster"
+	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )

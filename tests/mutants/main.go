@@ -21,7 +21,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 var question = regexp.MustCompile("(?m)^\\| (.*\\?) \\| `(partctl .*)` \\| `(.*)` \\|$")

@@ -15,7 +15,7 @@ import (
 
 	filler "github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var allFaults = flag.Bool("all", false, "run every case of TestFaults and TestFollowingTheAdvice instead of a sample")

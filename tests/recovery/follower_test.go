@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // incident is what a person at the machines can do about a fault.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/s3/signature"
 )

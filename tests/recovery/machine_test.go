@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 const driveSize = 128 << 20

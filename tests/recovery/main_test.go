@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/test/testbin"
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.

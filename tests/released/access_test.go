@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 // An upgrade locks no local account out, on the old nodes or on one that joins later, until

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/metadata"
 )
 

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/released"
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

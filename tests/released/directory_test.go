@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

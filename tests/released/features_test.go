@@ -5,7 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // tryFeatures has operators use what the cluster can do, by today's partctl, through the

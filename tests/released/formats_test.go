@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 )
 
 // readerOf is what is added to a release so that it answers what it makes of bytes, by

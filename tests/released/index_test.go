@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/fanout"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

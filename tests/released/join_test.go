@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/metadata"
 )
 

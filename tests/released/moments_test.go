@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // Whoever does not read the manual loses nothing either: nodes get today's program, or

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/released"
-	"github.com/partstore/partstore/internal/testcert"
+	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testcert"
 )
 
 // names are what scripts, files of settings and dashboards have of a release.

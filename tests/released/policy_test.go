@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
 )
 

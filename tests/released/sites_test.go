@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/miniovolume/volumetest"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/released"
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testrand"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 )
 

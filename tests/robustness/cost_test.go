@@ -9,8 +9,8 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/mix"
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 var (

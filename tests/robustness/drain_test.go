@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
 )
 

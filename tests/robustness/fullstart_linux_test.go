@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 // A node is killed, and started while another program's file fills its volume. It says what it

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/report"
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/test/testbin"
 )
 
 func TestPartloadStartsNodesWithSeveralDrives(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 var restObjects = flag.Int("rest.objects", 0, "how many objects TestAtRest stores; without, it does not run")

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // Property: of two nodes, the one that decides alone what is in the registry may be lost for

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
 	"github.com/partstore/partstore/internal/qsclient"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/datadir"
 )
 

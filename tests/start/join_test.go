@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 )

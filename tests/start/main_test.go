@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/lan"
-	"github.com/partstore/partstore/internal/testbin"
-	"github.com/partstore/partstore/internal/testprocess"
+	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testprocess"
 )
 
 // programs has partd and partctl, built once.

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/nodebackup"
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/partstore/partstore/internal/testnodes"
+	"github.com/partstore/partstore/internal/test/testnodes"
 )
 
 // entry is a version or delete marker in a listing.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/ports"
-	"github.com/partstore/partstore/internal/testnodes"
-	"github.com/partstore/partstore/internal/testprocess"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 const rootUser, rootPassword = "minio", "minio-password"

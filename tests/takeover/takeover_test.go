@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testbin"
+	"github.com/partstore/partstore/internal/test/testbin"
 )
 
 var (

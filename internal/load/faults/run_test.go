@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // model is three nodes that heal for 20 s after a fault. Node 2 leads.

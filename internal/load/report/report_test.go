@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // metered is a run of one client whose requests take as long as took says at that second.

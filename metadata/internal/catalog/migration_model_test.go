@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"

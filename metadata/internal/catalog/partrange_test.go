@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // A mirror whose drive hangs delays one write by the timeout. It is then detached, and does not delay later

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // follower is a fake transport to a member that accepts every append while it is online. It records the commit

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/released"
+	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/peer"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 )

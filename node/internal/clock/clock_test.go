@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // clocks simulates the clocks of a cluster. Element i is how far the clock of node i is ahead, or silent if that

@@ -9,7 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/nodebackup"
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/membership"
 	"github.com/partstore/partstore/node/peer"

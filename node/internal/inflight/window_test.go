@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/shares"
 )
 

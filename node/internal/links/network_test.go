@@ -13,9 +13,9 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testlink"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlink"
+	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/peer"

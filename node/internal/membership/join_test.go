@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
-	"github.com/partstore/partstore/internal/testpipe"
+	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/node/front"
 )
 

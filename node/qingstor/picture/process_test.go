@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/image/tiff"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // generous are limits that no test here meets unless it means to.

@@ -13,8 +13,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/partstore/partstore/internal/frugal"
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/frugal"
+	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 )
 
 // Of the largest and oddest heads nothing grows out of proportion.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/frugal"
+	"github.com/partstore/partstore/internal/test/frugal"
 )
 
 // FuzzVerify verifies arbitrary heads. None of them can be signed: the secret is not

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // authorization changes a part of the Authorization header.

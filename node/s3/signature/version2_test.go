@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 //
 // The rows of objects, versions, parts and garbage entries are called primary rows (see PrimaryKinds), because a
 // secondary index is derived from them. All writes of primary rows go through this file, which updates the index
-// with each write. A test in internal/lint enforces that.
+// with each write. A test in tests/lint enforces that.
 
 // An indexer maintains the index. It is called before each change of a primary row.
 type indexer interface {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 var notTested = regexp.MustCompile(`<!-- Not tested: needs \S`)

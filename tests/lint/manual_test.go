@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/manual"
+	"github.com/partstore/partstore/internal/test/manual"
 )
 
 // textFiles returns the content of the repository's files whose path matches a pattern.

@@ -77,8 +77,8 @@ var owner = map[string][]string{
 	"github.com/hashicorp/go-hclog":           {"metadata"},
 	"github.com/hashicorp/memberlist":         {"node/cluster"},
 	"github.com/klauspost/reedsolomon":        {"node/erasure"},
-	"github.com/spf13/cobra":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/testcli"},
-	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/testcli"},
+	"github.com/spf13/cobra":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
+	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
 	"github.com/jedib0t/go-pretty/v6":         {"cmd/partd", "cmd/partctl", "cmd/partload"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"internal/load/report"},
 	"github.com/aws/aws-sdk-go-v2":            {"internal/load/store", "internal/mc", "partstoretest", "tests/cluster", "tests/released"},
@@ -102,7 +102,7 @@ var owner = map[string][]string{
 	"github.com/minio/sio":                    {"internal/miniovolume", "internal/miniovolume/volumetest"},
 	"github.com/klauspost/cpuid/v2":           {"internal/digest"},
 	"github.com/hanwen/go-fuse/v2":            {"tests/slowdisk"},
-	"github.com/anishathalye/porcupine":       {"internal/history"},
+	"github.com/anishathalye/porcupine":       {"internal/test/history"},
 }
 
 func TestImportsRunDownwards(t *testing.T) {
@@ -126,7 +126,7 @@ func TestWrongImportsAreRecognized(t *testing.T) {
 		"node/object":       "node/dialect",
 		"node/qingstor":     "node/s3",
 		"node/internal/new": "node",
-		"cmd/partd":         "internal/testwait",
+		"cmd/partd":         "internal/test/testwait",
 	} {
 		if checkImport(pkg, dep) == nil {
 			t.Errorf("%s may import %s", pkg, dep)

@@ -48,7 +48,7 @@ var badWords = []struct {
 
 func TestWordsOfTheGlossary(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.dir == "internal/lint" {
+		if s.dir == "tests/lint" {
 			continue
 		}
 		for _, words := range texts(s.file) {

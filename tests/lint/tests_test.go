@@ -11,7 +11,7 @@ import (
 
 func TestTestsFollowTheRules(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.dir == "internal/testbubble" {
+		if s.dir == "internal/test/testbubble" {
 			continue
 		}
 		for _, mistake := range testMistakes(s.file) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // checkTimeout limits every check. It is not a performance requirement.

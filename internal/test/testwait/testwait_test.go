@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestPollReturnsTheLastErrorAtItsTimeout(t *testing.T) {

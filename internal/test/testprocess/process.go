@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/testwait"
+	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 // Options says how to run a Process. All fields are optional.
