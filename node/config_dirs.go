@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/migrate"

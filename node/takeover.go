@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/node/internal/takeover"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )

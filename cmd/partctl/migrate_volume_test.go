@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/miniovolume"
-	"github.com/partstore/partstore/internal/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/node/admin"
 )
 

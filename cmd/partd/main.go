@@ -9,7 +9,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
 )
 
 func main() {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/node/datadir"
 )
 

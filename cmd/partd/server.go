@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node"

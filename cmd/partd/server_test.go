@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"

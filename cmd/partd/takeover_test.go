@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniocompat"
-	"github.com/partstore/partstore/internal/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"

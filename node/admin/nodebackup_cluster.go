@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )

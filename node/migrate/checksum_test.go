@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/checksum"
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/remote"

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/remote"
 	"github.com/partstore/partstore/node/sealing"

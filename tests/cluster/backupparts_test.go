@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/backupinventory"
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/metadata"

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 )
 
 // inlineLimit is the size below which an original is stored in xl.meta.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 

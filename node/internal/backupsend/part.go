@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"

@@ -13,8 +13,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/partstore/partstore/internal/backupinventory"
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/erasure"

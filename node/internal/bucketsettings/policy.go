@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/miniopolicy"
+	"github.com/partstore/partstore/internal/minio/miniopolicy"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3"

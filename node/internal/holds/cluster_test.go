@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/membership"

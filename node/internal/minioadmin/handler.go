@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniocrypt"
+	"github.com/partstore/partstore/internal/minio/miniocrypt"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniopolicy"
+	"github.com/partstore/partstore/internal/minio/miniopolicy"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/minioiam"

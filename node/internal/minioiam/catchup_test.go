@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniopolicy"
+	"github.com/partstore/partstore/internal/minio/miniopolicy"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/policy"

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
-	"github.com/partstore/partstore/internal/miniopolicy"
+	"github.com/partstore/partstore/internal/minio/miniopolicy"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"

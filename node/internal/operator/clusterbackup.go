@@ -7,9 +7,9 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

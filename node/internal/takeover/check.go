@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/manage"

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/node/datadir"
 )
 

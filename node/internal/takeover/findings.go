@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume"
-	"github.com/partstore/partstore/internal/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/metadata"
 )
 

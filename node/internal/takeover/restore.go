@@ -5,7 +5,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/bucketsettings"
 	"github.com/partstore/partstore/node/internal/threeway"

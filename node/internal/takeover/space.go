@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/miniovolume"
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/migrate"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"

@@ -1,7 +1,7 @@
 package objects
 
 import (
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 )
 

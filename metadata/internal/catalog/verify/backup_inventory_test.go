@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/backupinventory"
-	"github.com/partstore/partstore/internal/backuppart"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/partstore/partstore/internal/backupinventory"
+	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
