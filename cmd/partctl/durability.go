@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/durability"
+	"github.com/partstore/partstore/cmd/partctl/internal/durability"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 )

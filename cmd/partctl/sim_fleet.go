@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/fleetsim"
+	"github.com/partstore/partstore/cmd/partctl/internal/fleetsim"
+	"github.com/partstore/partstore/cmd/partctl/internal/simulation"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/simulation"
 	"github.com/partstore/partstore/internal/units"
 )
 

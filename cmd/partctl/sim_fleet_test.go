@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/fleetsim"
+	"github.com/partstore/partstore/cmd/partctl/internal/fleetsim"
 )
 
 func TestSimShowsWhatEventsCost(t *testing.T) {

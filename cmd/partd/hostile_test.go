@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/hostile"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"

@@ -19,8 +19,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
-	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/node/s3/chunked"
 	"github.com/partstore/partstore/node/s3/signature"
 )

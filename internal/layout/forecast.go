@@ -6,7 +6,7 @@ import (
 )
 
 // Forecast predicts the state of a cluster's drives (a Fleet) after all necessary slot moves have finished, and
-// lists the moves that lead there. The cluster status, the previews of partctl and internal/fleetsim take their
+// lists the moves that lead there. The cluster status, the previews of partctl and cmd/partctl/internal/fleetsim take their
 // estimates of capacity and time from a Forecast.
 //
 // The moves are planned in rounds. A move frees space on the drive that the slot leaves, and only later rounds may

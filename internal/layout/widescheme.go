@@ -19,7 +19,7 @@ var oneNodeScheme = Scheme{8, 4}
 // wideScheme returns the first of wideSchemes that suits the drives, or else BaseScheme. A scheme suits the drives
 // if, in a trial with sample placement groups, it tolerates as many failures and fills the drives as well as
 // BaseScheme, and every drive can be rebuilt elsewhere. "The scheme of a new cluster" in DESIGN.md gives the
-// reasons for the conditions, and a test in internal/fleetsim compares the result with a simulation.
+// reasons for the conditions, and a test in cmd/partctl/internal/fleetsim compares the result with a simulation.
 func wideScheme(drives []Candidate) Scheme {
 	c := newCluster(drives)
 	if len(c.nodes) == 1 {

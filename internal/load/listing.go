@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/qsclient"
 )
 
 // pageLimit is the most that a page of a listing holds.

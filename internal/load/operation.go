@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/qsclient"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 )

@@ -11,9 +11,9 @@ import (
 
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/qsclient"
 )
 
 // upload is an upload the harness opened, and what it must hold.

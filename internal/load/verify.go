@@ -14,9 +14,9 @@ import (
 
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/qsclient"
 )
 
 const (

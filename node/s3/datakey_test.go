@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 const (

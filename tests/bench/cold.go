@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 // The AWS CLI's defaults for multipart uploads.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/remote"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 func TestOneOfTwoPutsOfAPartWinsWhole(t *testing.T) {

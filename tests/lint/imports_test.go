@@ -22,7 +22,7 @@ var layers = []struct{ name, prefixes string }{
 	{"management", "node/console node/provision node/internal/manage node/internal/publish node/internal/bucketsettings"},
 	{"node components", "node/internal/servers node/internal/configured node/internal/takeover node/internal/status node/internal/upgrade node/internal/groups node/internal/operator"},
 	{"node", "node$"},
-	{"programs", "cmd/ internal/embedded internal/fleetsim internal/load internal/minio/miniocompat"},
+	{"programs", "cmd/ internal/embedded internal/load internal/minio/miniocompat"},
 	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest internal/minio/miniovolume/volumetest internal/transit/transittest"},
 }
 

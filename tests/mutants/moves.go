@@ -1,6 +1,6 @@
 package main
 
-const fleetsim = "internal/fleetsim"
+const fleetsim = "cmd/partctl/internal/fleetsim"
 
 // moveMutants are wrong decisions and forecasts about moving slots. The fleet simulation must find them.
 var moveMutants = []mutant{

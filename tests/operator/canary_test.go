@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"

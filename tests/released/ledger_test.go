@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 // ledger is what clients were told about objects.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/ledger"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 // Property: after every copy of the registry is gone, a backup makes a

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 // version is that of the format, including the bytes that package content makes of a seed.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
 // qingstor is a store that speaks the QingStor API.

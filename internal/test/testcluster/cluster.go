@@ -14,7 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/qsclient"
+	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"

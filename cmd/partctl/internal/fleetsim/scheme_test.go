@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/durability"
+	"github.com/partstore/partstore/cmd/partctl/internal/durability"
 	"github.com/partstore/partstore/internal/layout"
 )
 
