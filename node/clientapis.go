@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/minioadmin"
+	"github.com/partstore/partstore/node/internal/minio/minioadmin"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/oidc"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/membership"
-	"github.com/partstore/partstore/node/internal/redundancy"
+	"github.com/partstore/partstore/node/internal/cluster/membership"
+	"github.com/partstore/partstore/node/internal/storage/redundancy"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 	"github.com/partstore/partstore/node/replica"

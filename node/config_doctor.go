@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/doctor"
-	"github.com/partstore/partstore/node/internal/operator"
+	"github.com/partstore/partstore/node/internal/ops/operator"
 	"github.com/partstore/partstore/node/internal/servers"
 )
 

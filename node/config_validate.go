@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/configured"
+	"github.com/partstore/partstore/node/internal/ops/configured"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/provision"
 	"github.com/partstore/partstore/node/s3"

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
-	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"

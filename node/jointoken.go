@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/peer"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/node/internal/schedule"
+	"github.com/partstore/partstore/node/internal/storage/schedule"
 	"github.com/partstore/partstore/node/object"
 )
 

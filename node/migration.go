@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"

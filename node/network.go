@@ -3,8 +3,8 @@ package node
 import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/cluster"
-	"github.com/partstore/partstore/node/internal/calls"
-	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/peer"
 )

@@ -6,8 +6,8 @@ import (
 	"maps"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/calls"
-	"github.com/partstore/partstore/node/internal/carry"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/peer"
 )
 

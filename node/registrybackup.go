@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
 )
 
 // scheduleBackups returns the schedule for automatic backups of the registry (the metadata store), or nil if they

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
-	"github.com/partstore/partstore/node/internal/takeover"
+	"github.com/partstore/partstore/node/internal/minio/takeover"
 )
 
 func (c Config) takeoverConfig() takeover.Config {

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/rollback"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
 )

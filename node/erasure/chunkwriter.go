@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // chunkWriter writes one chunk of a part in its own goroutine. Its work consists of steps, of which there are

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // Reads are hedged, so that one slow drive does not delay them. Each chunk is read by a stream, a goroutine that

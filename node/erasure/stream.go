@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // This file reads a single chunk on behalf of a Reader, which decodes a part. A block is the chunk's shard of one

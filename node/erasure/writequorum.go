@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // chunkWriters coordinates the chunk writers of one write, of which at least quorum must succeed. Each writer has

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 )
 
 // consumer delivers one feed to one target. Its goroutine owns all fields below stop.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 	"github.com/partstore/partstore/node/shares"
 )
 

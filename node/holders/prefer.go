@@ -5,7 +5,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // The distances of a chunk. A peer with a long round trip adds one.

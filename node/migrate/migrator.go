@@ -16,7 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/carry"
+	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"

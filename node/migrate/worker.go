@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 )
 
 // copiesPerTarget limits the versions that one command checks or copies at the same time.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/policy"
 )
 

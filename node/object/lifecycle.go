@@ -14,7 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/schedule"
+	"github.com/partstore/partstore/node/internal/storage/schedule"
 )
 
 const (

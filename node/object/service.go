@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/sealing"
 )
 

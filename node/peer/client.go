@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // ClientConfig configures a Client. Fields that are not marked as required have working defaults.

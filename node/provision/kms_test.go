@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 )
 
 const withKMS = `

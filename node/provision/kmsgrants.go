@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/kmsgrants"
+	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 	"github.com/partstore/partstore/node/s3"
 )
 

@@ -2,7 +2,7 @@ package provision
 
 import (
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/publish"
+	"github.com/partstore/partstore/node/internal/ops/publish"
 	"github.com/partstore/partstore/node/provision/manifest"
 )
 

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/authorities"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 

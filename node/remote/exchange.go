@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 )
 
 // exchange is one request with its response. Its watchdog runs only while the store is being waited

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 )
 
 // burst is how much unused bandwidth a pacer saves up. It makes up for timers that fire late.

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/schedule"
+	"github.com/partstore/partstore/node/internal/storage/schedule"
 )
 
 // Records is the part of the registry that Orphans uses. Each PartRef names a part and an attempt. NamedHere

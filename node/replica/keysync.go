@@ -11,7 +11,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )

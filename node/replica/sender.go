@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/feed"
-	"github.com/partstore/partstore/node/internal/carry"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )

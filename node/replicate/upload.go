@@ -19,8 +19,8 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/carry"
-	"github.com/partstore/partstore/node/internal/inflight"
+	"github.com/partstore/partstore/node/internal/transfer/carry"
+	"github.com/partstore/partstore/node/internal/transfer/inflight"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
 )

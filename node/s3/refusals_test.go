@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/kms"
+	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )

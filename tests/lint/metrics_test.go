@@ -33,7 +33,7 @@ func named(t *testing.T, pattern string) (names []string) {
 
 // The manual explains every metric, and alerts are about metrics that there are.
 func TestMetricsAreExplainedAndExist(t *testing.T) {
-	exported := named(t, "node/internal/status/*.go")
+	exported := named(t, "node/internal/ops/status/*.go")
 	explained := named(t, "docs/reference/metrics.md")
 	for _, name := range exported {
 		if !slices.Contains(explained, name) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/clientload"
+	"github.com/partstore/partstore/node/internal/storage/clientload"
 	"github.com/partstore/partstore/node/s3"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/walk"
+	"github.com/partstore/partstore/node/internal/transfer/walk"
 	"github.com/partstore/partstore/node/remote"
 )
 

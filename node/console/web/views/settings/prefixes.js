@@ -6,7 +6,7 @@ const list = value => [value ?? []].flat();
 const hasOnly = (object, ...names) => Object.keys(object).every(name => names.includes(name));
 const is = (value, wanted) => list(value).length === 1 && list(value)[0] === wanted;
 
-const websiteSid = 'PartstoreWebsite'; // as in node/internal/publish
+const websiteSid = 'PartstoreWebsite'; // as in node/internal/ops/publish
 const isWebsiteGrant = s => s.Sid === websiteSid && s.Effect === 'Allow';
 
 // parse returns null unless the policy can be written back without loss: JSON.parse drops repeated names and rounds numbers.
