@@ -1,6 +1,8 @@
 # Few linters, each wanted. tests/lint holds the rules only this repository
 # knows. scripts/lint pins the version.
 version: "2"
+run:
+  build-tags: [system] # the suites under tests/
 linters:
   default: none
   enable:

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package alerts triggers every alert of deploy/prometheus with a fault, using a real Prometheus,
 // and resolves it with the fix from the manual. "make alerts" runs that. Without its flags, the
 // tests only check the list of scenarios.

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package backup backs up real clusters under load and faults, loses them, and compares what a restore or a repair
 // brings back with the ledger of a client.
 package backup

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package changes tests notifications, replication and migration on real nodes.
 package changes
 

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package faulttable injects every single fault into every common shape of cluster, under the load of partload's
 // engine. See "The fault table" in docs/design/testing.md.
 package faulttable

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package gomodule tests that a module outside this repository can use partstoretest with the AWS SDK.
 package gomodule
 

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package linearizability runs partd processes in separate network namespaces, injects process and
 // network faults, and checks that all client responses are linearizable.
 //

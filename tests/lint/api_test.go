@@ -1,3 +1,5 @@
+//go:build system
+
 package lint
 
 import (
@@ -17,7 +19,7 @@ import (
 // apiDir holds the API of each release in COMMIT.txt. To add a release, or to regenerate a file
 // after a change to the format, run:
 //
-//	go test ./tests/lint -run TestReleasedAPI -update COMMIT
+//	scripts/go test ./tests/lint -run TestReleasedAPI -update COMMIT
 //
 // Releases under the module's first path, "partstore", such as b77476f, have no listing.
 const apiDir = "testdata/api"

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package manual runs the commands of the quick start and the guides, as they are printed.
 //
 // Each machine has its own network, mount, process and host name namespaces, and looks like a host

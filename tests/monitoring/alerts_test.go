@@ -1,3 +1,5 @@
+//go:build system
+
 // Package monitoring tests the Prometheus rules and Grafana dashboards in deploy.
 package monitoring
 

@@ -1,3 +1,5 @@
+//go:build system
+
 package monitoring
 
 import (
@@ -92,7 +94,7 @@ func TestTheBoardsAreWhatTheListSays(t *testing.T) {
 			}
 		}
 		if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want.Bytes()) {
-			t.Errorf("%s is old: %v; go test ./tests/monitoring -update rewrites it", file, err)
+			t.Errorf("%s is old: %v; scripts/go test ./tests/monitoring -update rewrites it", file, err)
 		}
 	}
 }

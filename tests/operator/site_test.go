@@ -1,3 +1,5 @@
+//go:build system
+
 // Package operator runs common tasks from the manual with the real binaries, and then checks that
 // no output contains a secret.
 package operator

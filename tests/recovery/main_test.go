@@ -1,3 +1,5 @@
+//go:build system
+
 // Package recovery tests that small clusters recover from faults, and that the recovery
 // procedures of the manual work. It runs partd and partctl as an operator does: with
 // generated secrets and default ports, on machines and drives of their own.

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package released tests upgrades, using the data directories, nodes, admin commands and clients of
 // earlier releases.
 //

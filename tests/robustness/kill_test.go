@@ -1,3 +1,5 @@
+//go:build system
+
 // Package robustness tests real processes that are killed (SIGKILL) or frozen (SIGSTOP) at
 // arbitrary times.
 package robustness

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package start tests the first start of a node and joining a cluster, with default settings and a
 // separate network namespace for each node.
 package start

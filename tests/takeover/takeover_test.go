@@ -1,3 +1,5 @@
+//go:build system
+
 // Package takeover tests that leaving MinIO never costs an object. It runs partd and partctl on a generated volume, and
 // compares both stores with a ledger after every step. The ledger shares no code or state with the product.
 package takeover

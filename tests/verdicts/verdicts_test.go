@@ -1,3 +1,5 @@
+//go:build system
+
 // Package verdicts asks real nodes in random states whether a node or a drive may go, takes it away, and reads
 // everything.
 package verdicts
