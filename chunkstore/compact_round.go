@@ -206,7 +206,8 @@ func (r *round) checkGain(before vfs.Space, written int64) error {
 			return err
 		}
 	}
-	c.loss, c.pause = 0, min(max(2*c.pause, compactInterval), maxPause)
+	c.loss = 0
+	c.pause = tick.Backoff{First: compactInterval, Max: maxPause}.Next(c.pause)
 	c.pausedUntil = time.Now().Add(c.pause)
 	return errNoGain
 }

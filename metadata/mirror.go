@@ -224,12 +224,13 @@ func (r *Raft) keepMirror() {
 	if r.cfg.Mirrors.Dirs == nil {
 		return
 	}
-	for pause := r.cfg.MirrorInterval; ; {
+	backoff := tick.Backoff{First: r.cfg.MirrorInterval, Max: maxMirrorPause}
+	for pause := backoff.First; ; {
 		if err := r.maintainMirror(); err == nil {
-			pause = r.cfg.MirrorInterval
+			pause = backoff.First
 		} else if r.ctx.Err() == nil {
 			r.log.Warn("cannot mirror the registry; will retry", "again_in", pause, "err", err)
-			pause = min(2*pause, maxMirrorPause)
+			pause = backoff.Next(pause)
 		}
 		select {
 		case <-r.ctx.Done():

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -42,7 +43,7 @@ func (s *resignation) begin(term uint64) bool {
 	case elapsed > 2*maxResignPause:
 		s.pause = handOverPause
 	default:
-		s.pause = min(2*s.pause, maxResignPause)
+		s.pause = tick.Backoff{First: handOverPause, Max: maxResignPause}.Next(s.pause)
 	}
 	s.at = time.Now()
 	s.term.Store(term)

@@ -32,7 +32,8 @@ func (n *Node) runAndClose(ctx context.Context) error { return errors.Join(n.Run
 // serve implements Serve. It takes functions instead of Nodes, so that tests can replace them.
 func serve(ctx context.Context, log *slog.Logger, run func(context.Context) error, reopen func(context.Context) (func(context.Context) error, error)) error {
 	err := run(ctx)
-	for pause := membership.RejoinPause; isTransient(err); pause = min(2*pause, membership.MaxRejoinPause) {
+	backoff := tick.Backoff{First: membership.RejoinPause, Max: membership.MaxRejoinPause}
+	for pause := backoff.First; isTransient(err); pause = backoff.Next(pause) {
 		if !membership.EndsGeneration(err) {
 			pause = min(pause, membership.MaxFaultPause)
 		}

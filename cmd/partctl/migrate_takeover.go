@@ -175,7 +175,8 @@ func takeoverIsBusy(t admin.Takeover) bool {
 }
 
 func awaitTakeover(ctx context.Context, c *admin.Client, done func(admin.Takeover) bool) (admin.Takeover, error) {
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	backoff := tick.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+	for pause := backoff.First; ; pause = backoff.Next(pause) {
 		t, err := admin.ShowTakeover.Call(ctx, c, admin.None{})
 		if err != nil || done(t) {
 			return t, err

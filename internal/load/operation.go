@@ -98,7 +98,7 @@ func (c *client) do(ctx context.Context, o *operation) error {
 		case !passing(err):
 			return &refusal{o.name, err}
 		}
-		_ = tick.Sleep(ctx, min(50*time.Millisecond<<min(try, 5), time.Second))
+		_ = tick.Sleep(ctx, tick.Backoff{First: 50 * time.Millisecond, Max: time.Second}.Pause(try))
 	}
 	if errors.Is(context.Cause(ctx), errOverdue) {
 		s.Error, s.GaveUp = errOverdue.Error(), true

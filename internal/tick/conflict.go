@@ -25,7 +25,8 @@ func RetryConflicts(ctx context.Context, conflict error, attempt func() error) e
 		return err
 	}
 	deadline := time.Now().Add(conflictTimeout)
-	for pause := firstConflictPause; errors.Is(err, conflict) && time.Now().Before(deadline); pause = min(2*pause, maxConflictPause) {
+	backoff := Backoff{First: firstConflictPause, Max: maxConflictPause}
+	for pause := backoff.First; errors.Is(err, conflict) && time.Now().Before(deadline); pause = backoff.Next(pause) {
 		if err := Sleep(ctx, rand.N(pause)); err != nil {
 			return err
 		}

@@ -103,7 +103,8 @@ func (s *Schedule) State() State {
 
 // Run makes backups until ctx ends. No failure of a backup ends it.
 func (s *Schedule) Run(ctx context.Context) error {
-	for retry := firstRetry; ; {
+	backoff := tick.Backoff{First: firstRetry, Max: min(longestPause, s.cfg.Interval)}
+	for retry := backoff.First; ; {
 		pause := firstRetry
 		switch err := s.round(ctx); {
 		case errors.Is(err, errNotNeeded):
@@ -112,7 +113,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		case err != nil:
 			s.setFault(err)
 			s.cfg.Logger.Warn("scheduled registry backup failed; retrying", "dir", s.cfg.Dir, "err", err)
-			pause, retry = retry, min(2*retry, longestPause, s.cfg.Interval)
+			pause, retry = retry, backoff.Next(retry)
 		default:
 			s.setFault(nil)
 			pause, retry = s.State().Made.Add(s.cfg.Interval).Sub(s.cfg.Now()), firstRetry

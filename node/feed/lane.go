@@ -1,6 +1,10 @@
 package feed
 
-import "time"
+import (
+	"time"
+
+	"github.com/partstore/partstore/internal/tick"
+)
 
 // outcome is how a call to a Notifier or Syncer ended.
 type outcome int
@@ -15,7 +19,7 @@ const (
 
 // backOff returns the pause after the given number of failures in a row.
 func backOff(interval time.Duration, failures int) time.Duration {
-	return min(interval<<min(failures-1, 6), maxBackOff*interval)
+	return tick.Backoff{First: interval, Max: maxBackOff * interval}.Pause(failures - 1)
 }
 
 // A lane is a queue of keys with a circuit breaker. After too many failures in a row it lets only

@@ -55,7 +55,8 @@ type job struct {
 
 func (j *job) run(ctx context.Context) {
 	defer j.copies.Wait()
-	retryEvery := firstRetry * j.m.Interval
+	retries := tick.Backoff{First: firstRetry * j.m.Interval, Max: lastRetry * j.m.Interval}
+	retryEvery := retries.First
 	retryAt := time.Now().Add(retryEvery)
 	for j.await(ctx) {
 		row, err := j.m.Registry.Migration(ctx, j.Bucket)
@@ -77,7 +78,7 @@ func (j *job) run(ctx context.Context) {
 			j.note(ctx, nil, false)
 		case row.Failed > 0 && time.Now().After(retryAt):
 			err = j.pass(ctx, true)
-			retryEvery = min(2*retryEvery, lastRetry*j.m.Interval)
+			retryEvery = retries.Next(retryEvery)
 			retryAt = time.Now().Add(retryEvery)
 		case row.Left.Versions-row.Failed > j.copying():
 			err = j.pass(ctx, false)
@@ -283,7 +284,7 @@ func (j *job) note(ctx context.Context, err error, final bool) {
 			j.m.Logger.WarnContext(ctx, "a migration cannot proceed", "bucket", j.Bucket, "target", j.Target, "err", err)
 		}
 		j.problem, j.final = err.Error(), final
-		j.backOff = min(max(2*j.backOff, j.m.Interval), maxBackOff*j.m.Interval)
+		j.backOff = tick.Backoff{First: j.m.Interval, Max: maxBackOff * j.m.Interval}.Next(j.backOff)
 		j.resumeAt = time.Now().Add(j.backOff)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // The Collector goes through the garbage queue in periodic passes, called sweeps. It cannot free an entry while a
@@ -50,7 +51,7 @@ func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 		*k = stuck{}
 		return
 	case k.retry.IsZero():
-		k.pause = min(max(2*k.pause, interval), maxRetryIntervals*interval)
+		k.pause = tick.Backoff{First: interval, Max: maxRetryIntervals * interval}.Next(k.pause)
 		k.retry = time.Now().Add(max(k.pause, time.Duration(k.waiting)*retryPausePerPart))
 	}
 	k.unreachable = maps.Clone(s.unreachable)

@@ -88,7 +88,7 @@ func (t *passTimer) end(healed Healed, err error) {
 		t.wait, t.retry = t.cfg.Interval, 0
 		return
 	}
-	t.retry = min(max(2*t.retry, firstHealRetry), t.cfg.Interval)
+	t.retry = tick.Backoff{First: firstHealRetry, Max: t.cfg.Interval}.Next(t.retry)
 	t.wait = t.retry
 }
 

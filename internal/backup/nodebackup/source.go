@@ -38,7 +38,7 @@ func isTransient(err error) bool {
 
 // backOff waits before the next attempt.
 func (s *source) backOff(ctx context.Context, failures int) error {
-	return tick.Sleep(ctx, s.timeout/128<<min(failures, 5))
+	return tick.Sleep(ctx, tick.Backoff{First: s.timeout / 128, Max: s.timeout / 4}.Pause(failures))
 }
 
 // repeat makes a short request again for as long as its error passes the test, but not beyond limit.

@@ -22,6 +22,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/partstore/partstore/internal/authorities"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 const (
@@ -68,7 +69,7 @@ func (s *session) newClient(a alias) (*client, error) {
 }
 
 func retryDelay(attempt int) time.Duration {
-	return min(firstRetryDelay<<max(attempt-1, 0), maxRetryDelay)
+	return tick.Backoff{First: firstRetryDelay, Max: maxRetryDelay}.Pause(attempt - 1)
 }
 
 func retryOptions(o *retry.StandardOptions) {

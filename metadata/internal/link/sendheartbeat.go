@@ -27,7 +27,8 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		t.cfg.Heard(id, args.Term)
 		return nil
 	}
-	for pause := firstRetry; ; pause = min(2*pause, t.cfg.Interval) {
+	backoff := tick.Backoff{First: firstRetry, Max: t.cfg.Interval}
+	for pause := backoff.First; ; pause = backoff.Next(pause) {
 		if err := t.waitWhileStuck(); err != nil {
 			return err
 		}

@@ -104,7 +104,8 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 // wraps metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
-	for pause := RejoinPause; ; pause = min(2*pause, MaxFaultPause) {
+	backoff := tick.Backoff{First: RejoinPause, Max: MaxFaultPause}
+	for pause := backoff.First; ; pause = backoff.Next(pause) {
 		if tick.Sleep(ctx, pause) != nil {
 			return context.Cause(ctx)
 		}

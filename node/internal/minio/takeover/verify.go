@@ -84,10 +84,11 @@ func (s *survey) copyPending(ctx context.Context, it *item) error {
 // copyStub waits for a short outage to pass, such as a drive that clients have filled for a moment, because an error
 // ends a run that may have taken days.
 func (t *Takeover) copyStub(ctx context.Context, row metadata.Migration, stub metadata.Object) error {
-	const firstPause, lastPause = 250 * time.Millisecond, 16 * time.Second
-	for pause := firstPause; ; pause *= 2 {
+	const maxRetries = 7
+	backoff := tick.Backoff{First: 250 * time.Millisecond, Max: 16 * time.Second}
+	for retries := 0; ; retries++ {
 		err := t.cfg.Manager.Migrator.CopyStub(ctx, row.MigrationRequest, stub)
-		if err == nil || pause > lastPause || tick.Sleep(ctx, pause) != nil {
+		if err == nil || retries == maxRetries || tick.Sleep(ctx, backoff.Pause(retries)) != nil {
 			return err
 		}
 	}

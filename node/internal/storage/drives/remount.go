@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
@@ -95,7 +96,8 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 		return
 	}
 	if err := dm.useDrive(dm.openFound(found)); err != nil {
-		if state.pause = min(max(2*state.pause, checkInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
+		state.pause = tick.Backoff{First: checkInterval, Max: maxReopenPause}.Next(state.pause)
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
 			state.pause = min(state.pause, 5*checkInterval) // an attempt that fails for these reasons does little I/O, so retry sooner
 		}
 		state.retry = time.Now().Add(state.pause)

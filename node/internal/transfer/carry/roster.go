@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 )
 
 // These say how long a node gets no tasks for a target.
@@ -95,7 +96,7 @@ func (r *roster) note(at route, failure error) (began bool) {
 	case errors.Is(failure, errDeclined):
 		s.resume = now.Add(declinedPause)
 	default:
-		s.pause = min(max(2*s.pause, firstPause), maxPause)
+		s.pause = tick.Backoff{First: firstPause, Max: maxPause}.Next(s.pause)
 		s.resume = now.Add(s.pause)
 		began = true
 	}
