@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -67,10 +68,5 @@ func createDevState(path string, nodes int, scheme layout.Scheme) (devState, err
 	if err != nil {
 		return s, err
 	}
-	// A half-written file would be refused at the next start; rename is whole.
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, append(b, '\n'), 0o600); err != nil {
-		return s, err
-	}
-	return s, os.Rename(tmp, path)
+	return s, vfs.ReplaceFile(vfs.OS{}, path, append(b, '\n'))
 }

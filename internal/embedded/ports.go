@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/ports"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // nodePorts are the ports of one node.
@@ -67,7 +68,7 @@ func savePorts(dir string, ps []nodePorts) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, portsFile), b, 0o600)
+	return vfs.ReplaceFile(vfs.OS{}, filepath.Join(dir, portsFile), b)
 }
 
 func freePorts(pool *ports.Pool) (p nodePorts, err error) {

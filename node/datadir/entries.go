@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // The functions in this file recognize the names of the files and folders that a node creates, so that callers can
@@ -21,7 +22,7 @@ func IsOwnFolder(name string) bool {
 
 // IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
 func IsOwnEntry(name string) bool {
-	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
+	name = strings.TrimSuffix(strings.TrimSuffix(name, vfs.TempSuffix), copySuffix)
 	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
 		name == TakeoverNote || name == TakeoverList || name == freedNote || name == TokensName
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -173,7 +174,7 @@ func (s *driveSurvey) checkUsable(isEmpty bool) error {
 	}
 	allowed := []string{StoreDir}
 	for _, name := range restoredFiles {
-		allowed = append(allowed, name, name+".tmp")
+		allowed = append(allowed, name, name+vfs.TempSuffix)
 	}
 	return checkFresh(s.path, allowed...)
 }

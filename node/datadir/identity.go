@@ -227,26 +227,7 @@ func writeJSON(dir, name string, v any) error {
 }
 
 func writeFile(dir, name string, b []byte) error {
-	path := filepath.Join(dir, name)
-	if err := writeSynced(path+".tmp", b); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".tmp", path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-func writeSynced(path string, b []byte) (err error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	if _, err := f.Write(b); err != nil {
-		return err
-	}
-	return f.Sync()
+	return vfs.ReplaceFile(vfs.OS{}, filepath.Join(dir, name), b)
 }
 
 func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }

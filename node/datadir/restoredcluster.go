@@ -162,7 +162,7 @@ func checkFresh(path string, allowed ...string) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	allowed = append(allowed, lockFile, IdentityFile+".tmp", newRegistryDir)
+	allowed = append(allowed, lockFile, IdentityFile+vfs.TempSuffix, newRegistryDir)
 	for _, e := range entries {
 		if !slices.Contains(allowed, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
 			return fmt.Errorf("%w: %s has no %s but contains %q; check the path", ErrNotNode, path, IdentityFile, e.Name())

@@ -145,6 +145,19 @@ func writeTrace(path string, t traceFile) error {
 	return writeSynced(path, append(b, '\n'))
 }
 
+// writeSynced overwrites a file in place, without a temporary file.
+func writeSynced(path string, b []byte) (err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if _, err := f.Write(b); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
 // mountPoint returns the topmost directory, among dir and its ancestors, that is on the same file system as dir.
 func mountPoint(dir string) (string, error) {
 	mine, err := vfs.Device(dir)

@@ -324,25 +324,13 @@ func readManifest(path string, number int) (*Manifest, error) {
 
 // writeFile replaces a file atomically and durably. Only its owner can read it.
 func writeFile(path string, write func(io.Writer) error) error {
-	partial := path + partialSuffix
-	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := os.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	out := bufio.NewWriterSize(f, 1<<20)
-	if err = write(out); err == nil {
-		err = errors.Join(out.Flush(), f.Sync())
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(partial, path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(partial))
-	}
-	return syncDir(filepath.Dir(path))
+	return vfs.ReplaceFileFunc(vfs.OS{}, path, path+partialSuffix, func(w io.Writer) error {
+		out := bufio.NewWriterSize(w, 1<<20)
+		if err := write(out); err != nil {
+			return err
+		}
+		return out.Flush()
+	})
 }
 
 func writeBytes(path string, b []byte) error {

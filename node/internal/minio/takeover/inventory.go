@@ -4,6 +4,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -93,24 +94,15 @@ func (t *Takeover) writeInventory(bucket string, fill func(add func(record) erro
 		return err
 	}
 	path := t.inventoryPath(bucket)
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	compressor := s2.NewWriter(f, s2.WriterConcurrency(1))
-	encoder := gob.NewEncoder(compressor)
-	err = encoder.Encode(t.inventoryHeader())
-	if err == nil {
-		err = fill(func(r record) error { return encoder.Encode(r) })
-	}
-	if err == nil {
-		err = errors.Join(encoder.Encode(record{}), compressor.Close(), f.Sync())
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return vfs.OS{}.SyncDir(t.inventoryDir())
+	return vfs.ReplaceFileFunc(vfs.OS{}, path, path+vfs.TempSuffix, func(w io.Writer) error {
+		compressor := s2.NewWriter(w, s2.WriterConcurrency(1))
+		encoder := gob.NewEncoder(compressor)
+		if err := encoder.Encode(t.inventoryHeader()); err != nil {
+			return err
+		}
+		if err := fill(func(r record) error { return encoder.Encode(r) }); err != nil {
+			return err
+		}
+		return errors.Join(encoder.Encode(record{}), compressor.Close())
+	})
 }

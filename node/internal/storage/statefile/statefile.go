@@ -5,9 +5,9 @@ package statefile
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -29,30 +29,7 @@ func Load[S any](log *slog.Logger, file string) S {
 	return s
 }
 
-// Save writes s to file as JSON, without an fsync. After a power loss, the file may be outdated or invalid, and
-// the task then repeats some of its work.
+// Save writes s to file as JSON. Once it has returned, the state survives a power loss.
 func Save(file string, s any) error {
-	b, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(file+".new", b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
-}
-
-// SaveDurably is like Save, but syncs the file and its directory, so that the state survives a power loss.
-func SaveDurably(file string, s any) error {
-	f, err := os.OpenFile(file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(f).Encode(s), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), file); err != nil {
-		return err
-	}
-	return vfs.OS{}.SyncDir(filepath.Dir(file))
+	return vfs.ReplaceFileFunc(vfs.OS{}, file, file+".new", func(w io.Writer) error { return json.NewEncoder(w).Encode(s) })
 }
