@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/remote"
@@ -31,9 +32,6 @@ const (
 	namespace  = "http://s3.amazonaws.com/doc/2006-03-01/"
 	timeLayout = "2006-01-02T15:04:05.000Z"
 )
-
-// httpHeaders are the standard headers that S3 stores with an object.
-var httpHeaders = append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect)
 
 var lockModes = map[metadata.LockMode]string{metadata.Governance: "GOVERNANCE", metadata.Compliance: "COMPLIANCE"}
 
@@ -143,7 +141,7 @@ func (l link) isCopy(have *remoteObject, want goal) bool {
 	}
 	stored := http.Header{}
 	for name, values := range have.header {
-		if strings.HasPrefix(name, metaPrefix) || slices.Contains(httpHeaders, strings.ToLower(name)) {
+		if strings.HasPrefix(name, metaPrefix) || s3header.IsStored(name) {
 			stored[name] = values
 		}
 	}
@@ -154,7 +152,7 @@ func (l link) isCopy(have *remoteObject, want goal) bool {
 // metadataHeaders returns the standard headers and the user metadata of an object.
 func metadataHeaders(o *metadata.Object) http.Header {
 	h := http.Header{"Content-Type": {"binary/octet-stream"}}
-	for _, name := range httpHeaders {
+	for _, name := range s3header.Stored {
 		if value := o.Headers[name]; value != "" {
 			h.Set(name, value)
 		}

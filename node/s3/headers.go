@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -23,13 +24,10 @@ const metaPrefix = "X-Amz-Meta-"
 
 const defaultContentType = "binary/octet-stream"
 
-// keptHeaders are the headers of HTTP that are kept with an object.
-var keptHeaders = append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect)
-
 // readAttributes collects what a request wants kept with its object.
 func readAttributes(h http.Header) (object.Attributes, error) {
 	kept := object.Attributes{}
-	for _, name := range keptHeaders {
+	for _, name := range s3header.Stored {
 		value := strings.Join(h.Values(name), ",")
 		if name == "content-encoding" {
 			value = withoutChunks(value)
@@ -92,7 +90,7 @@ func readUserMetadata(kept object.Attributes, h http.Header) error {
 func (c *call) writeAttributes(ctx context.Context, o metadata.Object) {
 	h, kept := c.w.Header(), object.Attributes(o.Headers)
 	h.Set("Content-Type", defaultContentType)
-	for _, name := range keptHeaders {
+	for _, name := range s3header.Stored {
 		if value := kept[name]; value != "" {
 			h.Set(name, value)
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -225,7 +226,7 @@ func listedHeaders(o *metadata.Object, may func(policy.Need) bool) (headers user
 		return userMetadata{{ownKey + "Algorithm", object.KeyAlgorithm}}
 	}
 	add := func(name, value string) { headers = append(headers, listedHeader{name, value}) }
-	for _, name := range keptHeaders {
+	for _, name := range s3header.Stored {
 		if value := kept[name]; value != "" {
 			add(name, value)
 		}

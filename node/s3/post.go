@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
@@ -136,7 +137,7 @@ func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 func formHeader(of http.Header, f *front.Form) http.Header {
 	h := of.Clone()
 	maps.DeleteFunc(h, func(name string, _ []string) bool {
-		return strings.HasPrefix(name, "X-Amz-") || name == "Content-Md5" || slices.Contains(keptHeaders, strings.ToLower(name))
+		return strings.HasPrefix(name, "X-Amz-") || name == "Content-Md5" || s3header.IsStored(name)
 	})
 	for name, value := range f.Fields {
 		if header := headerOfField(name); header != "" {
@@ -154,7 +155,7 @@ func headerOfField(name string) string {
 	switch {
 	case name == "acl", name == "tagging":
 		return "x-amz-" + name
-	case strings.HasPrefix(name, "x-amz-") && !slices.Contains(ofSignature, http.CanonicalHeaderKey(name)), slices.Contains(keptHeaders, name):
+	case strings.HasPrefix(name, "x-amz-") && !slices.Contains(ofSignature, http.CanonicalHeaderKey(name)), s3header.IsStored(name):
 		return name
 	}
 	return ""

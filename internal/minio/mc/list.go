@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/internal/terminal"
 )
 
@@ -87,7 +88,7 @@ func (l location) head(ctx context.Context) (entry, http.Header, error) {
 	metadata := http.Header{}
 	if resp, ok := awsmiddleware.GetRawResponse(out.ResultMetadata).(*smithyhttp.Response); ok {
 		for name, values := range resp.Header {
-			if slices.Contains(storedHeaders, name) || strings.HasPrefix(name, userMetadata) {
+			if s3header.IsStored(name) || strings.HasPrefix(name, userMetadata) {
 				metadata[name] = values
 			}
 		}

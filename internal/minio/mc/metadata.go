@@ -13,16 +13,13 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/partstore/partstore/internal/s3header"
 )
 
 const userMetadata = "X-Amz-Meta-"
 
-// storedHeaders are stored with an object under their own names.
-var storedHeaders = []string{
-	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires", "X-Amz-Website-Redirect-Location",
-}
-
-// requestHeaders are the other headers of S3 that --attr can set.
+// requestHeaders are the headers of S3 that --attr can set besides s3header.Stored.
 var requestHeaders = []string{
 	"X-Amz-Acl", "X-Amz-Storage-Class", "X-Amz-Server-Side-Encryption", "X-Amz-Tagging",
 	"X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date", "X-Amz-Object-Lock-Legal-Hold",
@@ -65,7 +62,7 @@ func parseAttributes(text string, to http.Header) error {
 			return fmt.Errorf("%q is not a header name", name)
 		}
 		switch {
-		case slices.Contains(storedHeaders, name), slices.Contains(requestHeaders, name), strings.HasPrefix(name, userMetadata):
+		case s3header.IsStored(name), slices.Contains(requestHeaders, name), strings.HasPrefix(name, userMetadata):
 		case strings.HasPrefix(name, "X-Amz-"): // as user metadata, it would have no effect
 			return fmt.Errorf(`%s is not supported; use "aws s3api put-object"`, name)
 		default:

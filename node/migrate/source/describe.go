@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/minio/miniovolume"
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
@@ -125,7 +126,7 @@ func encryption(h http.Header) sse.Mode {
 
 func attributes(h http.Header) metadata.Headers {
 	kept := object.Attributes{}
-	for _, name := range append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect) {
+	for _, name := range s3header.Stored {
 		if value := strings.Join(h.Values(name), ","); value != "" {
 			kept[name] = value
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -20,8 +21,6 @@ const (
 	// maxNamed limits the metadata and the tags that one finding names.
 	maxNamed = 5
 )
-
-var contentHeaders = append(slices.Clone(object.HTTPAttributes), "content-language", object.WebsiteRedirect)
 
 // headerValues has the content headers and the user metadata of an object, by their S3 names in lower case.
 type headerValues map[string]string
@@ -50,7 +49,7 @@ func (v headerValues) set(name, value string) {
 
 func ourMetadata(o *metadata.Object) headerValues {
 	v := headerValues{}
-	for _, name := range contentHeaders {
+	for _, name := range s3header.Stored {
 		v.set(name, o.Headers[name])
 	}
 	for name, value := range object.Attributes(o.Headers).User() {
@@ -62,7 +61,7 @@ func ourMetadata(o *metadata.Object) headerValues {
 func theirMetadata(h http.Header) headerValues {
 	v := headerValues{}
 	for name, values := range h {
-		if name = strings.ToLower(name); strings.HasPrefix(name, userPrefix) || slices.Contains(contentHeaders, name) {
+		if name = strings.ToLower(name); strings.HasPrefix(name, userPrefix) || s3header.IsStored(name) {
 			v.set(name, strings.Join(values, ","))
 		}
 	}
