@@ -10,6 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Forms of the output. Both show the same fields.
@@ -50,18 +51,13 @@ func row(cells ...any) table.Row { return cells }
 
 // size writes bytes for people; JSON has the exact number.
 func size(n int64) string {
-	const units = "KMGTPE"
 	if n < 0 {
 		return "?"
 	}
 	if n < 1<<10 {
 		return fmt.Sprintf("%d B", n)
 	}
-	f, u := float64(n)/(1<<10), 0
-	for f >= 1<<10 {
-		f, u = f/(1<<10), u+1
-	}
-	return fmt.Sprintf("%.1f %ciB", f, units[u])
+	return units.FormatBytes(n)
 }
 
 func sizeInParts(n int64, parts int) string {

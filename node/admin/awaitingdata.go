@@ -1,6 +1,10 @@
 package admin
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/partstore/partstore/internal/units"
+)
 
 // AwaitingData counts the parts of a restored cluster that "partctl backup repair" has not stored yet.
 type AwaitingData struct {
@@ -19,6 +23,7 @@ func (s *Status) unfinishedRestore() string {
 		return ""
 	}
 	parts := count(int(left.Parts), "part")
-	return fmt.Sprintf("the restore is not finished: %s (%s) must still be copied from a backup", parts, byteSize(left.Bytes)) +
+	return fmt.Sprintf("the restore is not finished: %s (%s) must still be copied from a backup",
+		parts, units.FormatBytes(left.Bytes)) +
 		when(s.Groups.Total == 0, ". Uploads are refused until that begins")
 }

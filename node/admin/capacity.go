@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Usable estimates how many bytes of objects fit in the placement groups, once the slots that are to
@@ -131,13 +132,6 @@ func (s *Status) capacityLimit() string {
 	}
 	l := s.Usable.Limit
 	return fmt.Sprintf("drive %s on %s (%s) fills first, so scheme %s cannot use %s of the other drives; usable capacity is %s",
-		cmp.Or(l.Store.Dir, l.Store.ID.String()), l.Store.Node.Name, byteSize(l.StoreBytes), s.Scheme, byteSize(l.StrandedBytes), byteSize(s.Usable.CapacityBytes))
-}
-
-func byteSize(n int64) string {
-	size, unit := float64(n)/(1<<10), 0
-	for ; size >= 1024 && unit < len("KMGTP")-1; unit++ {
-		size /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", size, "KMGTP"[unit])
+		cmp.Or(l.Store.Dir, l.Store.ID.String()), l.Store.Node.Name, units.FormatBytes(l.StoreBytes), s.Scheme,
+		units.FormatBytes(l.StrandedBytes), units.FormatBytes(s.Usable.CapacityBytes))
 }

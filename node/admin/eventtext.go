@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -58,7 +59,7 @@ var (
 func (n eventNames) readable(text string) string {
 	text = eventBytes.ReplaceAllStringFunc(text, func(match string) string {
 		bytes, _ := strconv.ParseInt(strings.TrimSuffix(match, " bytes"), 10, 64) // the pattern admits only numbers that fit
-		return byteSize(bytes)
+		return units.FormatBytes(bytes)
 	})
 	return eventWord.ReplaceAllStringFunc(text, n.of)
 }

@@ -1,6 +1,10 @@
 package admin
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/partstore/partstore/internal/units"
+)
 
 // A forecast needs an hour of history, and looks at most 30 times as far ahead as its history is long.
 const (
@@ -34,7 +38,7 @@ func (s Space) Forecast() string {
 	case s.BytesPerDay <= 0:
 		return fmt.Sprintf("Usage has not grown in the last %s.", history)
 	}
-	rate := fmt.Sprintf("at %s a day, measured over the last %s.", byteSize(s.BytesPerDay), history)
+	rate := fmt.Sprintf("at %s a day, measured over the last %s.", units.FormatBytes(s.BytesPerDay), history)
 	if s.DaysToFull == nil || !s.supports(*s.DaysToFull) { // earlier releases report any number of days
 		return fmt.Sprintf("Not full within %s %s", roughly(forecastReach*s.Seconds), rate)
 	}

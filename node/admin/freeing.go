@@ -3,6 +3,8 @@ package admin
 import (
 	"fmt"
 	"math"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Freeing is the space that deleted data still takes on the drives. It is zero if there is none.
@@ -19,7 +21,7 @@ type Freeing struct {
 
 // String returns a text such as "about 1.2 GiB of deleted data will be freed within 10 minutes".
 func (f Freeing) String() string {
-	what := fmt.Sprintf("about %s of deleted data", byteSize(f.Bytes))
+	what := fmt.Sprintf("about %s of deleted data", units.FormatBytes(f.Bytes))
 	if f.Hold != "" {
 		return what + " is on hold: " + f.Hold
 	}

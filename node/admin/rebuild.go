@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Rebuild is the progress of a drive that is receiving data, or is about to.
@@ -36,7 +37,7 @@ func (r Rebuild) Progress() string {
 
 // Progress returns a text such as "40 %, 1.2 TiB and 3 hours left".
 func (w Work) Progress() string {
-	left := byteSize(w.Left)
+	left := units.FormatBytes(w.Left)
 	if w.Unit == "chunks" {
 		left = count(int(w.Left), "chunk")
 	}
@@ -47,7 +48,7 @@ func (w Work) Progress() string {
 	case w.Waiting > 0 && w.Waiting == w.Left:
 		return left + " left, waiting for a drive that can take it"
 	case w.Waiting > 0:
-		return text + " left, of which no drive can take " + byteSize(w.Waiting)
+		return text + " left, of which no drive can take " + units.FormatBytes(w.Waiting)
 	case w.Stalled:
 		return text + " left, stalled"
 	case w.Left == 0:

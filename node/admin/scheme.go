@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -47,9 +48,10 @@ func (s SchemeSuggestion) String() string {
 	case p.Parts == 0:
 		text += "There is no data to re-encode. "
 	case p.Seconds == 0:
-		text += fmt.Sprintf("Re-encoding would read and write %s. ", byteSize(p.Bytes))
+		text += fmt.Sprintf("Re-encoding would read and write %s. ", units.FormatBytes(p.Bytes))
 	default:
-		text += fmt.Sprintf("Re-encoding would read and write %s, and take at least %s. ", byteSize(p.Bytes), time.Duration(p.Seconds)*time.Second)
+		text += fmt.Sprintf("Re-encoding would read and write %s, and take at least %s. ",
+			units.FormatBytes(p.Bytes), time.Duration(p.Seconds)*time.Second)
 	}
 	if p.Problem != "" {
 		return text + "It is not possible now: " + p.Problem + "."
