@@ -30,9 +30,5 @@ func (d *Disk) Evict(id layout.ChunkID) {
 }
 
 func (c *chunk) evict(start place, units uint32) {
-	if s, err := c.segment(start.segment); err == nil {
-		if f, err := s.file(); err == nil {
-			vfs.Evict(f, start.offset(), start.offset()+int64(units)*unitSize)
-		}
-	}
+	c.advise(vfs.Evict, start, 0, int64(units)*unitSize)
 }

@@ -83,9 +83,15 @@ func (c *chunk) request(first, blocks int64) {
 	if first+blocks == blockCount(c.size) {
 		end = int64(c.units()) * unitSize // include the chunk's metadata, which follows the last block and which Disk.Stat reads
 	}
+	c.advise(vfs.ReadAhead, at, start, end)
+}
+
+// advise gives the kernel a hint about the bytes from start to end, counted from at. It does nothing if the segment
+// cannot be opened.
+func (c *chunk) advise(hint func(f vfs.File, start, end int64), at place, start, end int64) {
 	if s, err := c.segment(at.segment); err == nil {
 		if f, err := s.file(); err == nil {
-			vfs.ReadAhead(f, at.offset()+start, at.offset()+end)
+			hint(f, at.offset()+start, at.offset()+end)
 		}
 	}
 }
