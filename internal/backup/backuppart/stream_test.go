@@ -19,24 +19,20 @@ func headerOf(data []byte) Header {
 }
 
 func streamOf(parts ...[]byte) []byte {
-	var out bytes.Buffer
-	w := NewWriter(&out)
-	for _, data := range parts {
-		w.Begin(headerOf(data))
-		w.Write(data)
-		w.End(sha256.Sum256(data))
-	}
-	w.Close()
-	return out.Bytes()
+	return writeStream(parts, func(w *Writer, data []byte) { w.End(sha256.Sum256(data)) })
 }
 
 func streamWithCRCs(parts ...[]byte) []byte {
+	return writeStream(parts, func(w *Writer, data []byte) { w.EndWithCRC(crc32.ChecksumIEEE(data)) })
+}
+
+func writeStream(parts [][]byte, end func(w *Writer, data []byte)) []byte {
 	var out bytes.Buffer
 	w := NewWriter(&out)
 	for _, data := range parts {
 		w.Begin(headerOf(data))
 		w.Write(data)
-		w.EndWithCRC(crc32.ChecksumIEEE(data))
+		end(w, data)
 	}
 	w.Close()
 	return out.Bytes()
