@@ -85,7 +85,7 @@ func Grow(ctx context.Context, in GrowthInput, say func(doing string)) (Growth, 
 	return r, nil
 }
 
-// growTo adds drives and moves slots until nothing is left to do.
+// growTo adds drives. Like the controller, it then fills empty slots, splits the groups and follows layout.Plan.Schedule.
 func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, err error) {
 	before := len(f.stores)
 	f.stores = stores
@@ -98,13 +98,14 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 		if f.groups, err = layout.NewGroups(s.Scheme, stores, layout.GroupCount(len(stores), s.Scheme.Total())); err != nil {
 			return s, err
 		}
+		f.groups = layout.Balanced(f.groups, stores)
 	}
+	filled := f.fillEmptySlots()
 	for l := f.without(nil); l.NeedsSplit(f.groups); {
 		f.groups = layout.Split(f.groups)
 	}
 	p := f.plan(nil)
-	filled := applyAll(ctx, p, p.Fill)
-	moved := applyAll(ctx, p, p.Spread) + applyAll(ctx, p, p.Balance)
+	moved := len(p.Schedule(true).Steps)
 	f.groups, s.Slots = p.Groups, f.spread(p, nil)
 	for _, g := range f.groups {
 		if !g.Old {
@@ -119,12 +120,14 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 	return s, ctx.Err()
 }
 
-// applyAll applies changes until there is none or ctx ends, and returns how many.
-func applyAll(ctx context.Context, p *layout.Plan, next func() (layout.Change, bool)) (n int) {
-	for c, ok := next(); ok && ctx.Err() == nil; c, ok = next() {
+// fillEmptySlots assigns drives to the slots that a cluster of one drive left empty, and returns how many.
+func (f *fleet) fillEmptySlots() (n int) {
+	p := f.plan(nil)
+	for c, ok := p.Fill(); ok; c, ok = p.Fill() {
 		p.Apply(c)
 		n++
 	}
+	f.groups = p.Groups
 	return n
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -41,5 +43,30 @@ func TestGrowthCanBeCancelled(t *testing.T) {
 	in := GrowthInput{Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 1, StoresPerNode: 1, Stores: maxGrowth, StoreBytes: 1}
 	if _, err := Grow(ctx, in, func(string) { cancel() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// With fewer nodes than slots, the controller skips some moves that would spread a group further.
+func TestGrowthFollowsTheScheduleOfTheController(t *testing.T) {
+	f := &fleet{
+		Input:  Input{Scheme: layout.Scheme{Data: 8, Parity: 3}, Zones: 3, StoresPerNode: 12, StoreBytes: 1 << 40},
+		random: rand.New(rand.NewPCG(testrand.Seed(t), 0)),
+		node:   map[layout.StoreID]int{},
+	}
+	f.add()
+	var err error
+	if f.groups, err = layout.NewGroups(f.Scheme, f.stores, 256); err != nil { // enough to need no split
+		t.Fatal(err)
+	}
+	for nodes := 2; nodes <= 12; nodes++ {
+		f.add()
+		want := f.plan(nil)
+		want.Schedule(true)
+		if _, err := f.growTo(t.Context(), f.stores); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.EqualFunc(f.groups, want.Groups, func(a, b layout.Group) bool { return slices.Equal(a.Slots, b.Slots) }) {
+			t.Fatalf("%d nodes: the slots are not where the schedule puts them", nodes)
+		}
 	}
 }
