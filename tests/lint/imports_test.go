@@ -15,17 +15,21 @@ import (
 // lower ones; its tests may import anything. A package belongs to the longest prefix that matches it,
 // so most new packages need no entry. A prefix that ends with $ matches one package only.
 var layers = []struct{ name, prefixes string }{
-	{"libraries", "internal/ cmd/partprobe node/s3/signature node/shares node/traffic node/sealing node/front"},
+	{"libraries", `internal/ internal/load/qsclient node/s3/signature node/shares node/traffic node/sealing node/front
+		cmd/partprobe cmd/partctl/internal/durability cmd/partctl/internal/simulation`},
 	{"state machine", "metadata/internal/catalog metadata/internal/codec metadata/internal/disk"},
 	{"storage", "metadata chunkstore node/erasure node/holders node/peer node/cluster node/internal/cluster/links"},
-	{"objects", "node/object node/policy node/repair node/control node/datadir node/internal/storage/schedule node/internal/keys/kms"},
-	{"services", "node/ node/internal/keys/kmsgrants internal/backup/nodebackup"},
+	{"objects", `node/object node/policy node/repair node/control node/datadir
+		node/internal/capability node/internal/storage/schedule node/internal/keys/kms$`},
+	{"services", "node/ internal/backup/nodebackup"},
 	{"client APIs", "node/s3 node/qingstor"},
 	{"management", "node/console node/provision node/internal/ops/manage node/internal/ops/publish node/internal/transfer/bucketsettings"},
-	{"node components", "node/internal/servers node/internal/ops/configured node/internal/minio/takeover node/internal/ops/status node/internal/cluster/upgrade node/internal/cluster/groups node/internal/ops/operator"},
+	{"node components", `node/internal/servers node/internal/minio/takeover node/internal/cluster/upgrade node/internal/cluster/groups
+		node/internal/ops/configured node/internal/ops/status node/internal/ops/operator`},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/load internal/minio/miniocompat"},
-	{"test support", "tests/ partstoretest internal/test chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest internal/minio/miniovolume/volumetest internal/transit/transittest"},
+	{"test support", `tests/ internal/test/ partstoretest chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest
+		internal/minio/miniovolume/volumetest internal/transit/transittest`},
 }
 
 // independent lists pairs of groups in one layer that must not import each other.
@@ -129,6 +133,8 @@ func TestWrongImportsAreRecognized(t *testing.T) {
 		"node/qingstor":     "node/s3",
 		"node/internal/new": "node",
 		"cmd/partd":         "internal/test/testwait",
+
+		"internal/load/qsclient": "node/qingstor",
 	} {
 		if checkImport(pkg, dep) == nil {
 			t.Errorf("%s may import %s", pkg, dep)
