@@ -13,14 +13,14 @@ import (
 
 // workload is one kind of load.
 type workload struct {
-	prepare func(ctx context.Context, c *client) error // before the measured time; may be nil
+	prepare func(ctx context.Context, c *client) error // runs before the measurement; may be nil
 	session func(ctx context.Context, c *client) error // repeated by every client
-	cleanup func(ctx context.Context, c *client) error // after it; may be nil
-	rows    string                                     // the operations of a classic one, with spaces between them
+	cleanup func(ctx context.Context, c *client) error // runs after the measurement; may be nil
+	rows    string                                     // the operations of a classic workload, separated by spaces
 }
 
-// classic are the workloads that flags describe. Each key has one client, which knows
-// what the key holds.
+// classic holds the workloads that are configured by flags. Each key is written by one client, so its content is always
+// known.
 var classic = map[string]workload{
 	"mixed":          {session: mixedSession, rows: "initiate put_part list_parts complete abort get get_range delete_object probe_unknown probe_completed probe_aborted"},
 	"put":            {prepare: makeRecurring, session: putSession, rows: "initiate put_part abort"},
@@ -31,7 +31,7 @@ var classic = map[string]workload{
 	"list-parts":     {prepare: makeParts, session: listSession, cleanup: abortParts, rows: "list_parts"},
 }
 
-// Classic lists the workloads that are no mixes.
+// Classic returns the names of the workloads that are configured by flags instead of a workload file.
 func Classic() []string { return slices.Sorted(maps.Keys(classic)) }
 
 // putSession puts the parts of one upload and aborts it, so that a long run
@@ -52,7 +52,7 @@ func putSession(ctx context.Context, c *client) error {
 	return errors.Join(err, c.abandon(ctx, u))
 }
 
-// recurring draws one of a few contents of a size, for parts that are never read.
+// recurring picks one of a few reusable payloads of the given size, for parts that are never read.
 func (c *client) recurring(size int64) content.Content {
 	if few := c.repeated[size]; few != nil {
 		return few[c.rng.IntN(len(few))]
@@ -70,8 +70,8 @@ func makeRecurring(_ context.Context, c *client) error {
 	return nil
 }
 
-// uploadSession makes one object of all parts, several of which are under way
-// at a time, and deletes it. The whole counts as an operation of its own.
+// uploadSession uploads an object with several parts in parallel, and then deletes it. The whole upload is also
+// measured as one operation.
 func uploadSession(ctx context.Context, c *client) error {
 	whole := c.sample(report.WholeUpload)
 	u, err := c.openWithParts(ctx, c.newKey(), c.allParts(), c.cfg.Parallel)
@@ -88,8 +88,7 @@ func uploadSession(ctx context.Context, c *client) error {
 	return tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, u.key, nil) })
 }
 
-// completeOrDrop completes an upload. If that fails the object may exist or not, and it
-// takes away what there is.
+// completeOrDrop completes an upload. After a failure the object may still exist, so it is deleted.
 func (c *client) completeOrDrop(ctx context.Context, u *upload) error {
 	err := c.complete(ctx, u, nil)
 	if err == nil {
@@ -98,7 +97,7 @@ func (c *client) completeOrDrop(ctx context.Context, u *upload) error {
 	return errors.Join(err, tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, u.key, nil) }))
 }
 
-// allParts draws as many parts as an upload may have.
+// allParts generates the configured number of parts for an upload.
 func (c *client) allParts() (parts content.Object) {
 	for range c.cfg.Parts {
 		parts = append(parts, c.newContent(c.sizes.Pick(c.rng)))
@@ -106,7 +105,7 @@ func (c *client) allParts() (parts content.Object) {
 	return parts
 }
 
-// newKey is a key that nobody else writes.
+// newKey returns a key that no other client writes.
 func (c *client) newKey() string {
 	c.serial++
 	return fmt.Sprintf("%s%d/%d", c.cfg.Prefix, c.id, c.serial)
@@ -130,7 +129,7 @@ func initiateAbortSession(ctx context.Context, c *client) error {
 
 func listSession(ctx context.Context, c *client) error { return c.list(ctx, c.listed) }
 
-// makeObjects makes the objects that get and range read.
+// makeObjects creates the objects that the get and range workloads read.
 func makeObjects(ctx context.Context, c *client) error {
 	for range c.cfg.Objects {
 		parts := c.allParts()
@@ -158,7 +157,7 @@ func deleteObjects(ctx context.Context, c *client) error {
 	return nil
 }
 
-// makeParts makes the upload that list-parts lists.
+// makeParts creates the upload that the list-parts workload lists.
 func makeParts(ctx context.Context, c *client) (err error) {
 	c.listed, err = c.openWithParts(ctx, c.newKey(), c.allParts(), c.cfg.Parallel)
 	return err

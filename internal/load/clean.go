@@ -6,11 +6,11 @@ import (
 	"github.com/partstore/partstore/internal/load/ledger"
 )
 
-// Clean aborts the uploads and deletes the objects that a ledger names, and returns their
-// number. It notes that in the ledger, which therefore stays true.
+// Clean aborts the uploads and deletes the objects in a ledger, and returns their number. It records these changes, so
+// the ledger remains valid.
 func Clean(ctx context.Context, cfg Config, book *ledger.File, progress Progress) (removed int, err error) {
 	err = eachState(cfg, book, func(c *client, s *ledger.State) error {
-		var left []ledger.UploadName // without ID: an object
+		var left []ledger.UploadName // an entry without an ID is an object
 		for name, u := range s.Uploads {
 			if len(s.Model.Allowed(&u.Open).Objects) > 0 {
 				left = append(left, name)

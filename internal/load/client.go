@@ -12,15 +12,15 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// client is one of the parallel clients of a run. It does one thing at a time.
+// client is one of the parallel clients of a run. It runs one operation at a time.
 type client struct {
 	*Load
 	id     int
 	rng    *rand.Rand
 	meter  *report.Meter
-	only   int       // the one endpoint it asks, counted from 1; 0: as configured
-	due    time.Time // of its next operation; zero: when that begins
-	serial int       // of the keys it made
+	only   int       // restricts it to this endpoint, counted from 1; 0 for no restriction
+	due    time.Time // when its next operation is due; zero means when it starts
+	serial int       // counts the keys that it has created
 	held   []stored  // objects kept for a while to be read again
 }
 
@@ -29,12 +29,12 @@ func (l *Load) newClient(id int, meter *report.Meter) *client {
 	return &client{Load: l, id: id, meter: meter, rng: rand.New(rand.NewPCG(l.cfg.Seed, uint64(id)))}
 }
 
-// fork returns a client that works beside this one, on its behalf.
+// fork returns a client that does part of this client's work concurrently.
 func (c *client) fork() *client {
 	return &client{Load: c.Load, id: c.id, meter: c.meter, rng: rand.New(rand.NewPCG(c.rng.Uint64(), 0))}
 }
 
-// inParallel has as many forks as the run has clients do n things, until one fails.
+// inParallel calls do n times, with as many forks as the run has clients. It stops at the first error.
 func (c *client) inParallel(ctx context.Context, n int, do func(ctx context.Context, c *client, i int) error) error {
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(c.cfg.Clients)
@@ -45,7 +45,7 @@ func (c *client) inParallel(ctx context.Context, n int, do func(ctx context.Cont
 	return cmp.Or(g.Wait(), ctx.Err())
 }
 
-// more reports whether the run goes on.
+// more reports whether the run should continue.
 func (c *client) more(ctx context.Context) bool {
 	if c.cfg.Ops > 0 && c.ops.Load() >= c.cfg.Ops {
 		c.Stop("ops")
@@ -58,9 +58,8 @@ func (c *client) more(ctx context.Context) bool {
 	}
 }
 
-// loop runs sessions. Findings and operations that were given up do not end it:
-// they are counted, and the next session starts afresh. A refusal does: it means
-// that the run makes no sense.
+// loop runs sessions until the run ends. Findings and abandoned operations are counted, and the next session starts. A
+// refusal ends the loop, because the run cannot give useful results.
 func (c *client) loop(ctx context.Context, arrivals *schedule) (err error) {
 	for err == nil && arrivals.await(ctx, c) {
 		if refused, ok := errors.AsType[*refusal](c.workload.session(ctx, c)); ok {
@@ -73,8 +72,7 @@ func (c *client) loop(ctx context.Context, arrivals *schedule) (err error) {
 	return cmp.Or(err, tidy(ctx, c.dropHeld))
 }
 
-// pickNode chooses the endpoint for a try, counted from 1. A client whose choice has
-// failed turns to any.
+// pickNode chooses the endpoint for an attempt, counted from 1. A retry may go to any endpoint.
 func (c *client) pickNode(try int) int {
 	n, leader := len(c.stores), int(c.leader.Load())
 	switch {
@@ -87,6 +85,6 @@ func (c *client) pickNode(try int) int {
 	case c.cfg.Nodes == "followers" && leader > 0 && n > 1:
 		return 1 + (leader+rand.IntN(n-1))%n
 	}
-	// Not by c.rng: what a seed does must not depend on the number of nodes or of retries.
+	// Do not use c.rng: the workload of a seed must not depend on the number of nodes or retries.
 	return 1 + rand.IntN(n)
 }

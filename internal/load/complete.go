@@ -11,11 +11,11 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// No request reads a part of an open upload, and a listing is only the store's word for it.
-// To see the bytes, the upload must become an object.
+// The parts of an open upload cannot be read, and a listing does not prove that their data is intact. To verify the
+// data, the upload must be completed.
 
-// VerifyCompleting is Verify, and if that finds nothing, completes the open uploads and reads
-// them through every endpoint too. It notes that in the ledger, which therefore stays true.
+// VerifyCompleting runs Verify. If there are no findings, it also completes the open uploads and reads them through
+// every endpoint. It records these changes, so the ledger remains valid.
 func VerifyCompleting(ctx context.Context, cfg Config, book *ledger.File, progress Progress) (*report.Verification, error) {
 	v := newVerifier(cfg, progress)
 	result, err := v.run(ctx, cfg, book, v.verify)
@@ -30,7 +30,7 @@ func VerifyCompleting(ctx context.Context, cfg Config, book *ledger.File, progre
 	})
 }
 
-// completeAll takes the uploads of one key in turn, for each replaces the one before.
+// completeAll completes and verifies the uploads of a key one at a time, because each replaces the previous object.
 func (v *verifier) completeAll(ctx context.Context, c *client, s *ledger.State) error {
 	byKey := map[string][]*upload{}
 	for name := range s.Uploads {
@@ -70,8 +70,8 @@ func (v *verifier) complete(ctx context.Context, c *client, u *upload, r *ledger
 	return v.confirm(ctx, c, claim{listed: -int64(len(u.parts)), lost: report.LostPart, ask: read.ask})
 }
 
-// completable returns an upload with the parts that can become an object: if it is surely
-// open, those whose bytes are sure, and of the small ones only the last.
+// completable returns an upload with the parts that can become an object. The upload must be known to be open, and the
+// content of each part must be known. A part below minSize is included only as the last part.
 func completable(s *ledger.State, name ledger.UploadName, minSize int64) *upload {
 	known, u := s.Uploads[name], &upload{key: name.Key, id: name.ID, parts: map[int]*part{}}
 	if s.Model.Allowed(&known.Open).Absent {

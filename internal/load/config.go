@@ -15,41 +15,40 @@ import (
 	"github.com/partstore/partstore/internal/load/store"
 )
 
-// Bounds of what one run may be asked for.
+// Limits on the settings of a run.
 const (
 	maxClients = 4096
 	maxObjects = 1000
 )
 
-// Config describes a run. Its fields are the flags of partload, and its errors name those.
-// Begin with Defaults.
+// Config describes a run. Its fields are the flags of partload, and its errors use the flag names. Start with Defaults.
 type Config struct {
 	store.Target
 	Bucket string
-	Prefix string // of all keys; no other run has it
+	Prefix string // the prefix of all keys; unique to this run
 	Seed   uint64
-	Keep   bool // leave what is stored at the end, to be verified
+	Keep   bool // keep the stored data after the run, for verification
 
-	Workload string // one of Classic, or what the report calls the Mixes
+	Workload string // a name from Classic, or the name of Mixes in the report
 	Mixes    []mix.Mix
 	Clients  int
 	Rate     mix.Rate
 	Nodes    string // random, sticky, leader or followers
 
-	// Of the classic workloads.
+	// Settings of the classic workloads.
 	PartSize, RangeSize      string
 	Parts, Parallel, Objects int
 
 	Retries int
-	Timeout time.Duration // of a request, and of the wait for a free client
+	Timeout time.Duration // limits a request, and the wait for a free client
 
-	// The first of these that is reached ends the run.
+	// The run ends when it reaches any of these limits.
 	Duration              time.Duration
-	Ops                   int64   // 0: no bound
-	MaxBytes, MaxRequests int64   // written; sent
-	Stable                float64 // the share within which the figures must be known; 0: never mind
+	Ops                   int64   // 0 for no limit
+	MaxBytes, MaxRequests int64   // bytes written and requests sent
+	Stable                float64 // stop when the figures are known within this relative error; 0 to disable
 
-	// Share of Shares is the part of the run that this host does, counted from 0.
+	// The run is split into Shares parts, and this host runs part number Share, counted from 0.
 	Share, Shares int
 
 	// Observe, if set, is called after each request, concurrently. Agents do not receive it.
@@ -63,7 +62,7 @@ type Request struct {
 	Err                     error
 }
 
-// Defaults returns a Config that lacks only endpoints and credential.
+// Defaults returns a Config that lacks only endpoints and credentials.
 func Defaults() Config {
 	return Config{
 		Target: store.Target{Dialect: "qingstor", Region: "us-east-1", Payload: "unsigned"},
@@ -75,8 +74,7 @@ func Defaults() Config {
 	}
 }
 
-// Split returns part i of n of a run: with keys of its own, and its share of the clients,
-// the arrivals and the bounds.
+// Split returns part i of n of a run. The part has its own keys, and its share of the clients, arrivals and limits.
 func (c Config) Split(i, n int) Config {
 	share := func(all int64) int64 { return max(min(all, 1), (all+int64(n-1-i))/int64(n)) }
 	c.Share, c.Shares, c.Prefix = i, n, fmt.Sprintf("%sagent%d/", c.Prefix, i+1)
@@ -89,7 +87,7 @@ func (c Config) Head() ledger.Head {
 	return ledger.Head{Seed: content.Seed(c.Seed), Dialect: c.Dialect, Region: c.Region, Endpoints: c.Endpoints, Bucket: c.Bucket, Prefix: c.Prefix}
 }
 
-// complaints collects all that is wrong.
+// complaints collects validation errors.
 type complaints []error
 
 func (c *complaints) demand(ok bool, format string, args ...any) {
@@ -98,7 +96,7 @@ func (c *complaints) demand(ok bool, format string, args ...any) {
 	}
 }
 
-// CheckTarget reports all that is wrong with endpoints and credential.
+// CheckTarget validates the endpoints and credentials, and returns all errors.
 func (c Config) CheckTarget() error {
 	var all complaints
 	all.demand(len(c.Endpoints) > 0, "--endpoint is required; you can also set AWS_ENDPOINT_URL")
@@ -119,7 +117,7 @@ func (c Config) CheckSession() error {
 	return nil
 }
 
-// Check reports all else that is wrong.
+// Check validates the remaining settings, and returns all errors.
 func (c Config) Check() error {
 	var all complaints
 	all.demand(c.Dialect == "qingstor" || c.Dialect == "s3", "--api %q: want qingstor or s3", c.Dialect)

@@ -13,25 +13,24 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// keyspace is the keys of one mix. All clients share them, so only the model knows what a
-// read may return.
+// keyspace holds the keys of one mix. All clients share them, so only the model knows what a read may return.
 type keyspace struct {
 	mix.Mix
 	prefix    string
 	registers []ledger.Register
-	claimed   atomic.Int64 // keys come into use in order; may exceed their number
+	claimed   atomic.Int64 // how many keys are claimed, in order; may exceed the key count
 }
 
 // directorySize is how many keys share the prefix that a listing asks for.
 const directorySize = 100
 
-// rowsOfStep has the operations that a step is made of.
+// rowsOfStep maps each kind of step to its operations in the report.
 var rowsOfStep = map[string]string{
 	"put": "put_object", "upload": "initiate put_part list_parts complete upload", "abort": "initiate put_part abort probe_aborted",
 	"get": "get absent", "range": "get_range absent", "head": "head absent", "list": "list", "delete": "delete_object",
 }
 
-// workloadOf returns the workload whose every session is one step of one of the mixes.
+// workloadOf returns a workload in which each session runs one step of one of the mixes.
 func workloadOf(cfg Config) (w workload) {
 	var spaces []*keyspace
 	for i, m := range cfg.Mixes {
@@ -64,7 +63,7 @@ func (k *keyspace) preload(ctx context.Context, c *client) error {
 	return c.inParallel(ctx, k.Keys.Preload, func(ctx context.Context, c *client, i int) error {
 		err := k.write(ctx, c, k.Preloading(), i)
 		if _, found := errors.AsType[*breach](err); found {
-			return nil // it is in the report
+			return nil // the report already has this failure
 		}
 		return err
 	})
@@ -79,7 +78,7 @@ func (k *keyspace) deleteAll(ctx context.Context, c *client) error {
 	})
 }
 
-// step does one step on a key in use. Every other write takes a new key while there is one.
+// step runs one step on a key that is in use. Half of the writes take a new key, as long as unused keys remain.
 func (k *keyspace) step(ctx context.Context, c *client, s mix.Step) error {
 	i := k.Keys.Pick(c.rng, k.inUse())
 	if s.Stores() && c.rng.IntN(2) == 0 {
@@ -142,7 +141,7 @@ func (k *keyspace) read(ctx context.Context, c *client, s mix.Step, i int) error
 	return c.read(ctx, k.key(i), r, allowed)
 }
 
-// listing is that of the directory that begins with a key.
+// listing returns the expected listing of the directory that starts at key number first.
 func (k *keyspace) listing(read ledger.Read, first, page int) listing {
 	var keys []string
 	for i := first; i < min(first+directorySize, k.Keys.Count); i++ {

@@ -10,10 +10,10 @@ import (
 	"github.com/partstore/partstore/internal/load/store"
 )
 
-// pageLimit is the most that a page of a listing holds.
+// pageLimit is the maximum number of entries in a page of a listing.
 const pageLimit = 1000
 
-// list lists all parts and holds them against what was acknowledged.
+// list lists all parts and compares them with the acknowledged ones.
 func (c *client) list(ctx context.Context, u *upload) error {
 	return c.do(ctx, &operation{name: "list_parts", key: u.key, upload: u.id, known: true, send: func(ctx context.Context, to store.Store) (int64, error) {
 		got, err := c.listParts(ctx, to, u.key, u.id)
@@ -52,8 +52,7 @@ func (c *client) listParts(ctx context.Context, to store.Store, key, id string) 
 	}
 }
 
-// checkParts holds a listing against the parts that were sent. Right gets nil for a part
-// that is not listed.
+// checkParts compares a listing with the parts that were sent. It calls right with nil for a part that is not listed.
 func checkParts[T any](got map[int]*qsclient.Part, sent map[int]*T, right func(*T, *qsclient.Part) bool) error {
 	for number, want := range sent {
 		switch g := got[number]; {
@@ -72,17 +71,17 @@ func checkParts[T any](got map[int]*qsclient.Part, sent map[int]*T, right func(*
 	return nil
 }
 
-// listing is a walk through the keys under a prefix, beside those that it should find.
+// listing compares the listed keys under a prefix with the expected keys.
 type listing struct {
 	prefix  string
 	page    int
-	keys    []string // that may exist and are not passed yet, ascending
+	keys    []string // the remaining keys that may exist, in ascending order
 	allowed func(key string) ledger.Allowed
-	covers  func(key string) bool // is the key its business? nil: all are
+	covers  func(key string) bool // selects the keys to check; nil selects all
 	last    string
 }
 
-// maxEmptyPages ends a listing that gets nowhere.
+// maxEmptyPages stops a listing that makes no progress.
 const maxEmptyPages = 1000
 
 // listKeys lists all keys under a prefix. Each page is an operation.
@@ -107,7 +106,7 @@ func (c *client) listKeys(ctx context.Context, l listing) error {
 	}
 }
 
-// check takes the next page.
+// check verifies the next page.
 func (l *listing) check(page qsclient.KeyPage) error {
 	for _, got := range page.Keys {
 		if got.Key <= l.last {

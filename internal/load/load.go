@@ -27,13 +27,13 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// Bounds of tidying up.
+// Timeouts for cleaning up.
 const (
 	tidyTimeout    = 30 * time.Second // after an operation, or after an interrupt
 	cleanupTimeout = 15 * time.Minute // after a run
 )
 
-// errOverdue ends the operations that are still under way long after the end of the run.
+// errOverdue cancels operations that are still in progress long after the run has ended.
 var errOverdue = errors.New("cut off at the end")
 
 // Load is one run. Stop, SetLeader, Total and Lap may be called at any time.
@@ -47,7 +47,7 @@ type Load struct {
 
 	measured          atomic.Pointer[report.Meter] // nil before Measure
 	leader            atomic.Int64                 // counted from 1; 0: unknown
-	ops               atomic.Int64                 // that ended in the measured time
+	ops               atomic.Int64                 // operations that finished during the measurement
 	requests, written atomic.Int64
 	stopped           chan struct{} // closed when endedBy is set
 
@@ -55,23 +55,23 @@ type Load struct {
 	endedBy string
 	found   report.Found
 
-	// Of the classic workloads.
+	// State of the classic workloads.
 	sizes      mix.Sizes
 	rangeBytes int64
-	largeParts atomic.Int64                // whose ETag might have been checked
+	largeParts atomic.Int64                // counts large parts, to sample their ETags
 	repeated   map[int64][]content.Content // by size, for put
 	objects    []stored                    // for get and range
 	listed     *upload                     // for list-parts
 }
 
-// New returns a run that notes its writes in a ledger, unless that is nil.
+// New returns a run that records its writes in book, which may be nil.
 func New(cfg Config, book ledger.Recorder) (*Load, error) {
 	if err := errors.Join(cfg.CheckTarget(), cfg.Check()); err != nil {
 		return nil, err
 	}
 	l := &Load{cfg: cfg, workload: classic[cfg.Workload], ledger: book, model: new(ledger.Model), stopped: make(chan struct{}), found: report.NothingFound()}
-	l.sizes, _ = mix.ParseSizes(cfg.PartSize)      // checked
-	l.rangeBytes, _ = mix.ParseSize(cfg.RangeSize) // checked
+	l.sizes, _ = mix.ParseSizes(cfg.PartSize)      // already validated
+	l.rangeBytes, _ = mix.ParseSize(cfg.RangeSize) // already validated
 	if len(cfg.Mixes) > 0 {
 		l.workload = workloadOf(cfg)
 	}
@@ -79,7 +79,7 @@ func New(cfg Config, book ledger.Recorder) (*Load, error) {
 	return l, nil
 }
 
-// Prepare makes the bucket if there is none, and what the workload reads.
+// Prepare creates the bucket if it is missing, and the data that the workload reads.
 func (l *Load) Prepare(ctx context.Context) error {
 	c := l.newClient(-1, report.NewMeter())
 	err := c.createBucket(ctx)
@@ -98,8 +98,8 @@ func (l *Load) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// Measure runs the clients until a bound is reached, Stop is called or ctx ends. There is
-// a report even after an error, which means that the run could not go on.
+// Measure runs the clients until a limit is reached, Stop is called or ctx ends. An error means that the run could not
+// continue; a report is returned even then.
 func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 	meter, cpu := report.NewMeter(l.cfg.Operations()...), ownCPU()
 	l.measured.Store(meter)
@@ -121,7 +121,7 @@ func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 	if l.reason() == "duration" {
 		arrivals.dropRest()
 	}
-	l.Stop("interrupt") // unless something else came first
+	l.Stop("interrupt") // an earlier reason takes precedence
 
 	r := meter.Report()
 	r.Workload, r.Dialect, r.Seed, r.Endpoints = l.cfg.Workload, l.cfg.Dialect, l.cfg.Seed, l.cfg.Endpoints
@@ -131,8 +131,8 @@ func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 	return r, err
 }
 
-// keepTime stops the run when its time is up or its figures are stable, and returns when
-// the operations under way have had their time too.
+// keepTime stops the run when its duration has passed or its figures are stable. It then gives the operations in
+// progress time to finish before it returns.
 func (l *Load) keepTime(ctx context.Context, meter *report.Meter) {
 	up, look := time.After(l.cfg.Duration), time.Tick(time.Second)
 	for {
@@ -146,14 +146,13 @@ func (l *Load) keepTime(ctx context.Context, meter *report.Meter) {
 				l.Stop("stable")
 			}
 		case <-l.stopped:
-			_ = tick.Sleep(ctx, 2*l.cfg.Timeout) // to wait for a client, and for an answer
+			_ = tick.Sleep(ctx, 2*l.cfg.Timeout) // one timeout for a free client, and one for the response
 			return
 		}
 	}
 }
 
-// Stop ends the measured time; what is under way is finished. The report has the first
-// reason.
+// Stop ends the measurement, and lets operations in progress finish. The report shows the reason from the first call.
 func (l *Load) Stop(reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -163,10 +162,10 @@ func (l *Load) Stop(reason string) {
 	}
 }
 
-// SetLeader tells which endpoint leads, counted from 1; 0 if none does.
+// SetLeader sets the leader's endpoint, counted from 1. Use 0 if there is no leader.
 func (l *Load) SetLeader(node int) { l.leader.Store(int64(node)) }
 
-// Total returns what the measured time has brought so far.
+// Total returns the totals of the measurement so far.
 func (l *Load) Total() (total report.Point, findings int64) {
 	if meter := l.measured.Load(); meter != nil {
 		total = meter.Total()
@@ -177,7 +176,7 @@ func (l *Load) Total() (total report.Point, findings int64) {
 	return total, h.Lost + h.Wrong + h.False404
 }
 
-// Lap returns what the measured time has brought since the Lap before.
+// Lap returns the totals since the previous call of Lap.
 func (l *Load) Lap() (lap report.Point) {
 	if meter := l.measured.Load(); meter != nil {
 		lap = meter.Lap()
@@ -185,8 +184,8 @@ func (l *Load) Lap() (lap report.Point) {
 	return lap
 }
 
-// CleanUp deletes what the run has stored, unless it is to be kept, and closes its
-// connections. It goes on for a while after ctx has ended.
+// CleanUp deletes the run's data, unless Config.Keep is set, and closes its connections. It continues for a limited
+// time after ctx ends.
 func (l *Load) CleanUp(ctx context.Context) error {
 	defer l.hangUp()
 	if l.cfg.Keep || l.workload.cleanup == nil {
@@ -201,14 +200,14 @@ func (l *Load) CleanUp(ctx context.Context) error {
 	return nil
 }
 
-// tidy runs f with time of its own, even if the run was interrupted.
+// tidy runs f with its own timeout, even if the run was interrupted.
 func tidy(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
 	defer cancel()
 	return f(ctx)
 }
 
-// reason is that of Stop.
+// reason returns the reason that was passed to Stop.
 func (l *Load) reason() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

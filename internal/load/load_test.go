@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// stalling takes a millisecond for a PUT, and answers none between two moments.
+// stalling is a store that takes a millisecond per PUT, and stalls during a given interval.
 type stalling struct {
 	store.Store
 	from, to time.Time
@@ -33,7 +33,7 @@ func (s stalling) PutObject(ctx context.Context, _, _ string, _ content.Content)
 	return ctx.Err()
 }
 
-// measure runs one client at 100 PUTs a second for ten seconds of a test's own clock.
+// measure runs one client at 100 PUTs a second for ten seconds of virtual time.
 func measure(t *testing.T, from, to time.Duration, change func(*Config)) (r *report.Report) {
 	testbubble.Run(t, func(t *testing.T) {
 		m, _ := mix.Parse([]byte("mix: [{do: put, size: 1}]"))

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/load/content"
 )
 
-// mixedSession is the whole life of one upload.
+// mixedSession runs one upload through its whole life cycle.
 func mixedSession(ctx context.Context, c *client) error {
 	unknown := &upload{key: c.cfg.Prefix + "unknown", id: layout.NewUploadID().String()}
 	if err := c.probe(ctx, unknown, "unknown"); err != nil {
@@ -56,8 +56,8 @@ type plannedPart struct {
 	size   int64
 }
 
-// planParts draws ascending part numbers with gaps. A part that is too small to
-// be followed by another ends the upload.
+// planParts chooses random ascending part numbers with gaps. A part that is too small to be followed by another ends
+// the upload.
 func (c *client) planParts() (plan []plannedPart) {
 	number := c.rng.IntN(2)
 	for range 1 + c.rng.IntN(c.cfg.Parts) {
@@ -78,7 +78,7 @@ func (c *client) abortAndProbe(ctx context.Context, u *upload) error {
 	return errors.Join(c.probe(ctx, u, "aborted"), c.probe(ctx, u, "aborted"))
 }
 
-// readBack reads a new object, and one that has been there for a while.
+// readBack reads a new object and an older one.
 func (c *client) readBack(ctx context.Context, s stored) error {
 	err := errors.Join(c.get(ctx, s, content.Range{}), c.getAnyRange(ctx, s), c.getAnyRange(ctx, s))
 	if len(c.held) > 0 {

@@ -14,22 +14,22 @@ import (
 	"github.com/partstore/partstore/internal/load/store"
 )
 
-// stored is an object in the cluster and what it must hold.
+// stored is an object in the cluster, with its expected content.
 type stored struct {
 	key  string
 	body content.Object
 }
 
-// get reads and verifies an object that nobody writes.
+// get reads and verifies an object that no client is writing.
 func (c *client) get(ctx context.Context, s stored, r content.Range) error {
 	return c.read(ctx, s.key, r, func() ledger.Allowed { return ledger.Allowed{Objects: []content.Object{s.body}} })
 }
 
-// absent is the operation that a read turns out to be if there is rightly nothing to read.
-// Its speed says nothing about that of other reads.
+// absent is the operation name for a read that correctly finds no object. It is reported separately, because its
+// latency is not comparable with that of other reads.
 const absent = "absent"
 
-// read reads a key and holds every byte against what is allowed once the answer is there.
+// read reads a key, and compares every byte with the values that are allowed when the response arrives.
 func (c *client) read(ctx context.Context, key string, r content.Range, allowed func() ledger.Allowed) error {
 	o := &operation{name: "get", key: key, known: true}
 	if r.Length > 0 {
@@ -55,7 +55,7 @@ func (c *client) read(ctx context.Context, key string, r content.Range, allowed 
 	return c.do(ctx, o)
 }
 
-// errCutBody reports a body that broke off, as it does when its node dies.
+// errCutBody reports a truncated response body, for example from a node that crashed.
 var errCutBody = errors.New("cut body")
 
 func checkBody(body io.Reader, r content.Range, a ledger.Allowed) (int64, error) {
@@ -74,7 +74,7 @@ func checkBody(body io.Reader, r content.Range, a ledger.Allowed) (int64, error)
 	return size, nil
 }
 
-// head asks for the size of an object and holds it against what is allowed.
+// head requests the size of an object and compares it with the allowed values.
 func (c *client) head(ctx context.Context, key string, allowed func() ledger.Allowed) error {
 	o := &operation{name: "head", key: key, known: true}
 	o.send = func(ctx context.Context, to store.Store) (int64, error) {
@@ -104,7 +104,7 @@ func (c *client) getRange(ctx context.Context, s stored) error {
 	return c.get(ctx, s, content.Range{Offset: c.rng.Int64N(size - length + 1), Length: length})
 }
 
-// getAnyRange reads a range of random length, at most the configured one.
+// getAnyRange reads a range of random length, up to the configured length.
 func (c *client) getAnyRange(ctx context.Context, s stored) error {
 	size := s.body.Size()
 	if size == 0 {
@@ -145,7 +145,7 @@ func (c *client) hold(ctx context.Context, s stored) error {
 	return tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, oldest.key, nil) })
 }
 
-// dropHeld deletes what the client still keeps.
+// dropHeld deletes the objects that hold has kept.
 func (c *client) dropHeld(ctx context.Context) error {
 	for _, s := range c.held {
 		if err := c.deleteObject(ctx, s.key, nil); err != nil {

@@ -19,8 +19,8 @@ import (
 // that Go runs on.
 const clockTick = 10 * time.Millisecond
 
-// WatchServers notes what processes have used so far. The function it returns tells what
-// they have used since.
+// WatchServers records the current resource usage of the processes. The returned function reports their usage since
+// then.
 func WatchServers(pids []int) (func() ([]report.Server, error), error) {
 	before := make([]time.Duration, len(pids))
 	for i, pid := range pids {
@@ -43,7 +43,7 @@ func WatchServers(pids []int) (func() ([]report.Server, error), error) {
 	}, nil
 }
 
-// thisHost describes this machine and program. What only Linux tells is left out elsewhere.
+// thisHost describes this machine and program. Some details are available only on Linux.
 func thisHost(used time.Duration) report.Host {
 	h := report.Host{System: runtime.GOOS + "/" + runtime.GOARCH, CPUs: runtime.GOMAXPROCS(0), Build: runtime.Version(), CPUSeconds: used.Seconds()}
 	h.PeakRSSBytes, _ = processPeakRSS(os.Getpid())
@@ -61,8 +61,7 @@ func processCPU(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The name in parentheses may hold anything, so count from its end: the
-	// state is field 3, utime 14, stime 15.
+	// The name in parentheses may contain any character, so count from its end: the state is field 3, utime 14, stime 15.
 	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
 	if len(fields) < 13 {
 		return 0, fmt.Errorf("/proc/%d/stat: %d fields", pid, len(fields))

@@ -14,8 +14,8 @@ import (
 // late or queued.
 const punctual = 10 * time.Millisecond
 
-// schedule hands out the arrivals of an open loop. Their due times follow from the rate
-// alone, so a store that stalls is charged with all who would have come meanwhile.
+// schedule assigns the arrivals of an open loop to clients. Due times depend only on the rate, so a stall adds to the
+// latency of every request that was due during it.
 type schedule struct {
 	cfg   Config
 	began time.Time
@@ -25,7 +25,7 @@ type schedule struct {
 	counts report.Arrivals
 }
 
-// await returns when the client's next session is due, or false at the end of the run.
+// await waits until the client's next session is due. It returns false at the end of the run.
 func (s *schedule) await(ctx context.Context, c *client) bool {
 	if !s.cfg.Rate.Open() {
 		return c.more(ctx)
@@ -44,8 +44,7 @@ func (s *schedule) await(ctx context.Context, c *client) bool {
 		if after >= s.cfg.Duration && !time.Now().Before(due) {
 			c.Stop("duration")
 		}
-		// What was due before the time was up is still owed: leaving it out would hide a
-		// stall at the end.
+		// Still send the arrivals that were due before the run ended. Skipping them would hide a stall at the end.
 		if ctx.Err() != nil || !c.more(ctx) && (c.reason() != "duration" || after >= s.cfg.Duration) {
 			return false
 		}
@@ -56,7 +55,7 @@ func (s *schedule) await(ctx context.Context, c *client) bool {
 	}
 }
 
-// admit counts an arrival and reports whether it is still to be sent.
+// admit counts an arrival and reports whether it should still be sent.
 func (s *schedule) admit(waited time.Duration, free bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +77,7 @@ func (s *schedule) dueAfter(n int64) time.Duration {
 	return s.cfg.Rate.Due(n*int64(s.cfg.Shares) + int64(s.cfg.Share))
 }
 
-// dropRest counts the arrivals that no client got to before the run was cut off.
+// dropRest counts the arrivals that no client had started when the run was canceled.
 func (s *schedule) dropRest() {
 	for s.cfg.Rate.Open() && s.dueAfter(s.counts.Due) < s.cfg.Duration {
 		s.admit(math.MaxInt64, false)

@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/store"
 )
 
-// upload is an upload the harness opened, and what it must hold.
+// upload is an upload that the load generator started, with its expected parts.
 type upload struct {
 	key      string
 	id       string
@@ -28,13 +28,13 @@ type upload struct {
 type part struct {
 	content.Content
 	etag     string // "" if not known
-	doubtful bool   // an earlier try may still arrive, so it must not be overwritten
+	doubtful bool   // an earlier attempt may still arrive, so the part must not be overwritten
 }
 
 // numbers lists the upload's part numbers, ascending.
 func (u *upload) numbers() []int { return slices.Sorted(maps.Keys(u.parts)) }
 
-// object is what Complete makes of all parts.
+// object returns the content that the completed upload will have.
 func (u *upload) object() (o content.Object) {
 	for _, n := range u.numbers() {
 		o = append(o, u.parts[n].Content)
@@ -62,20 +62,19 @@ func (c *client) initiate(ctx context.Context, key string) (*upload, error) {
 	return &upload{key: key, id: o.opened, parts: make(map[int]*part)}, err
 }
 
-// newContent is a content that nobody has sent before.
+// newContent returns a payload that has not been sent before.
 func (c *client) newContent(size int64) content.Content {
 	return content.Content{Seed: content.Seed(c.rng.Uint64()), Size: size}
 }
 
-// MD5 costs several times as much as sending. So it is worked out for small parts, and
-// for the first of every so many others.
+// Computing an MD5 costs several times as much as sending the data, so it is done for all small parts but only a sample
+// of the large ones.
 const (
 	smallPart  = 4 << 10
 	etagSample = 256
 )
 
-// putPart sends one part. With check it holds a sample of the ETags against the MD5 of
-// what was sent.
+// putPart sends one part. If check is set, it compares a sample of the ETags with the MD5 of the data.
 func (c *client) putPart(ctx context.Context, u *upload, number int, body content.Content, check bool) error {
 	check = check && (body.Size <= smallPart || c.largeParts.Add(1)%etagSample == 1)
 	old, p := u.parts[number], &part{Content: body}
@@ -95,8 +94,7 @@ func (c *client) putPart(ctx context.Context, u *upload, number int, body conten
 	return nil
 }
 
-// openWithParts opens an upload and puts its parts, so many at a time. If that fails it
-// aborts the upload.
+// openWithParts opens an upload and sends its parts with the given concurrency. If that fails it aborts the upload.
 func (c *client) openWithParts(ctx context.Context, key string, parts content.Object, parallel int) (*upload, error) {
 	u, err := c.initiate(ctx, key)
 	if err != nil {
@@ -136,7 +134,7 @@ func (c *client) complete(ctx context.Context, u *upload, r *ledger.Register) er
 		case isStatus(err, http.StatusNotFound) && o.doubtful:
 			return 0, fmt.Errorf("%w: %w", errMoot, err)
 		case isStatus(err, http.StatusBadRequest) && !passing(err):
-			// All parts were acknowledged and named as they were.
+			// Every part was acknowledged, and the request listed them correctly.
 			return 0, broken(report.LostPart, "%v", err)
 		default:
 			return 0, err
@@ -166,13 +164,13 @@ func (c *client) abandon(ctx context.Context, u *upload) error {
 	return tidy(ctx, func(ctx context.Context) error { return c.abort(ctx, u) })
 }
 
-// probe asks for an upload that does not exist. Any answer but 404 is a finding.
+// probe asks for an upload that does not exist. Any response except 404 is a finding.
 func (c *client) probe(ctx context.Context, u *upload, why string) error {
 	put := c.rng.IntN(2) == 0
 	return c.do(ctx, &operation{name: "probe_" + why, key: u.key, upload: u.id, send: func(ctx context.Context, to store.Store) (int64, error) {
 		var err error
 		if put {
-			_, err = to.PutPart(ctx, c.cfg.Bucket, u.key, u.id, 1, content.Content{Size: 1}) // some stores take no empty part
+			_, err = to.PutPart(ctx, c.cfg.Bucket, u.key, u.id, 1, content.Content{Size: 1}) // some stores refuse an empty part
 		} else {
 			_, err = to.ListParts(ctx, c.cfg.Bucket, u.key, u.id, -1, 1)
 		}

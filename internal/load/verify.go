@@ -20,31 +20,31 @@ import (
 )
 
 const (
-	// maxRegisters is how much of a ledger is in memory at a time.
+	// maxRegisters limits the number of a ledger's registers that are in memory at a time.
 	maxRegisters = 200_000
-	// maxFailures is how many reads in a row a node may fail, with all their retries, before
-	// it is asked no more: waiting as long for each key would take days.
+	// maxFailures is the number of consecutive reads that may fail on a node, after retries, before the node is skipped.
+	// Retrying every key on a failed node would take days.
 	maxFailures = 32
 )
 
-// Progress is told how many of the keys and uploads at hand are done.
+// Progress receives the number of finished keys and uploads in the current batch, and their total.
 type Progress func(done, of int)
 
-// Verify reads all that a ledger names through every endpoint of cfg. It changes nothing.
-// An error means that it could not be done, not that it found something.
+// Verify reads everything in a ledger through every endpoint of cfg. It changes nothing. An error means that the
+// verification could not run; findings are in the result.
 func Verify(ctx context.Context, cfg Config, book *ledger.File, progress Progress) (*report.Verification, error) {
 	v := newVerifier(cfg, progress)
 	return v.run(ctx, cfg, book, v.verify)
 }
 
-// eachState calls do with all that a ledger says, a piece at a time, and a client for it.
+// eachState replays a ledger in batches, and calls do with a client and the state of each batch.
 func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) error) error {
 	heads, err := book.Heads()
 	if err != nil {
 		return err
 	}
 	for _, h := range heads {
-		cfg.Bucket, cfg.Prefix, cfg.MaxRequests = h.Bucket, h.Prefix, math.MaxInt64 // the ledger bounds them
+		cfg.Bucket, cfg.Prefix, cfg.MaxRequests = h.Bucket, h.Prefix, math.MaxInt64 // the ledger's size limits the requests
 		l, err := New(cfg, book)
 		if err != nil {
 			return err
@@ -63,7 +63,7 @@ func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) er
 
 type verifier struct {
 	progress Progress
-	failures []atomic.Int64 // in a row, by endpoint
+	failures []atomic.Int64 // consecutive failures of each endpoint
 
 	mu     sync.Mutex
 	result report.Verification
@@ -89,17 +89,17 @@ func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass 
 	return &v.result, nil
 }
 
-// claim is something that every node must confirm.
+// claim is an expectation from the ledger that every node must confirm.
 type claim struct {
-	writes int64  // acknowledged ones that it stands for
-	listed int64  // how many more parts are listed but unread, once it is confirmed
+	writes int64  // the number of acknowledged writes that it covers
+	listed int64  // added to the count of listed but unread parts when the claim is confirmed
 	lost   string // the finding if no node has it
 	ask    func(context.Context, *client) error
 }
 
 func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error {
 	v.result.Acknowledged += s.Acknowledged
-	v.result.Superseded += s.Acknowledged // until a claim stands for them
+	v.result.Superseded += s.Acknowledged // each claim subtracts the writes that it covers
 	v.result.Ambiguous += s.Ambiguous
 	keys, uploads := slices.Sorted(maps.Keys(s.Objects)), slices.Collect(maps.Keys(s.Uploads))
 	allowed := func(key string) ledger.Allowed { return s.Model.Allowed(s.Objects[key]) }
@@ -112,7 +112,7 @@ func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error
 		return v.confirm(ctx, c, uploadClaim(s, uploads[i-len(keys)]))
 	})
 	if err != nil || s.Acknowledged == 0 || v.result.Err() != nil {
-		return err // a listing would only count the same harm again
+		return err // a listing would only repeat the same findings
 	}
 	return v.confirm(ctx, c, claim{lost: report.False404, ask: func(ctx context.Context, c *client) error {
 		return c.listKeys(ctx, listing{prefix: s.Head.Prefix, page: pageLimit, keys: keys, allowed: allowed, covers: s.Covers})
@@ -125,8 +125,8 @@ func objectClaim(key string, a ledger.Allowed) claim {
 	}}
 }
 
-// uploadClaim is that an upload that ended is gone, and that an open one has its parts. No
-// request reads those, so their sizes and ETags are held against the bytes that were sent.
+// uploadClaim returns the claim that a finished upload is gone, or that an open upload has its parts. Those parts
+// cannot be read, so their sizes and ETags are compared with the data that was sent.
 func uploadClaim(s *ledger.State, name ledger.UploadName) claim {
 	u := s.Uploads[name]
 	open := s.Model.Allowed(&u.Open)
@@ -164,8 +164,8 @@ func oneIf(so bool) int64 {
 	return 0
 }
 
-// confirm asks every node and counts the claim once. A 404 is false if some node has the
-// thing, or the same node when it is asked again. Otherwise the thing is lost.
+// confirm checks a claim on every node, and counts it once. A 404 is reported as false if another node has the item, or
+// if the same node has it on a second request. Otherwise the item is reported as lost.
 func (v *verifier) confirm(ctx context.Context, c *client, cl claim) error {
 	var found *breach
 	var unanswered error

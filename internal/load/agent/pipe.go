@@ -17,26 +17,26 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// protocol changes with any message, load.Config included.
+// protocol is the protocol version. Increase it when any message changes, including load.Config.
 const protocol = 1
 
-// What a team says. An agent answers each of the first three with done.
+// Messages from a team to an agent. The agent replies to each of the first three with done.
 const (
-	prepare   = "prepare" // N is the protocol
+	prepare   = "prepare" // N is the protocol version
 	measure   = "measure"
 	cleanUp   = "clean-up"
 	stop      = "stop" // Text is the reason
 	interrupt = "interrupt"
-	leader    = "leader" // N leads
-	noted     = "noted"  // the oldest intent without an answer has number N; or Text is an error
+	leader    = "leader" // N is the leader's endpoint
+	noted     = "noted"  // N is the number of the oldest unconfirmed intent, or Text is an error
 )
 
-// What an agent says.
+// Messages from an agent to its team.
 const (
 	done    = "done"  // Text is an error
 	total   = "total" // N is the number of findings
 	intent  = "intent"
-	outcome = "outcome" // of intent N
+	outcome = "outcome" // N is the number of the intent
 )
 
 type message struct {
@@ -71,7 +71,7 @@ type sender struct {
 	w  io.Writer
 }
 
-// send reports no error: who reads the other direction learns of a broken pipe.
+// send ignores errors, because the reader of the other direction detects a broken pipe.
 func (s *sender) send(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

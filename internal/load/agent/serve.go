@@ -19,16 +19,16 @@ type server struct {
 	sender
 	run    *load.Load
 	phases chan string   // closed at the end of the input
-	gone   chan struct{} // likewise
+	gone   chan struct{} // closed at the end of the input
 
-	order   sync.Mutex // keeps waiting in the order of the intents
+	order   sync.Mutex // keeps the waiting queue in the order in which the intents are sent
 	waiting chan chan message
 }
 
-// maxWaiting bounds the intents without an answer.
+// maxWaiting limits the intents that the team has not confirmed yet.
 const maxWaiting = 4096
 
-// Serve does the share of a run that a team sends, and returns when in ends.
+// Serve runs the share of a load test that a team sends. It returns at the end of the input.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	s := &server{sender: sender{w: out}, phases: make(chan string, 2), gone: make(chan struct{}), waiting: make(chan chan message, maxWaiting)}
 	messages := json.NewDecoder(in)
@@ -83,7 +83,7 @@ func (s *server) listen(messages *json.Decoder, cancel func()) {
 	}
 }
 
-// tellTotals is the agent's sign of life, too.
+// tellTotals sends the current totals, which also serve as the agent's heartbeat.
 func (s *server) tellTotals() {
 	for tick := time.Tick(time.Second / 2); ; {
 		select {
@@ -114,8 +114,8 @@ func (s *server) Begin(i ledger.Intent) (int64, error) {
 	}
 }
 
-// End implements ledger.Recorder. It need not wait: an outcome that gets lost leaves a
-// write ambiguous, and no later intent overtakes it.
+// End implements ledger.Recorder. It does not wait for the team: a lost outcome only leaves a write ambiguous, and
+// messages arrive in order.
 func (s *server) End(n int64, o ledger.Outcome) error {
 	s.send(message{Is: outcome, N: n, Outcome: o})
 	return nil

@@ -20,10 +20,10 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// maxSilence is how long an agent may say nothing before its command is killed.
+// maxSilence is how long an agent may be silent before its command is killed.
 const maxSilence = time.Minute
 
-// Team is agents that do one run together. Its methods are those of load.Load.
+// Team is a group of agents that share one run. It has the same methods as load.Load.
 type Team struct {
 	members []*member
 	wg      sync.WaitGroup
@@ -33,13 +33,12 @@ type member struct {
 	sender
 	input   io.Closer
 	answers chan message // closed when the command has ended
-	ended   error        // why; set before that
+	ended   error        // why the command ended; set before answers is closed
 	total   atomic.Pointer[message]
 }
 
-// Start runs each command in a shell and gives it a share of the run, which it begins to
-// prepare. The ledger may be nil. Stderr must be safe for concurrent use. The caller calls
-// Prepare next, and CleanUp in the end.
+// Start runs each command in a shell and sends it a share of the run to prepare. The ledger may be nil. Stderr must be
+// safe for concurrent use. The caller must call Prepare next, and CleanUp last.
 func Start(commands []string, cfg load.Config, book ledger.Recorder, stderr io.Writer) (*Team, error) {
 	t := &Team{}
 	for _, command := range commands {
@@ -118,7 +117,7 @@ func (t *Team) tell(said message) {
 	}
 }
 
-// await returns when all agents have ended a phase. The failure of one stops the others.
+// await waits until all agents have finished a phase. If one fails, it stops the others.
 func (t *Team) await(ctx context.Context) ([]*report.Report, error) {
 	defer context.AfterFunc(ctx, func() { t.tell(message{Is: interrupt}) })()
 	reports := make([]*report.Report, len(t.members))
@@ -146,7 +145,7 @@ func (t *Team) Prepare(ctx context.Context) error {
 	return err
 }
 
-// Measure starts all agents at once and joins their reports; nil if none has one.
+// Measure starts all agents at once and merges their reports. The result is nil if no agent has a report.
 func (t *Team) Measure(ctx context.Context) (*report.Report, error) {
 	began := time.Now()
 	t.tell(message{Is: measure})
@@ -158,12 +157,12 @@ func (t *Team) Measure(ctx context.Context) (*report.Report, error) {
 	for _, other := range reports[1:] {
 		r.Add(other)
 	}
-	r.Began = began // by our clock, like the faults
+	r.Began = began // use the local clock, as the times of faults do
 	r.Sum()
 	return r, err
 }
 
-// CleanUp has the agents clean up and waits for their end.
+// CleanUp tells the agents to clean up, and waits for them to exit.
 func (t *Team) CleanUp(ctx context.Context) error {
 	defer t.dismiss()
 	t.tell(message{Is: cleanUp})
@@ -178,13 +177,13 @@ func (t *Team) dismiss() {
 	t.wg.Wait()
 }
 
-// Stop ends the measured time.
+// Stop ends the measurement.
 func (t *Team) Stop(reason string) { t.tell(message{Is: stop, Text: reason}) }
 
-// SetLeader tells which endpoint leads.
+// SetLeader tells the agents which endpoint is the leader.
 func (t *Team) SetLeader(node int) { t.tell(message{Is: leader, N: int64(node)}) }
 
-// Total sums up what the agents have last said.
+// Total returns the sum of the agents' latest totals.
 func (t *Team) Total() (_ report.Point, findings int64) {
 	var all report.Line
 	for _, m := range t.members {

@@ -37,7 +37,7 @@ func TestObjectives(t *testing.T) {
 	}
 }
 
-// noisy is a run whose rate wanders by 3 % from block to block.
+// noisy returns a run whose rate varies by 3% between blocks.
 func noisy(rng *rand.Rand, rate float64, blocks int) *report.Report {
 	var line report.Line
 	for range blocks {

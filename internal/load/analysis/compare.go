@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// Block is how much of a run is one sample: neighbouring seconds are not independent.
+	// Block is the duration of one sample. Consecutive seconds are not independent enough to be samples.
 	Block = 10 * time.Second
-	// minSamples is the fewest on each side with which chance can be less than 5 %.
+	// minSamples is the smallest number of samples per side that can give a p-value below 5%.
 	minSamples   = 4
 	permutations = 10_000
 )
@@ -33,15 +33,15 @@ type Difference struct {
 	A         float64 `json:"a"`
 	B         float64 `json:"b"`
 	Percent   float64 `json:"percent"`
-	Low       float64 `json:"low_percent"` // the 95 % interval of Percent
+	Low       float64 `json:"low_percent"` // Low and High are the 95% confidence interval of Percent
 	High      float64 `json:"high_percent"`
 	P         float64 `json:"p"`
 	Verdict   string  `json:"verdict"`
 }
 
-// Comparison is all differences between two sides.
+// Comparison holds the differences between two sets of runs.
 type Comparison struct {
-	Samples     string       `json:"samples"` // what was taken for one
+	Samples     string       `json:"samples"` // describes what one sample is
 	Differences []Difference `json:"differences"`
 	Warnings    []string     `json:"warnings,omitempty"`
 }
@@ -77,7 +77,7 @@ func doubts(a, b []*report.Report) (warnings []string) {
 	return warnings
 }
 
-// samples returns a figure of each block, or of the whole of a run that has no blocks.
+// samples returns the value of a figure in each block. A run without blocks gives one value.
 func samples(runs []*report.Report, name, figure string, block time.Duration) (values []float64) {
 	for _, r := range runs {
 		of := blocks(r.Timeline, name, figure, block)
@@ -102,7 +102,7 @@ func blocks(t report.Timeline, name, figure string, block time.Duration) (values
 	return values
 }
 
-// Differ tests two sets of samples. More is better of the figure "rate", and less of any other.
+// Differ tests whether two sets of samples differ. Higher is better for the figure "rate", and lower for all others.
 func Differ(name, figure string, a, b []float64) Difference {
 	d := Difference{Operation: name, Figure: figure, A: mean(a), B: mean(b), P: 1, Verdict: TooShort}
 	d.Percent = 100 * (d.B - d.A) / d.A
@@ -122,10 +122,12 @@ func Differ(name, figure string, a, b []float64) Difference {
 	return d
 }
 
-// permute is a two-sided permutation test of mean(b) − mean(a), with the 95 % interval of
-// the shifts that it does not reject. A permutation exchanges some samples of a for as many
-// of b, and ties with the observed order at one shift: the mean difference of those. So the
-// interval is two quantiles of these. One that exchanges nothing ties at every shift.
+// permute runs a two-sided permutation test of mean(b) − mean(a). It also returns the 95% confidence interval, which
+// consists of the shifts that the test does not reject.
+//
+// A permutation swaps some samples of a with the same number from b. It ties with the observed result at exactly one
+// shift, the mean difference of the swapped samples, so the ends of the interval are quantiles of those differences. A
+// permutation that swaps nothing ties at every shift.
 func permute(a, b []float64) (low, high, p float64) {
 	rng := rand.New(rand.NewPCG(1, 1)) // the same reports get the same verdict
 	var shifts []float64

@@ -16,15 +16,15 @@ import (
 	"github.com/partstore/partstore/internal/load/report"
 )
 
-// SLO is objectives that a run must all meet.
+// SLO is a list of objectives, all of which a run must meet.
 type SLO []term
 
 type term struct {
 	text, op, figure, comparison, unit string
-	bound                              float64 // in unit
+	bound                              float64 // the limit, measured in unit
 }
 
-// units has the units of each figure, and what they are in the report's.
+// units returns the units allowed for a figure, each with the factor that converts it to the report's unit.
 func units(figure string) map[string]float64 {
 	switch figure {
 	case "p50", "p90", "p95", "p99", "p999", "max", "gap":
@@ -75,8 +75,7 @@ func (t term) check(operations []string) error {
 	return nil
 }
 
-// covers reports whether the term is about an operation: put stands for put_part and
-// put_object, and so on.
+// covers reports whether the term applies to an operation. For example, put covers put_part and put_object.
 func (t term) covers(name string) bool {
 	if t.op == "" {
 		return name != report.WholeUpload
@@ -98,7 +97,7 @@ func (slo SLO) Evaluate(r *report.Report) (all []report.Objective) {
 	return all
 }
 
-// measure returns NaN, which meets no bound, for what the run does not tell.
+// measure returns the term's value in a report. If it was not measured, the result is NaN, which fails every limit.
 func (t term) measure(r *report.Report) float64 {
 	var ops []report.Operation
 	for name, o := range r.Operations {

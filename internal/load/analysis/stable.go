@@ -8,11 +8,11 @@ import (
 
 const (
 	stableBlocks = 5
-	student      = 2.776 // t for 95 % and so many samples
+	student      = 2.776 // Student's t for 95% confidence with this number of samples
 )
 
-// Stable reports whether the last five blocks tell rate and median latency to within a
-// share, at 95 %. The first block is warm-up and never one of them.
+// Stable reports whether the last five blocks determine the rate and the median latency within the given relative
+// error, with 95% confidence. The first block is warm-up and is never used.
 func Stable(t report.Timeline, within float64) bool {
 	for _, figure := range []string{"rate", "p50"} {
 		values := blocks(t, report.All, figure, Block)

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Plot is curves or columns over one axis, for a page that has PlotStyle.
+// Plot is a chart of curves or columns with a shared x axis. The page that shows it must include PlotStyle.
 type Plot struct {
 	Title         string
 	Width, Height int
-	Span          float64 // x runs from 0 to this
+	Span          float64 // the maximum of the x axis, which starts at 0
 	Ticks         []Tick
-	Log           bool // of y
+	Log           bool // use a logarithmic y axis
 	Series        []Series
 	Bands         []Band
 }
@@ -25,7 +25,7 @@ type Tick struct {
 	Label string
 }
 
-// Series has its value i between i and i+1 times Step. A NaN leaves a gap.
+// Series is a sequence of values. Value i is drawn between i*Step and (i+1)*Step. A NaN leaves a gap.
 type Series struct {
 	Name    string
 	Class   string // first, second or bad
@@ -34,14 +34,14 @@ type Series struct {
 	Values  []float64
 }
 
-// Band shades a stretch of x.
+// Band shades a range of the x axis.
 type Band struct {
 	From, To     float64
 	Class        string // fault or healing
 	Label, Title string
 }
 
-// PlotStyle is the style sheet of plots. Text has the colour of the page's.
+// PlotStyle is the style sheet of plots. Text inherits its colour from the page.
 const PlotStyle = `
 svg { width: 100%; height: auto; display: block; margin-top: 8px }
 svg text { font-size: 11px; fill: currentColor }
@@ -114,7 +114,7 @@ func (p Plot) drawSeries(s *strings.Builder, series Series, y func(float64) floa
 	s.WriteString(`"/>`)
 }
 
-// scale returns the values that get a grid line, and where a value is drawn.
+// scale returns the values that get a grid line, and a function that maps a value to its y coordinate.
 func (p Plot) scale() (levels []float64, y func(float64) float64) {
 	least, most := math.Inf(1), 0.0
 	for _, series := range p.Series {
@@ -141,7 +141,7 @@ func (p Plot) scale() (levels []float64, y func(float64) float64) {
 	}
 }
 
-// TimeTicks returns up to so many round times within a number of seconds.
+// TimeTicks returns ticks at round times for an axis of the given length. most limits their number.
 func TimeTicks(seconds float64, most int) (ticks []Tick) {
 	step, unit, name := 1.0, 1.0, "s"
 	for _, step = range []float64{1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400, 604800} {
@@ -160,7 +160,7 @@ func TimeTicks(seconds float64, most int) (ticks []Tick) {
 	return ticks
 }
 
-// gridStep is a round number that makes three to eight lines up to top.
+// gridStep returns a round step that gives three to eight grid lines up to top.
 func gridStep(top float64) float64 {
 	if top <= 0 {
 		return 1
@@ -178,6 +178,6 @@ func gridStep(top float64) float64 {
 
 func escape(s string) string {
 	var b strings.Builder
-	_ = xml.EscapeText(&b, []byte(s)) // a Builder takes everything
+	_ = xml.EscapeText(&b, []byte(s)) // writing to a Builder cannot fail
 	return b.String()
 }

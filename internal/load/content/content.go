@@ -13,14 +13,13 @@ import (
 	"sync"
 )
 
-// Content is payload made from a seed: every byte can be computed from its
-// offset alone. It is made of pages, each a piece of the same random material
-// from where seed and number of the page say, so that making and comparing it
-// costs a load generator no more than copying memory does.
+// Content is a payload generated from a seed. Any byte can be computed from its offset. Each page is a slice of a
+// shared random buffer, at a position derived from the seed and the page number, so generating or comparing content is
+// as cheap as copying memory.
 type Content struct {
 	Seed Seed  `json:"seed,omitempty"`
 	Size int64 `json:"size,omitempty"`
-	sums *sums // nil unless it is sent again and again
+	sums *sums // cached checksums; set only by Recurring
 }
 
 // Seed is written in hex, since many readers of JSON round large numbers.
@@ -38,17 +37,17 @@ func (s *Seed) UnmarshalText(text []byte) error {
 
 const (
 	pageSize     = 4 << 10
-	materialSize = 256 << 10 // fits the cache; two pages are alike once in so many times
+	materialSize = 256 << 10 // fits in the CPU cache; two pages are equal with a probability of 1/materialSize
 )
 
-// material is what pages are cut from.
+// material is the random buffer from which pages are sliced.
 var material = sync.OnceValue(func() []byte {
 	b := make([]byte, materialSize+pageSize)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(b) // never fails
 	return b
 })
 
-// pages yields the content from offset on, n bytes of it, in pieces.
+// pages yields n bytes of the content, starting at offset, in pieces.
 func (c Content) pages(offset, n int64) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for n > 0 {
@@ -84,14 +83,14 @@ func (c Content) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// Recurring returns a content that is sent again and again. It remembers its sums, so a
-// client that signs it leaves the processors to the nodes.
+// Recurring returns content that will be sent repeatedly. It caches its checksums, so that signing requests does not
+// take CPU time from the nodes.
 func Recurring(seed uint64, size int64) Content { return Content{Seed(seed), size, new(sums)} }
 
-// sums remembers the SHA-256 of pieces of a content, by their offset and length.
+// sums caches the SHA-256 of ranges of a payload, by offset and length.
 type sums struct{ sync.Map }
 
-// SHA256 is the SHA-256 of n bytes from offset on.
+// SHA256 returns the SHA-256 of n bytes starting at offset.
 func (c Content) SHA256(offset, n int64) [sha256.Size]byte {
 	piece := [...]int64{offset, n}
 	if c.sums != nil {
@@ -110,7 +109,7 @@ func (c Content) SHA256(offset, n int64) [sha256.Size]byte {
 	return sum
 }
 
-// MD5 is the ETag of the content as a part.
+// MD5 returns the ETag of a part with this content.
 func (c Content) MD5() string {
 	sum := md5.New()
 	for page := range c.pages(0, c.Size) {
@@ -119,10 +118,10 @@ func (c Content) MD5() string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// Object is contents joined: what Complete makes of parts.
+// Object is the content of an object: its parts, in order.
 type Object []Content
 
-// Size is the number of its bytes.
+// Size returns the object's size in bytes.
 func (o Object) Size() (n int64) {
 	for _, c := range o {
 		n += c.Size
@@ -130,7 +129,7 @@ func (o Object) Size() (n int64) {
 	return n
 }
 
-// pages yields the object from offset on, n bytes of it at most, in pieces.
+// pages yields at most n bytes of the object, starting at offset, in pieces.
 func (o Object) pages(offset, n int64) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for _, c := range o {

@@ -57,7 +57,7 @@ func TestMatchFindsTheFirstWrongByte(t *testing.T) {
 	}
 }
 
-// Ledgers name bytes by their seed: other bytes need another format of ledger.
+// Ledgers identify payloads by seed, so changing the bytes of a seed requires a new ledger format.
 func TestTheBytesOfASeedNeverChange(t *testing.T) {
 	for c, want := range map[Content]string{{Seed: 1, Size: 100}: "2b4d73c011dec552ced0c99704612d18", {Seed: math.MaxUint64, Size: 1 << 20}: "804a02d40270f938353b23bef7d652ca"} {
 		if got := c.MD5(); got != want {

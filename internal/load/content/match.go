@@ -9,14 +9,13 @@ import (
 	"sync"
 )
 
-// ErrDiffers reports bytes that are those of no object in question.
+// ErrDiffers reports data that matches none of the expected objects.
 var ErrDiffers = errors.New("bytes differ")
 
-// Range is Length bytes from Offset on, or as many of them as an object has. The zero
-// Range is the whole object.
+// Range is Length bytes starting at Offset, truncated at the end of the object. The zero Range is the whole object.
 type Range struct{ Offset, Length int64 }
 
-// Header is the value of the header Range, "" for the whole.
+// Header returns the value of the Range header, or "" for the whole object.
 func (r Range) Header() string {
 	if r.Length == 0 {
 		return ""
@@ -24,7 +23,7 @@ func (r Range) Header() string {
 	return fmt.Sprintf("bytes=%d-%d", r.Offset, r.Offset+r.Length-1)
 }
 
-// of is how many bytes the range has of an object.
+// of returns the number of bytes of o that are in the range.
 func (r Range) of(o Object) int64 {
 	if r.Length == 0 {
 		return o.Size()
@@ -37,8 +36,8 @@ type buffer [128 << 10]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
-// Match reads body to its end. It returns the index of the first object whose range r is
-// exactly these bytes, and their number. An error is ErrDiffers or the body's own.
+// Match reads all of body. It returns the index of the first object whose range r equals the body, and the body's size.
+// An error is either ErrDiffers or a read error.
 func Match(body io.Reader, r Range, objects ...Object) (index int, size int64, err error) {
 	buf := buffers.Get().(*buffer)
 	defer buffers.Put(buf)
@@ -70,7 +69,7 @@ func Match(body io.Reader, r Range, objects ...Object) (index int, size int64, e
 	return 0, size, fmt.Errorf("%w: clean end after %d of %d bytes from offset %d", ErrDiffers, size, r.of(objects[left[0]]), r.Offset)
 }
 
-// agrees returns how many bytes at the start of got are the object's from offset on.
+// agrees returns the number of leading bytes of got that match the object at offset.
 func (o Object) agrees(got []byte, offset int64) (n int) {
 	for want := range o.pages(offset, int64(len(got))) {
 		if !bytes.Equal(got[n:n+len(want)], want) {

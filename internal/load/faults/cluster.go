@@ -11,25 +11,25 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// Node is one member of a cluster, with its URLs; "" for a listener that it does not have.
+// Node holds the URLs of one cluster member. A URL is empty if the node has no such listener.
 type Node struct {
 	Name                string
 	Endpoint, S3, Admin string
 }
 
-// Cluster is nodes that may be hurt. They are counted from 1.
+// Cluster is a set of nodes into which faults can be injected. Nodes are counted from 1.
 type Cluster struct {
 	Nodes                                    []Node
-	AccessKeyID, SecretAccessKey, AdminToken string // "" if the store is of another make
+	AccessKeyID, SecretAccessKey, AdminToken string // empty if the store is not Partstore
 
 	driver   driver
-	operator operator // nil if the nodes have no operator API
+	operator operator // nil if the nodes have no admin API
 	close    func() error
 }
 
-// driver does things to one node. Calls for different nodes may overlap.
+// driver injects faults into one node. Calls for different nodes may overlap.
 type driver interface {
-	// can says why a fault is not possible, and changes nothing.
+	// can returns an error if the fault cannot be injected. It changes nothing.
 	can(ctx context.Context, f Fault, node int) error
 	// steps returns the steps that inject a fault and undo it. undo is also called after inject has failed.
 	steps(f Fault, node int) (inject, undo step)
@@ -37,7 +37,7 @@ type driver interface {
 
 type step func(context.Context) error
 
-// stepTimeout bounds a step.
+// stepTimeout limits the duration of a step.
 const stepTimeout = 3 * time.Minute
 
 // finish runs a step to completion even if ctx ends, because half a step could not be undone.
@@ -56,7 +56,7 @@ func (s step) then(next step) step {
 	}
 }
 
-// Close ends the processes that Start started. Other nodes go on running.
+// Close stops the processes that Start started. Other nodes keep running.
 func (c *Cluster) Close() error {
 	if c.close == nil {
 		return nil
@@ -64,7 +64,7 @@ func (c *Cluster) Close() error {
 	return c.close()
 }
 
-// Check says why the cluster cannot go through a plan. It changes nothing.
+// Check returns an error if the plan cannot run on this cluster. It changes nothing.
 func (c *Cluster) Check(ctx context.Context, p Plan) error {
 	for i, f := range p.Faults {
 		if err := errors.Join(f.validate(p.Faults[:i]), c.can(ctx, f)); err != nil {
@@ -125,7 +125,7 @@ func together(ctx context.Context, steps []step) error {
 	return errors.Join(errs...)
 }
 
-// pollInterval is how often the cluster is asked while something is awaited.
+// pollInterval is the time between polls of the cluster.
 const pollInterval = time.Second
 
 // retry repeats a step until it works. If ctx ends first, it returns the last error.

@@ -13,12 +13,12 @@ import (
 	"sync"
 )
 
-// composeDriver implements driver by docker commands.
+// composeDriver implements driver with docker commands.
 type composeDriver struct {
 	nodes  []container
-	drives *container // runs tests/chaos; nil in a project that is not made of docker-compose.chaos.yml
+	drives *container // runs tests/chaos; nil unless the project uses docker-compose.chaos.yml
 
-	composing sync.Mutex // Compose fails if a container goes away while it looks at the project
+	composing sync.Mutex // Compose fails if a container is removed while it inspects the project
 }
 
 func (d *composeDriver) can(ctx context.Context, f Fault, node int) error {
@@ -74,7 +74,7 @@ func (d *composeDriver) onDrive(k container, verb string, args ...string) step {
 	return command(append([]string{"exec", d.drives.Name, "/chaos", verb, k.service()}, args...)...)
 }
 
-// peerNetwork is the network of the project over which the nodes talk; "" if there is none.
+// peerNetwork returns the project's network for traffic between nodes, or "" if there is none.
 func (k container) peerNetwork() string {
 	for _, name := range []string{"_peers", "_default"} {
 		if _, ok := k.NetworkSettings.Networks[k.compose("project")+name]; ok {
@@ -84,7 +84,7 @@ func (k container) peerNetwork() string {
 	return ""
 }
 
-// connect gives the container back its names and its address among its peers.
+// connect reconnects the container to the peer network, with its previous aliases and address.
 func (k container) connect() step {
 	was := k.NetworkSettings.Networks[k.peerNetwork()]
 	args := []string{"network", "connect", "--ip=" + was.IPAMConfig.IPv4Address}
@@ -109,7 +109,7 @@ func (d *composeDriver) recreate(k container, image string) step {
 			cmd.Args = append(cmd.Args, "--file", file)
 		}
 		cmd.Args = append(cmd.Args, "up", "--detach", "--no-deps", "--no-build", "--force-recreate", k.service())
-		cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool { // these would beat the project's .env
+		cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool { // these would override the project's .env
 			prefix, _, _ := strings.Cut(pair, "_")
 			return prefix == "PARTSTORE" || prefix == "COMPOSE" || prefix == "CHAOS"
 		})

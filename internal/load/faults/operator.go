@@ -13,9 +13,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// operator knows and does what takes the operator API.
+// operator has the operations that need the admin API.
 type operator interface {
-	// voters returns those of the registry, the leader first.
+	// voters returns the registry's voters, with the leader first.
 	voters(ctx context.Context) ([]int, error)
 	// clean returns nil if every node is ready and nothing is left to heal.
 	clean(ctx context.Context) error
@@ -37,7 +37,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	return voters[0], nil
 }
 
-// api implements operator by asking the nodes.
+// api implements operator with the nodes' admin API.
 type api struct {
 	nodes   []Node
 	clients map[Node]func() (*admin.Client, error)
@@ -51,7 +51,7 @@ func newAPI(nodes []Node, token string) api {
 	return a
 }
 
-// askTimeout bounds the questions to one node, which may be frozen.
+// askTimeout limits the requests to one node, which may be frozen.
 const askTimeout = 10 * time.Second
 
 type question func(context.Context, *admin.Client) error
@@ -69,7 +69,7 @@ func (a api) ask(ctx context.Context, n Node, q question) error {
 	return nil
 }
 
-// askAny asks one node after the other, until one answers.
+// askAny tries the nodes in turn until one responds.
 func (a api) askAny(ctx context.Context, q question) (err error) {
 	for _, n := range a.nodes {
 		if err = a.ask(ctx, n, q); err == nil {

@@ -14,13 +14,13 @@ type Kind string
 // The values of Kind.
 const (
 	Kill    Kind = "kill"    // SIGKILL
-	Freeze  Kind = "freeze"  // it stands still, with its connections open
-	Cut     Kind = "cut"     // from the other nodes; clients still reach it
-	Slow    Kind = "slow"    // it runs for a twentieth of the time
-	Fill    Kind = "fill"    // its drive
-	Wipe    Kind = "wipe"    // SIGKILL, and it comes back with an empty drive
+	Freeze  Kind = "freeze"  // suspends the node; its connections stay open
+	Cut     Kind = "cut"     // disconnects the node from its peers, but not from clients
+	Slow    Kind = "slow"    // lets the node run only 5% of the time
+	Fill    Kind = "fill"    // fills the node's drive
+	Wipe    Kind = "wipe"    // SIGKILL, then a restart with an empty drive
 	Restart Kind = "restart" // SIGTERM
-	Upgrade Kind = "upgrade" // SIGTERM, and it comes back with another program
+	Upgrade Kind = "upgrade" // SIGTERM, then a restart with another binary
 )
 
 var kinds = []Kind{Kill, Freeze, Cut, Slow, Fill, Wipe, Restart, Upgrade}
@@ -30,8 +30,8 @@ type Role string
 
 // The values of Role.
 const (
-	Leader   Role = "leader"   // of the registry
-	Follower Role = "follower" // a voter that does not lead
+	Leader   Role = "leader"   // the registry's leader
+	Follower Role = "follower" // a voter other than the leader
 	Each     Role = "each"     // all nodes, one after the other
 )
 
@@ -39,13 +39,13 @@ const (
 type Fault struct {
 	At, For time.Duration
 	Do      Kind
-	Nodes   []int // counted from 1, all at once; or
+	Nodes   []int // affected together, counted from 1; an alternative to Role
 	Role    Role
-	To      string // Upgrade: the image or program. Default: the one under test
+	To      string // Upgrade: the image or binary. Default: the one under test
 	Percent int    // Fill: how full the drive gets. Default: 100
 }
 
-// Plan is faults in the order of their times.
+// Plan is a list of faults, ordered by start time.
 type Plan struct {
 	Faults []Fault
 	// Settle is how long the cluster may take to be clean after a fault. Default: 5 minutes.
@@ -54,7 +54,7 @@ type Plan struct {
 
 func (p Plan) settle() time.Duration { return cmp.Or(p.Settle, 5*time.Minute) }
 
-// Length is when the last fault ends, if none has to wait for the cluster.
+// Length returns the time at which the last fault ends, if no fault has to wait for the cluster to recover.
 func (p Plan) Length() (end time.Duration) {
 	for _, f := range p.Faults {
 		end = max(end, f.At+f.For)
@@ -66,7 +66,7 @@ func (p Plan) has(k Kind) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Do == k })
 }
 
-// rounds cuts the plan wherever no fault is under way.
+// rounds splits the plan into groups of overlapping faults.
 func (p Plan) rounds() (rounds [][]Fault) {
 	for _, f := range p.Faults {
 		if last := len(rounds) - 1; last >= 0 && slices.ContainsFunc(rounds[last], f.overlaps) {
@@ -82,12 +82,12 @@ func (f Fault) overlaps(earlier Fault) bool {
 	return f.At == earlier.At || f.At < earlier.At+earlier.For
 }
 
-// mayHit reports whether the fault can come to a node.
+// mayHit reports whether the fault can affect a node.
 func (f Fault) mayHit(node int) bool { return f.Role != "" || slices.Contains(f.Nodes, node) }
 
 func (f Fault) percent() int { return cmp.Or(f.Percent, 100) }
 
-// validate reports what is wrong with a fault that follows others.
+// validate checks a fault, given the faults that precede it in the plan.
 func (f Fault) validate(before []Fault) error {
 	switch {
 	case !slices.Contains(kinds, f.Do):

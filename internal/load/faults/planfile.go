@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/units"
 )
 
-// longest bounds every time in a plan.
+// longest is the maximum for every duration in a plan.
 const longest = 7 * 24 * time.Hour
 
 // ReadPlan reads a plan file. An error names the line.
@@ -72,7 +72,7 @@ func parsePlan(r io.Reader) (p Plan, err error) {
 	return p, nil
 }
 
-// fields are the keys that a mapping may have, each with what reads its value.
+// fields maps each allowed key of a YAML mapping to the function that parses its value.
 type fields map[string]func(*yaml.Node) error
 
 func (known fields) read(n *yaml.Node, required ...string) error {

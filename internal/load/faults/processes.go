@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/processes"
 )
 
-// Over returns the cluster of processes that the caller has started, and will end.
+// Over returns a Cluster for processes that are already running. The caller must stop them.
 func Over(p *processes.Cluster) *Cluster {
 	network, _ := p.Config().Network.(*lan.Network)
 	c := &Cluster{AccessKeyID: p.AccessKeyID, SecretAccessKey: p.SecretAccessKey, AdminToken: p.AdminToken, driver: processDriver{p, network}}
@@ -25,7 +25,7 @@ func Over(p *processes.Cluster) *Cluster {
 	return c
 }
 
-// processDriver implements driver for children of this program.
+// processDriver implements driver for child processes.
 type processDriver struct {
 	*processes.Cluster
 	network *lan.Network // nil on loopback

@@ -17,16 +17,16 @@ import (
 	"github.com/partstore/partstore/internal/load/child"
 )
 
-// The label that a container must bear, and what it says of a node and of the container
-// that has the nodes' drives.
+// The label that allows faults in a container, and its values for a node and for the container that holds the nodes'
+// drives.
 const (
 	label       = "partstore.faults"
 	labelNode   = "allowed"
 	labelDrives = "drives"
 )
 
-// Compose returns the cluster of those containers of a compose project that allow faults,
-// in the order of their services' names. All of them must run.
+// Compose returns a Cluster of the containers in a Compose project that allow faults, sorted by service name. All of
+// them must be running.
 func Compose(ctx context.Context, project string) (*Cluster, error) {
 	ids, err := docker(ctx, "ps", "--all", "--quiet", "--filter", "label=com.docker.compose.project="+project)
 	if err != nil {
@@ -77,7 +77,7 @@ func clusterOf(project string, all []container) (*Cluster, error) {
 	return c, errors.Join(errSecret, errToken)
 }
 
-// container is what the engine says of one.
+// container is Docker's description of a container.
 type container struct {
 	Name   string // does not change when Compose recreates the container
 	State  struct{ Status string }
@@ -101,7 +101,7 @@ func (k container) compose(name string) string { return k.Config.Labels["com.doc
 
 func (k container) service() string { return k.compose("service") }
 
-// url is where the host reaches a port; "" if it is not published.
+// url returns the URL of a container port on the host, or "" if the port is not published.
 func (k container) url(port string) string {
 	published := k.NetworkSettings.Ports[port+"/tcp"]
 	if len(published) == 0 {
@@ -123,7 +123,7 @@ func (k container) env(name string) string {
 	return ""
 }
 
-// secret reads, on the host, the file that a variable of the container names.
+// secret reads the host's copy of the file whose path is in an environment variable of the container.
 func (k container) secret(variable string) (string, error) {
 	for _, m := range k.Mounts {
 		if name, ok := strings.CutPrefix(k.env(variable), m.Destination+"/"); ok {

@@ -16,7 +16,7 @@ import (
 // ErrNotClean reports a cluster that was not clean within the plan's Settle.
 var ErrNotClean = errors.New("the cluster is not clean")
 
-// Mark is what became of one fault. A time that was not reached is zero.
+// Mark records the times of one fault. The time of a stage that was not reached is zero.
 type Mark struct {
 	Do     Kind      `json:"do"`
 	Nodes  []string  `json:"nodes"`
@@ -51,7 +51,7 @@ func (c *Cluster) Run(ctx context.Context, p Plan, progress func(line string)) (
 	return r.marks, nil
 }
 
-// nodeByNode turns a fault of each node into as many rounds as there are nodes.
+// nodeByNode expands a fault with the role Each into one round per node.
 func (c *Cluster) nodeByNode(rounds [][]Fault) (all [][]Fault) {
 	for _, round := range rounds {
 		f := round[0]
@@ -67,7 +67,7 @@ func (c *Cluster) nodeByNode(rounds [][]Fault) (all [][]Fault) {
 	return all
 }
 
-// run is a plan under way.
+// run is the state of a running plan.
 type run struct {
 	*Cluster
 	settle time.Duration
@@ -78,7 +78,7 @@ type run struct {
 	marks    []Mark
 }
 
-// round does faults that overlap, and waits until the cluster is clean.
+// round runs a group of overlapping faults, and waits until the cluster is clean.
 func (r *run) round(ctx context.Context, faults []Fault) error {
 	first := len(r.marks)
 	overlap, cancel := context.WithCancel(ctx)
@@ -127,7 +127,7 @@ func (r *run) fault(ctx context.Context, f Fault) error {
 	r.say("%s begins", m)
 	undo, err := r.inject(ctx, f, nodes)
 	if err == nil {
-		_ = tick.Sleep(ctx, f.For) // the end of ctx only makes the fault shorter
+		_ = tick.Sleep(ctx, f.For) // cancellation only shortens the fault
 		err = undo()
 	}
 	if err != nil {
@@ -139,7 +139,7 @@ func (r *run) fault(ctx context.Context, f Fault) error {
 	return nil
 }
 
-// take chooses the nodes of a fault, and keeps other faults from them.
+// take chooses the nodes of a fault, and reserves them so that no other fault uses them.
 func (r *run) take(ctx context.Context, f Fault) (nodes []int, err error) {
 	if nodes = f.Nodes; f.Role != "" {
 		if nodes, err = r.operator.voters(ctx); err != nil {
@@ -164,7 +164,7 @@ func (r *run) take(ctx context.Context, f Fault) (nodes []int, err error) {
 	return nodes, nil
 }
 
-// release undoes take, and keeps the mark of the fault.
+// release frees the nodes that take reserved, and records the fault's Mark.
 func (r *run) release(nodes []int, m Mark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -190,8 +190,8 @@ const (
 	steady       = 2 * healInterval
 )
 
-// awaitClean waits until the cluster has been clean for a time, and returns since when; zero
-// if nobody can tell.
+// awaitClean waits until the cluster has stayed clean for hold. It returns when the cluster became clean, or the zero
+// time if that cannot be determined.
 func (r *run) awaitClean(ctx context.Context, hold time.Duration) (since time.Time, _ error) {
 	if r.operator == nil {
 		return since, nil

@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
-// model is three nodes that heal for 20 s after a fault. Node 2 leads.
+// model simulates three nodes that heal for 20 s after a fault. Node 2 leads.
 type model struct {
-	broken Kind // cannot be done
+	broken Kind // injecting this kind fails
 
 	mu           sync.Mutex
 	activeFaults int

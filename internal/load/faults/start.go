@@ -12,9 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/load/processes"
 )
 
-// Isolate prepares this program for Start. If the plan cuts or fills, the program runs once
-// more with a network and mounts of its own, as by lan.Isolate: call it before anything that
-// must not happen twice.
+// Isolate prepares this program for Start. If the plan has a Cut or Fill fault, lan.Isolate re-executes the program in
+// its own network and mount namespaces. Call Isolate before anything that must not happen twice.
 func Isolate(p Plan) error {
 	if !p.has(Cut) && !p.has(Fill) {
 		return nil
@@ -25,13 +24,13 @@ func Isolate(p Plan) error {
 	return nil
 }
 
-// smallDrive is the size of the drive, in memory, of a process that a plan may fill.
+// smallDrive is the size of the in-memory drive of a node that a plan may fill.
 const smallDrive = 2 << 30
 
-// Start starts a cluster of processes that can go through a plan, and returns when it is
-// ready. cfg.Dir must be empty or absent.
+// Start starts a cluster of processes on which the plan can run, and returns when it is ready. cfg.Dir must be empty or
+// absent.
 func Start(ctx context.Context, cfg processes.Config, p Plan) (_ *Cluster, err error) {
-	if entries, _ := os.ReadDir(cfg.Dir); len(entries) > 0 { // other errors show when it is used
+	if entries, _ := os.ReadDir(cfg.Dir); len(entries) > 0 { // other errors are reported when the directory is used
 		return nil, fmt.Errorf("%s is not empty, and faults would destroy what is there", cfg.Dir)
 	}
 	cfg = cfg.WithDefaults()

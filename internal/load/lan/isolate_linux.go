@@ -10,13 +10,12 @@ import (
 	"syscall"
 )
 
-// isolated marks, in the environment, the program that Isolate started.
+// isolated is the environment variable that marks the process started by Isolate.
 const isolated = "LAN_ISOLATED"
 
-// Isolate runs this program once more in a network of its own and exits with
-// its status; in that second run it returns nil. Call it first in main or
-// TestMain. It returns an error where there cannot be such a network; the
-// program then goes on in the network it has, and New fails.
+// Isolate re-executes this program in its own network namespace, and exits with the child's status. In the child, it
+// returns nil. Call it first in main or TestMain. If the namespace cannot be created, it returns an error; the program
+// can then continue in its current network, but New fails.
 func Isolate() error {
 	if os.Getenv(isolated) != "" {
 		return nil
@@ -26,7 +25,7 @@ func Isolate() error {
 			return err
 		}
 	}
-	// The signal of a parent's death is one of its thread's death.
+	// The parent-death signal is sent when the parent thread exits, so keep this thread alive.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	again := exec.Command("/proc/self/exe", os.Args[1:]...)
@@ -38,7 +37,7 @@ func Isolate() error {
 		again.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
 		again.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
 	}
-	// In a process group of its own, it gets each signal once: from here.
+	// The child has its own process group, so it receives each signal only once, forwarded from here.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer close(signals)
@@ -62,8 +61,8 @@ func Isolate() error {
 	return nil
 }
 
-// Mount makes dir a file system of so many bytes, in memory, that only this program and its
-// children see. The program must have been isolated.
+// Mount mounts an in-memory file system of size bytes at dir. Only this program and its children see it. Isolate must
+// have been called.
 func Mount(dir string, size int64) (unmount func() error, err error) {
 	if os.Getenv(isolated) == "" {
 		return nil, errors.New("lan: this program has no mounts of its own")

@@ -15,26 +15,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Network is a switch with hosts, counted from 1. This program is at the switch
-// too: it reaches every host, and no fault touches that.
+// Network is a set of hosts, counted from 1, connected by a switch. This program can reach every host, regardless of
+// faults.
 type Network struct {
-	number int // among the networks of this program; selects the subnet and names the links
+	number int // unique within this program; selects the subnet and the link names
 	hosts  []*host
 	closed sync.Once
 
 	mu     sync.Mutex
-	faults int // made so far; names the rules
+	faults int // the number of faults created; used in the names of their rules
 }
 
-// host is one network namespace and the thread that lives in it.
+// host is one network namespace and the thread that runs in it.
 type host struct {
 	work   chan func()
 	thread int
 	gone   chan struct{}
 }
 
-// New makes a network of n hosts. The program must have been isolated. It can have 256 networks at a
-// time, whose hosts do not reach each other. The first is 10.77.0.0/24.
+// New creates a network of n hosts. Isolate must have been called. A program can have 256 separate networks at a time.
+// The first is 10.77.0.0/24.
 func New(n int) (_ *Network, err error) {
 	if os.Getenv(isolated) == "" {
 		return nil, errors.New("lan: this program has no network of its own")
@@ -121,17 +121,17 @@ func (n *Network) Start(i int, cmd *exec.Cmd) error {
 	return n.hosts[i-1].do(cmd.Start)
 }
 
-// Close ends the hosts. What still runs on them is killed.
+// Close removes the hosts and kills the processes that still run on them.
 func (n *Network) Close() {
 	for i, h := range n.hosts {
-		// The kernel takes its time with namespaces, and another New wants the
-		// names. A link that was never made is no loss.
+		// The kernel removes namespaces asynchronously, so delete the link now to free its name for the next network. Ignore
+		// the error, because the link may never have been created.
 		_ = run("ip", "link del "+n.link(i+1))
 		close(h.work)
 		<-h.gone
 	}
 	n.hosts = nil
-	// By now another network may have the name of a bridge that was deleted earlier.
+	// Delete the bridge only once, because another network may have reused its name.
 	n.closed.Do(func() { _ = run("ip", "link del "+bridgeName(n.number)) })
 }
 
@@ -148,11 +148,11 @@ func newHost() (*host, error) {
 }
 
 func (h *host) live(ready chan<- error, taken chan<- struct{}) {
-	runtime.LockOSThread() // for good: a locked goroutine takes its thread with it
+	runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 	close(taken)
 	if h.thread = unix.Gettid(); h.thread == os.Getpid() {
-		// Other than the main thread, which would stay, and with it what was
-		// started from it. While we hold it, the next one gets another.
+		// The main thread would not exit, so the processes started from it would survive. Keep it locked until a new goroutine
+		// has taken another thread.
 		next := make(chan struct{})
 		go h.live(ready, next)
 		<-next
@@ -177,15 +177,15 @@ func (h *host) do(f func() error) error {
 	return <-done
 }
 
-// Fault is a share of the packets from one host to another that are dropped.
+// Fault drops a fraction of the packets from one host to another.
 type Fault struct {
 	to   *host
 	name string
 	rule []string
 }
 
-// Drop makes host to lose a share of what host from sends to it, between 0 and
-// 1. The other direction is untouched.
+// Drop drops a fraction, between 0 and 1, of the packets from one host to another. The opposite direction is not
+// affected.
 func (n *Network) Drop(from, to int, share float64) (*Fault, error) {
 	if share >= 1 {
 		return n.drop(from, to)
@@ -218,7 +218,7 @@ func (f *Fault) iptables(verb string) error {
 	})
 }
 
-// Dropped is how many packets were lost so far.
+// Dropped returns the number of packets dropped so far.
 func (f *Fault) Dropped() (packets int, err error) {
 	err = f.to.do(func() error {
 		out, err := exec.Command("iptables", "-w", "-nvxL", "INPUT").Output()
@@ -236,7 +236,7 @@ func (f *Fault) Dropped() (packets int, err error) {
 	return packets, err
 }
 
-// Heal ends the fault and returns how many packets it took.
+// Heal removes the fault and returns the number of packets that it dropped.
 func (f *Fault) Heal() (packets int, err error) {
 	packets, err = f.Dropped()
 	return packets, errors.Join(err, f.iptables("-D"))

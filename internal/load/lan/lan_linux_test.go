@@ -13,7 +13,7 @@ import (
 // waitTimeout limits every wait. It is not a performance requirement.
 const waitTimeout = 30 * time.Second
 
-// unavailable is why there are no networks here.
+// unavailable is the reason why this machine cannot create networks, or nil.
 var unavailable error
 
 func TestMain(m *testing.M) {
@@ -80,8 +80,7 @@ func startEcho(t *testing.T, n *Network, host int) *exec.Cmd {
 	return cmd
 }
 
-// reaches reports whether a packet of host from to the echo on host to comes
-// back within a moment.
+// reaches reports whether one host gets a prompt reply from the echo process on another.
 func reaches(t *testing.T, n *Network, from, to int) (ok bool) {
 	t.Helper()
 	err := n.hosts[from-1].do(func() error {
@@ -106,8 +105,8 @@ func reaches(t *testing.T, n *Network, from, to int) (ok bool) {
 	return ok
 }
 
-// A cut loses what goes one way, and says how much; the way back and other
-// hosts are untouched, and healing ends it.
+// A cut drops and counts the packets in one direction until it is healed. It does not affect the opposite direction or
+// other hosts.
 func TestACutIsOneWay(t *testing.T) {
 	n := newNetwork(t, 3)
 	startEcho(t, n, 1)
@@ -122,7 +121,7 @@ func TestACutIsOneWay(t *testing.T) {
 	if dropped, err := cut.Dropped(); err != nil || dropped == 0 {
 		t.Errorf("dropped %d packets: %v", dropped, err)
 	}
-	// Asked by 2, the answer of 1 is what the cut takes: 1 heard the question.
+	// Host 1 receives the request from host 2, and the cut drops its reply.
 	before, err := cut.Dropped()
 	if err != nil {
 		t.Fatal(err)
@@ -181,8 +180,7 @@ func TestALossyLinkLosesSome(t *testing.T) {
 	}
 }
 
-// The main thread of a program does not end before the program, so no host may
-// live there.
+// The main thread of a program does not end before the program, so no host may use it.
 func TestNoHostLivesOnTheMainThread(t *testing.T) {
 	if unavailable != nil {
 		t.Skipf("SKIPPED: no network namespaces here: %v", unavailable)
@@ -200,7 +198,7 @@ func TestNoHostLivesOnTheMainThread(t *testing.T) {
 	}
 }
 
-// What runs on a host ends with the network, so nothing is left behind.
+// Closing the network kills the processes on its hosts.
 func TestProcessesEndWithTheirNetwork(t *testing.T) {
 	n := newNetwork(t, 1)
 	cmd := startEcho(t, n, 1)

@@ -12,7 +12,7 @@ var errUnsupported = errors.New("lan: network namespaces need Linux")
 // Network is a switch with hosts.
 type Network struct{}
 
-// Fault is a share of the packets from one host to another that are dropped.
+// Fault drops a fraction of the packets from one host to another.
 type Fault struct{}
 
 // Isolate returns an error.

@@ -15,22 +15,21 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// ErrDamaged reports a file that no death of its writer explains.
+// ErrDamaged reports invalid content that a crash of the writer cannot have caused.
 var ErrDamaged = errors.New("not a ledger, or a damaged one")
 
-// maxLine bounds a line. The longest completes 10,001 parts.
+// maxLine limits the length of a line. The longest line completes an upload of 10,001 parts.
 const maxLine = 2 << 20
 
-// File is a ledger on disk. No other process has it open: what a run still writes cannot
-// be verified.
+// File is a ledger on disk. It is locked, because a ledger cannot be verified while a run is writing it.
 type File struct {
 	file *os.File
 
 	mu    sync.Mutex
-	size  int64 // of the whole lines
+	size  int64 // the total size of the complete lines
 	began time.Time
 	n     int64
-	err   error // of a write; nothing may follow a torn line
+	err   error // the first write error; nothing may follow a torn line
 }
 
 // Open opens a ledger to read it.
@@ -80,7 +79,7 @@ func wholeLines(file *os.File) (int64, error) {
 	return before + int64(last) + 1, nil
 }
 
-// Start begins a run, in the place of a torn last line if there is one.
+// Start begins a run. It overwrites a torn last line, if there is one.
 func (f *File) Start(h Head) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -109,7 +108,7 @@ func (f *File) End(n int64, o Outcome) error {
 
 func (f *File) now() float64 { return float64(time.Since(f.began).Milliseconds()) / 1000 }
 
-// write hands a line to the kernel, which outlives the process.
+// write writes a line without buffering, so that it survives a crash of the process.
 func (f *File) write(v any) error {
 	line, err := json.Marshal(v)
 	if err != nil || f.err != nil {
@@ -121,7 +120,7 @@ func (f *File) write(v any) error {
 	return f.err
 }
 
-// lines calls each with the lines that are whole by now.
+// lines calls each for every complete line written so far.
 func (f *File) lines(each func(line []byte) error) error {
 	f.mu.Lock()
 	s := bufio.NewScanner(io.NewSectionReader(f.file, 0, f.size))
@@ -135,7 +134,7 @@ func (f *File) lines(each func(line []byte) error) error {
 	return s.Err()
 }
 
-// Close makes what was added durable and closes the file.
+// Close syncs the added lines and closes the file.
 func (f *File) Close() (err error) {
 	if !f.began.IsZero() {
 		err = f.file.Sync()

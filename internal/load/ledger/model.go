@@ -9,21 +9,20 @@ import (
 	"github.com/partstore/partstore/internal/load/content"
 )
 
-// tick orders the begins and ends of writes and reads.
+// tick is a logical time that orders the starts and ends of writes and reads.
 type tick int64
 
 // Write is one write of a Register.
 type Write struct {
-	object       content.Object // nil: nothing
+	object       content.Object // nil for a delete
 	began        tick
-	acknowledged tick // 0: not, or not yet
-	replaced     tick // when a write was acknowledged that began after this one's end; 0: never
+	acknowledged tick // 0 unless the write was acknowledged
+	replaced     tick // when a write that began after this one ended was acknowledged; 0 if none was
 }
 
-// Register is the history of what holds one value at a time: a key, a part number, or
-// whether an upload is open. At first it holds nothing. It may hold the value of any
-// write, unless an acknowledged write began after the end of that one. A write whose
-// outcome is unknown has no end.
+// Register is the write history of a single value: an object, a part, or whether an upload is open. It starts empty. It
+// may hold the value of any write, unless an acknowledged write began after that write ended. A write with an unknown
+// outcome never ends.
 type Register struct {
 	writes []*Write
 	first  tick // when a write was first acknowledged
@@ -34,10 +33,10 @@ type Register struct {
 type Model struct {
 	mu    sync.Mutex
 	now   tick
-	reads list.List // when those under way began, oldest first
+	reads list.List // the start times of the reads in progress, oldest first
 }
 
-// Begin notes a write before it is sent. A nil object deletes.
+// Begin records a write before it is sent. A nil object deletes.
 func (m *Model) Begin(r *Register, object content.Object) *Write {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -47,8 +46,8 @@ func (m *Model) Begin(r *Register, object content.Object) *Write {
 	return w
 }
 
-// BeginComplete is Begin for completing an upload. That takes effect only once, so the success of a
-// retry may confirm an earlier try with an unknown outcome. The write then began with that try.
+// BeginComplete is like Begin, for completing an upload. Completion takes effect only once, so a successful retry may
+// only confirm an earlier attempt with an unknown outcome. The write is then treated as starting with that attempt.
 func (m *Model) BeginComplete(r *Register, object content.Object) *Write {
 	w := m.Begin(r, object)
 	m.mu.Lock()
@@ -62,7 +61,7 @@ func (m *Model) BeginComplete(r *Register, object content.Object) *Write {
 	return w
 }
 
-// End notes how a write ended.
+// End records the outcome of a write.
 func (m *Model) End(r *Register, w *Write, end End) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,7 +80,7 @@ func (m *Model) End(r *Register, w *Write, end End) {
 	}
 }
 
-// forget drops the writes that were replaced before any read under way began.
+// forget drops the writes that were replaced before any read in progress began.
 func (m *Model) forget(r *Register) {
 	horizon := m.now
 	if oldest := m.reads.Front(); oldest != nil {
@@ -90,13 +89,13 @@ func (m *Model) forget(r *Register) {
 	r.writes = slices.DeleteFunc(r.writes, func(w *Write) bool { return w.replaced != 0 && w.replaced <= horizon })
 }
 
-// Read is a read under way, of any number of registers.
+// Read is a read in progress. It may cover any number of registers.
 type Read struct {
 	model *Model
 	place *list.Element
 }
 
-// Read notes a read before it is sent. The caller calls Done.
+// Read records a read before it is sent. The caller must call Done.
 func (m *Model) Read() Read {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,8 +109,8 @@ func (r Read) Done() {
 	r.model.reads.Remove(r.place)
 }
 
-// Allowed returns what the register may have held at some moment since the read began.
-// Call it after the answer came.
+// Allowed returns what the register may have held at some moment since the read began. Call it after the response has
+// arrived.
 func (r Read) Allowed(register *Register) Allowed {
 	r.model.mu.Lock()
 	defer r.model.mu.Unlock()
@@ -141,15 +140,15 @@ func (r *Register) since(t tick) Allowed {
 	return a
 }
 
-// Allowed is the right answers to a read.
+// Allowed describes the valid results of a read.
 type Allowed struct {
-	Absent       bool             // "there is none" is right
-	Objects      []content.Object // each of these is right
-	Replaced     []content.Object // the latest that are right no more, to tell stale from wrong
-	Acknowledged bool             // any write was
+	Absent       bool             // "not found" is valid
+	Objects      []content.Object // each of these is valid
+	Replaced     []content.Object // the latest overwritten values, to distinguish stale data from corrupt data
+	Acknowledged bool             // at least one write was acknowledged
 }
 
-// HasSize reports whether a right object has that size.
+// HasSize reports whether any valid object has the given size.
 func (a Allowed) HasSize(size int64) bool {
 	return slices.ContainsFunc(a.Objects, func(o content.Object) bool { return o.Size() == size })
 }

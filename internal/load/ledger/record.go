@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
-// version is that of the format, including the bytes that package content makes of a seed.
+// version is the version of the ledger format. It also covers the bytes that package content generates from a seed.
 const version = 1
 
 // Head is the first line of a run.
@@ -28,32 +28,32 @@ type Head struct {
 	Region    string       `json:"region,omitempty"`
 	Endpoints []string     `json:"endpoints"`
 	Bucket    string       `json:"bucket"`
-	Prefix    string       `json:"prefix"` // of all keys of the run
+	Prefix    string       `json:"prefix"` // the prefix of all keys of the run
 }
 
-// headStart is how a Head, and so a ledger, begins.
+// headStart is the start of an encoded Head, and therefore of every ledger.
 const headStart = `{"ledger":`
 
-// What an intent does.
+// The operations of an intent.
 const (
-	Put      = "put" // an object, or with Upload a part
+	Put      = "put" // writes an object, or a part if Upload is set
 	Delete   = "delete"
 	Initiate = "initiate"
 	Complete = "complete"
 	Abort    = "abort"
 )
 
-// Intent is one request that writes. A retry is another intent.
+// Intent is one write request. Each retry is a separate intent.
 type Intent struct {
 	Do              string         `json:"do,omitempty"`
 	Key             string         `json:"key,omitempty"`
 	Upload          string         `json:"upload,omitempty"`
 	Part            int            `json:"part,omitempty"` // counted from 0
-	content.Content                // of Put
-	Parts           content.Object `json:"parts,omitempty"` // of Complete
+	content.Content                // for Put
+	Parts           content.Object `json:"parts,omitempty"` // for Complete
 }
 
-// Object returns what the intent leaves under its key or part number: nil for nothing.
+// Object returns the content of the key or part after the intent takes effect, or nil if there is none.
 func (i Intent) Object() content.Object {
 	if i.Do == Put {
 		return content.Object{i.Content}
@@ -64,14 +64,14 @@ func (i Intent) Object() content.Object {
 // End is how a write ended.
 type End string
 
-// The ends of a write.
+// The values of End.
 const (
 	OK      End = "ok"      // acknowledged
 	Refused End = "refused" // it has no effect
 	Unknown End = "unknown" // it may take effect at any time, or never
 )
 
-// EndOf returns the end of a write that returned err.
+// EndOf classifies the error that a write returned.
 func EndOf(err error) End {
 	var network *net.OpError
 	switch status := qsclient.StatusOf(err); {
@@ -83,7 +83,7 @@ func EndOf(err error) End {
 	return Unknown
 }
 
-// Outcome is the answer to an intent.
+// Outcome is the result of an intent.
 type Outcome struct {
 	End       End    `json:"end,omitempty"`
 	Node      int    `json:"node,omitempty"` // the endpoint, counted from 1
@@ -91,18 +91,17 @@ type Outcome struct {
 	Opened    string `json:"opened,omitempty"` // the upload that Initiate opened
 }
 
-// record is a line with an intent or an outcome. N joins the two within their run.
+// record is a line with an intent or an outcome. Within a run, an intent and its outcome have the same N.
 type record struct {
 	N  int64   `json:"n"`
-	At float64 `json:"at"` // seconds since the head, for people
+	At float64 `json:"at"` // seconds since the start of the run; informational
 	Intent
 	Outcome
 }
 
-// Recorder takes the records of a run. It is safe for concurrent use.
+// Recorder stores the records of a run. It is safe for concurrent use.
 type Recorder interface {
-	// Begin returns once the intent would survive the death of the process. After an
-	// error the request must not be sent.
+	// Begin returns once the intent would survive a crash of the process. After an error the request must not be sent.
 	Begin(Intent) (n int64, err error)
 	End(n int64, o Outcome) error
 }

@@ -12,25 +12,25 @@ import (
 	"github.com/partstore/partstore/internal/load/content"
 )
 
-// State is what a ledger says of the keys under one prefix, or of a share of them.
+// State is the expected state of the keys under one prefix, or of a share of those keys, according to a ledger.
 type State struct {
 	Head    Head
 	Model   Model
 	Objects map[string]*Register // by key
 	Uploads map[UploadName]*Upload
 
-	Acknowledged int64 // writes
+	Acknowledged int64 // the number of acknowledged writes
 	Ambiguous    int64 // writes with an unknown outcome, or with none
 
-	share, shares uint32 // it has the keys whose hash modulo shares is share
-	parts         int    // of all Uploads
+	share, shares uint32 // the state covers the keys for which hash % shares == share
+	parts         int    // the total number of parts in Uploads
 	pending       map[int64]func(Outcome)
 }
 
-// UploadName tells an upload from all others.
+// UploadName identifies an upload.
 type UploadName struct{ Key, ID string }
 
-// Upload is what a ledger says of an upload.
+// Upload is the expected state of an upload, according to a ledger.
 type Upload struct {
 	Open  Register // holds an empty object while the upload is open
 	Parts map[int]*Register
@@ -96,7 +96,8 @@ func (f *File) replayShare(h Head, share, shares uint32, limit int, each func(*S
 	return f.replayShare(h, share+shares, 2*shares, limit, each)
 }
 
-// maxShares ends the dividing: one key may have any number of uploads.
+// maxShares limits how far the keys are divided. Dividing may never be enough, because one key can have any number of
+// uploads.
 const maxShares = 1 << 10
 
 func (s *State) apply(line []byte) error {
@@ -132,7 +133,7 @@ func (i Intent) validUnder(prefix string) bool {
 		!slices.ContainsFunc(i.Object(), func(c content.Content) bool { return c.Size < 0 || c.Size > 1<<40 })
 }
 
-// begin applies an intent and returns what applies its outcome.
+// begin applies an intent and returns a function that applies its outcome.
 func (s *State) begin(i Intent) func(Outcome) {
 	if !s.Covers(i.Key) {
 		return func(Outcome) {}
@@ -189,7 +190,7 @@ func (s *State) part(u *Upload, number int) *Register {
 	return entry(u.Parts, number)
 }
 
-// entry returns m[k], which it makes if there is none.
+// entry returns m[k], and creates it first if it is missing.
 func entry[K comparable, V any](m map[K]*V, k K) *V {
 	if m[k] == nil {
 		m[k] = new(V)

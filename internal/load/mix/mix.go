@@ -22,9 +22,9 @@ import (
 // Mix is a workload file.
 type Mix struct {
 	Name   string `yaml:"-"`
-	Weight int    `yaml:"-"` // beside the other mixes of a run
+	Weight int    `yaml:"-"` // relative to the other mixes of the run
 
-	// Defaults for the flags of these names.
+	// Defaults for the flags with the same names.
 	Clients int
 	Rate    Rate
 	Nodes   string
@@ -33,18 +33,18 @@ type Mix struct {
 	Steps []Step `yaml:"mix"`
 }
 
-// Keys are those a mix works on.
+// Keys describes the keys that a mix uses.
 type Keys struct {
 	Count   int     // default 1000
 	Hot     float64 // exponent of Zipf's law; 0: all are equally likely
-	Preload int     // written before the measured time; default 4, or all if Size is given
-	Size    Sizes   // of these; default: as the first step that writes
+	Preload int     // keys written before the measurement; default 4, or all if Size is given
+	Size    Sizes   // the size of preloaded objects; default: that of the first step that writes
 }
 
-// MaxKeys bounds the keys of a run, and so its memory.
+// MaxKeys limits the number of keys in a run, and therefore its memory use.
 const MaxKeys = 200_000
 
-// Pick draws one of the first n keys. The first is the hottest.
+// Pick chooses one of the first n keys at random. The first key is the hottest.
 func (k Keys) Pick(rng *rand.Rand, n int) int {
 	u, end, e := rng.Float64(), float64(n+1), 1-k.Hot
 	rank := math.Pow(end, u)
@@ -54,18 +54,18 @@ func (k Keys) Pick(rng *rand.Rand, n int) int {
 	return max(0, min(int(rank), n)-1)
 }
 
-// Step is one thing that a user does.
+// Step is one user action in a mix.
 type Step struct {
 	Do       string
 	Weight   int      `yaml:"-"`               // Share as a whole number; 0: the step never runs
-	Share    *float64 `yaml:"weight" json:"-"` // as written; default 1
-	Size     Sizes    // of put, upload, abort and range
-	Part     Sizes    // of upload and abort; default 8MiB
+	Share    *float64 `yaml:"weight" json:"-"` // the weight as written in the file; default 1
+	Size     Sizes    // for put, upload, abort and range
+	Part     Sizes    // the part size for upload and abort; default 8MiB
 	Parallel int      // parts at a time; default 1
 	Page     int      // keys in a page of list; default 40
 }
 
-// Stores reports whether the step makes an object.
+// Stores reports whether the step creates an object.
 func (s Step) Stores() bool { return s.Do == "put" || s.Do == "upload" }
 
 //go:embed named/*.yaml
@@ -74,7 +74,7 @@ var named embed.FS
 // Named returns the file of a built-in mix.
 func Named(name string) ([]byte, error) { return named.ReadFile("named/" + name + ".yaml") }
 
-// Load reads the mixes of a list NAME[:WEIGHT],... A name is a built-in one or a file's.
+// Load reads the mixes of a list NAME[:WEIGHT],... Each name is a built-in mix or the path of a file.
 func Load(names string) (mixes []Mix, err error) {
 	for item := range strings.SplitSeq(names, ",") {
 		name, weight, err := cutWeight(item)

@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/internal/units"
 )
 
-// Rate is arrivals a second. It goes evenly from From to To and stays there. The zero Rate
-// is a closed loop: each client goes on as soon as it has its answer.
+// Rate is the number of arrivals per second. It changes linearly from From to To, and then stays constant. The zero
+// Rate is a closed loop: each client sends its next request as soon as it has a response.
 type Rate struct {
 	From, To float64
 	Over     time.Duration
@@ -36,7 +36,7 @@ func ParseRate(s string) (Rate, error) {
 	return r, nil
 }
 
-// perSecond returns NaN for what is no rate.
+// perSecond parses a rate, and returns NaN if it is invalid.
 func perSecond(s string) float64 {
 	number, unit, _ := strings.Cut(s, "/")
 	seconds := map[string]float64{"": 1, "s": 1, "sec": 1, "m": 60, "min": 60, "h": 3600}[strings.TrimSpace(unit)]
@@ -61,10 +61,10 @@ func (r *Rate) UnmarshalYAML(n *yaml.Node) (err error) {
 	return atLine(n, err)
 }
 
-// Open reports whether arrivals have due times.
+// Open reports whether the rate is an open loop, in which arrivals follow a schedule.
 func (r Rate) Open() bool { return r.To > 0 }
 
-// Due returns when arrival n is due, both counted from 0.
+// Due returns the time from the start of the run to arrival n, counted from 0.
 func (r Rate) Due(n int64) time.Duration {
 	count, over := float64(n), r.Over.Seconds()
 	inRamp := (r.From + r.To) / 2 * over

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/units"
 )
 
-// MaxPart is the most that one request may put.
+// MaxPart is the maximum size of one PUT.
 const MaxPart = 5 << 30
 
 // ParseSize reads a size such as "64KiB".
@@ -32,7 +32,7 @@ var groupedDigits = regexp.MustCompile(`(^|[-,\s])\d{1,3},0\d\d(\D|$)`)
 // Sizes is a distribution of sizes, written SIZE[-SIZE][:WEIGHT],...
 type Sizes []Span
 
-// Span is the sizes from Least to Most.
+// Span is a range of sizes from Least to Most.
 type Span struct {
 	Least, Most int64
 	Weight      int
@@ -72,21 +72,21 @@ func (s *Sizes) UnmarshalYAML(n *yaml.Node) (err error) {
 	return atLine(n, err)
 }
 
-// Pick draws a size. Within a span each doubling is equally likely, as among real files.
+// Pick chooses a random size. Sizes within a span are log-uniform, like those of real files.
 func (s Sizes) Pick(rng *rand.Rand) int64 {
 	span := Draw(rng, s, func(s Span) int { return s.Weight })
 	least, most := float64(span.Least+1), float64(span.Most+2)
 	return min(span.Most, int64(least*math.Pow(most/least, rng.Float64()))-1)
 }
 
-// Within reports whether there are sizes, and all lie between the bounds.
+// Within reports whether s is not empty and all its sizes are between least and most.
 func (s Sizes) Within(least, most int64) bool {
 	return len(s) > 0 && !slices.ContainsFunc(s, func(s Span) bool { return s.Least < least || s.Most > most })
 }
 
 const maxWeight = 1_000_000
 
-// cutWeight takes ITEM[:WEIGHT] apart.
+// cutWeight parses ITEM[:WEIGHT].
 func cutWeight(s string) (item string, weight int, err error) {
 	item, digits, weighted := strings.Cut(strings.TrimSpace(s), ":")
 	if !weighted {
@@ -98,7 +98,7 @@ func cutWeight(s string) (item string, weight int, err error) {
 	return item, weight, nil
 }
 
-// Draw picks an item with a chance in proportion to its weight.
+// Draw picks an item with a probability proportional to its weight.
 func Draw[T any](rng *rand.Rand, items []T, weight func(T) int) T {
 	total := 0
 	for _, item := range items {

@@ -24,14 +24,14 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Config says what cluster to run. Partd and Dir are required.
+// Config describes the cluster to run. Partd and Dir are required.
 type Config struct {
-	Partd string   // the program
-	Dir   string   // node i lives in Dir/node<i>, its log in Dir/node<i>.log
+	Partd string   // the path of the binary
+	Dir   string   // node i has its data in Dir/node<i> and its log in Dir/node<i>.log
 	Nodes int      // default 6
 	Env   []string // added to every node's environment, such as "PARTSTORE_SCHEME=2+1"
 
-	Own   func(i int) []string // added to that of node i; nil: nothing
+	Own   func(i int) []string // returns extra environment variables for node i; may be nil
 	Later int                  // more nodes, which join the cluster when Start starts them
 
 	// Drives is the number of drives per node, including its data directory. Default: 1.
@@ -40,8 +40,7 @@ type Config struct {
 	// ProbeTimeout sets gossip_probe_timeout on the nodes whose release has that setting.
 	ProbeTimeout time.Duration
 
-	// Network gives every node a machine of its own. Default: all share this
-	// one's loopback addresses.
+	// Network gives each node its own host. Default: all nodes use this machine's loopback addresses.
 	Network Network
 }
 
@@ -51,10 +50,10 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// Network is machines for nodes, counted like them.
+// Network provides a host for each node. Node i runs on host i.
 type Network interface {
-	Addr(i int) string                // IP address of machine i, reachable from here
-	Start(i int, cmd *exec.Cmd) error // starts a command there
+	Addr(i int) string                // returns the IP address of host i, which this program can reach
+	Start(i int, cmd *exec.Cmd) error // starts a command on host i
 }
 
 // Cluster is a set of processes. Nodes are counted from 1.
@@ -65,7 +64,7 @@ type Cluster struct {
 
 	cfg   Config
 	env   []string
-	pool  ports.Pool // unused on a network of machines
+	pool  ports.Pool // unused if Config.Network is set
 	nodes []*process
 }
 
@@ -74,11 +73,11 @@ type process struct {
 	name, client, peer, gossip, admin, s3 string
 
 	mu    sync.Mutex
-	partd string    // the program it is started with
+	partd string    // the binary for its next start
 	cmd   *exec.Cmd // nil while it is not running
 	done  chan struct{}
-	err   error // of the last run, once done is closed
-	said  int64 // size of the log when it began; -1 once it was ready
+	err   error // the result of the last run; valid once done is closed
+	said  int64 // the size of the log at the start; -1 once the node was ready
 }
 
 // Start starts all nodes, with fresh secrets, and returns when they are ready.
@@ -145,7 +144,7 @@ func (c *Cluster) addrs() (addrs []string, err error) {
 	return addrs, nil
 }
 
-// firstPort is where the ports of nodes begin.
+// firstPort is the lowest port for nodes.
 const firstPort = 12000
 
 // Start starts node i, which must not be running.
@@ -165,7 +164,7 @@ func (c *Cluster) Start(i int) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the child has its own descriptor
 	before, err := log.Stat()
 	if err != nil {
 		return err
@@ -174,7 +173,7 @@ func (c *Cluster) Start(i int) error {
 		"--client-listen", p.client, "--peer-listen", p.peer, "--gossip-listen", p.gossip, "--admin-listen", p.admin)
 	cmd.Env, cmd.Stdout, cmd.Stderr = c.envOf(i), log, log
 	// Earlier releases refuse these settings, and later ones would take the default ports without them.
-	help, _ := exec.Command(p.partd, "serve", "--help").Output() // a program without help has neither
+	help, _ := exec.Command(p.partd, "serve", "--help").Output() // a binary without help has neither setting
 	if bytes.Contains(help, []byte("--s3-listen")) {
 		cmd.Args = append(cmd.Args, "--s3-listen", p.s3)
 	}
@@ -202,7 +201,7 @@ func (c *Cluster) Start(i int) error {
 func (c *Cluster) envOf(i int) []string {
 	env := slices.Clone(c.env)
 	if i > c.cfg.Nodes {
-		env = append(env, "PARTSTORE_BOOTSTRAP_EXPECT=") // it founds nothing
+		env = append(env, "PARTSTORE_BOOTSTRAP_EXPECT=") // the node joins, and does not bootstrap
 	}
 	if c.cfg.Drives > 1 {
 		env = append(env, "PARTSTORE_STORE_DIRS="+strings.Join(c.cfg.DriveDirs(i)[1:], ","))
@@ -213,7 +212,7 @@ func (c *Cluster) envOf(i int) []string {
 	return env
 }
 
-// Use has node i run another program from its next start on.
+// Use sets the binary that node i runs at its next start.
 func (c *Cluster) Use(i int, partd string) {
 	p := c.nodes[i-1]
 	p.mu.Lock()
@@ -232,8 +231,7 @@ func (c *Cluster) Signal(i int, sig syscall.Signal) error {
 	return p.cmd.Process.Signal(sig)
 }
 
-// Kill ends node i with SIGKILL and waits for its end. One that was sent the
-// signal before may have ended already.
+// Kill sends SIGKILL to node i and waits for it to exit. The node may already have exited after an earlier signal.
 func (c *Cluster) Kill(i int) error {
 	if err := c.Signal(i, syscall.SIGKILL); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
@@ -254,8 +252,8 @@ func (c *Cluster) Stop(i int) error {
 	return c.Wait(i)
 }
 
-// awaitWord waits until node i has said something, or has ended. Before that a process
-// that was only just started does not know what SIGTERM means, and dies of it.
+// awaitWord waits until node i has logged something or exited. Before that, the process may have no signal handler yet,
+// and SIGTERM would kill it.
 func (c *Cluster) awaitWord(i int) {
 	p := c.nodes[i-1]
 	p.mu.Lock()
@@ -272,16 +270,14 @@ func (c *Cluster) awaitWord(i int) {
 	}
 }
 
-// stopTimeout bounds a graceful end; it is longer than the default drain. What
-// takes longer is asked for its goroutines, which go to its log, and killed if
-// it does not answer either.
+// stopTimeout limits a graceful shutdown, and is longer than the default drain timeout. After it, the node is told to
+// dump its goroutines to its log. It is killed if it is still running after dumpTimeout.
 const (
 	stopTimeout = 40 * time.Second
 	dumpTimeout = 5 * time.Second
 )
 
-// Wait waits for the end of node i, which ends by itself or was told to, and
-// enforces it after stopTimeout. It returns how the node exited.
+// Wait waits for node i to exit, and returns how it exited. It forces the exit after stopTimeout.
 func (c *Cluster) Wait(i int) error {
 	p := c.nodes[i-1]
 	p.mu.Lock()
@@ -291,7 +287,7 @@ func (c *Cluster) Wait(i int) error {
 	case <-p.done:
 	case <-time.After(stopTimeout):
 		late = errors.Join(fmt.Errorf("%s did not stop; its log says what it was doing", p.name), p.cmd.Process.Signal(syscall.SIGQUIT))
-		kill := time.AfterFunc(dumpTimeout, func() { _ = p.cmd.Process.Kill() }) // it may end now
+		kill := time.AfterFunc(dumpTimeout, func() { _ = p.cmd.Process.Kill() }) // it may have just exited
 		<-p.done
 		kill.Stop()
 	}
@@ -318,14 +314,13 @@ func (c *Cluster) PID(i int) int {
 	return p.cmd.Process.Pid
 }
 
-// Config is what the cluster was started with.
+// Config returns the cluster's configuration.
 func (c *Cluster) Config() Config { return c.cfg }
 
 // Nodes is the number of nodes, running or not.
 func (c *Cluster) Nodes() int { return len(c.nodes) }
 
-// DataDir is the data directory of node i. Empty it only while the node does
-// not run.
+// DataDir is the data directory of node i. Empty it only while the node is stopped.
 func (c *Cluster) DataDir(i int) string { return c.cfg.DataDir(i) }
 
 // DataDir is the data directory of node i.
@@ -343,21 +338,21 @@ func (c Config) DriveDirs(i int) []string {
 // Log is the path of the log of node i.
 func (c *Cluster) Log(i int) string { return c.DataDir(i) + ".log" }
 
-// Endpoint is the URL of the client API of node i.
+// Endpoint returns the URL of the QingStor API of node i.
 func (c *Cluster) Endpoint(i int) string { return "http://" + c.nodes[i-1].client }
 
-// S3 is the URL of the client API of node i in the dialect of S3.
+// S3 returns the URL of the S3 API of node i.
 func (c *Cluster) S3(i int) string { return "http://" + c.nodes[i-1].s3 }
 
-// AdminURL is the URL of the operator API of node i.
+// AdminURL returns the URL of the admin API of node i.
 func (c *Cluster) AdminURL(i int) string { return "http://" + c.nodes[i-1].admin }
 
-// Admin is a client of the operator API of node i.
+// Admin returns a client for the admin API of node i.
 func (c *Cluster) Admin(i int) (*admin.Client, error) {
 	return admin.NewClient(c.AdminURL(i), c.AdminToken)
 }
 
-// pollInterval is how often WaitReady asks.
+// pollInterval is how often WaitReady polls.
 const pollInterval = 20 * time.Millisecond
 
 // WaitReady returns when every running node is ready.
@@ -387,8 +382,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// Close ends all running nodes gracefully, at the same time. It leaves Dir, and
-// may be called twice.
+// Close stops all running nodes gracefully and concurrently. It does not delete Dir, and may be called twice.
 func (c *Cluster) Close() error {
 	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup

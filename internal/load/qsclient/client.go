@@ -31,10 +31,10 @@ type Client struct {
 	HTTP            *http.Client // required
 }
 
-// Error is an answer with another status than the operation's success.
+// Error is a response whose status is not the operation's success status.
 type Error struct {
 	Status    int
-	Code      string // QingStor's error code, "" if the answer had none
+	Code      string // QingStor's error code, "" if the response had none
 	Message   string
 	RequestID string
 	OtherAPI  bool // an S3 server answered a QingStor request, or the reverse
@@ -53,7 +53,7 @@ type Request struct {
 	Size                int64
 }
 
-// Do signs and sends a request and returns any answer; the caller closes its body.
+// Do signs and sends a request, and returns the response regardless of its status. The caller must close the body.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	path := "/"
 	if r.Bucket != "" {
@@ -82,13 +82,13 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	return c.HTTP.Do(req)
 }
 
-// signed are the query keys this client uses that take part in the signature.
+// signed lists this client's query parameters that are included in the signature.
 var signed = []string{
 	"acl", "append", "cname", "cors", "delete", "image", "lifecycle", "logging", "mirror", "notification", "part_number", "policy", "position",
 	"replication", "stats", "upload_id", "uploads", "version_id", "versioning", "versions",
 }
 
-// stringToSign is the header scheme of QingStor's signature.
+// stringToSign returns the string to sign for QingStor's Authorization header.
 func stringToSign(req *http.Request, path string, query url.Values) string {
 	var sub []string
 	for _, key := range signed {
@@ -115,7 +115,7 @@ func canonicalHeaders(h http.Header) string {
 			lines = append(lines, lower+":"+strings.TrimSpace(values[0])+"\n")
 		}
 	}
-	// By name: a whole line would put "a-b:" before "a:".
+	// Sort by name, because sorting whole lines would put "a-b:" before "a:".
 	slices.SortFunc(lines, func(a, b string) int {
 		return strings.Compare(a[:strings.IndexByte(a, ':')], b[:strings.IndexByte(b, ':')])
 	})
@@ -135,11 +135,10 @@ func escapeKey(key string) string {
 	return b.String()
 }
 
-// maxAnswer bounds an answer that is read whole.
+// maxAnswer limits the size of a response that is read into memory.
 const maxAnswer = 16 << 20
 
-// call sends a request whose success is status want, and decodes a JSON answer
-// into out if out is not nil.
+// call sends a request and expects the status want. It decodes the JSON response into out, unless out is nil.
 func (c *Client) call(ctx context.Context, want int, r Request, out any) (http.Header, error) {
 	resp, err := c.Do(ctx, r)
 	if err != nil {
@@ -166,7 +165,7 @@ func newError(resp *http.Response, body []byte) error {
 	return e
 }
 
-// CreateBucket creates a bucket; one that exists is an *Error with status 409.
+// CreateBucket creates a bucket. If the bucket exists, it returns an *Error with status 409.
 func (c *Client) CreateBucket(ctx context.Context, bucket string) error {
 	_, err := c.call(ctx, http.StatusCreated, Request{Method: http.MethodPut, Bucket: bucket}, nil)
 	return err
@@ -196,14 +195,14 @@ func (c *Client) PutPart(ctx context.Context, bucket, key, uploadID string, numb
 	return strings.Trim(h.Get("ETag"), `"`), err
 }
 
-// Part is a part as List Parts shows it, and as Complete names it.
+// Part is a part in a List Parts response or a Complete request.
 type Part struct {
 	Number int    `json:"part_number"`
 	Size   int64  `json:"size"`
 	ETag   string `json:"etag"`
 }
 
-// PartPage is one page of List Parts; Count is the number of all parts.
+// PartPage is one page of List Parts; Count is the total number of parts.
 type PartPage struct {
 	Count int    `json:"count"`
 	Parts []Part `json:"object_parts"`
@@ -219,7 +218,7 @@ func (c *Client) ListParts(ctx context.Context, bucket, key, uploadID string, af
 	return page, err
 }
 
-// Complete ends an upload with the given parts.
+// Complete completes an upload with the given parts.
 func (c *Client) Complete(ctx context.Context, bucket, key, uploadID string, parts []Part) error {
 	body, err := json.Marshal(map[string]any{"object_parts": parts})
 	if err != nil {
@@ -232,20 +231,20 @@ func (c *Client) Complete(ctx context.Context, bucket, key, uploadID string, par
 	return err
 }
 
-// Abort ends an upload without an object.
+// Abort aborts an upload.
 func (c *Client) Abort(ctx context.Context, bucket, key, uploadID string) error {
 	_, err := c.call(ctx, http.StatusNoContent, Request{Method: http.MethodDelete, Bucket: bucket, Key: key, Query: url.Values{"upload_id": {uploadID}}}, nil)
 	return err
 }
 
-// PutObject stores an object in one piece.
+// PutObject stores an object with one request.
 func (c *Client) PutObject(ctx context.Context, bucket, key string, body io.Reader, size int64) error {
 	_, err := c.call(ctx, http.StatusCreated, Request{Method: http.MethodPut, Bucket: bucket, Key: key, Body: body, Size: size}, nil)
 	return err
 }
 
-// GetObject opens an object for reading; byteRange is a Range header value, or
-// "" for the whole. The caller closes the reader.
+// GetObject opens an object for reading; byteRange is a Range header value, or "" for the whole object. The caller
+// closes the reader.
 func (c *Client) GetObject(ctx context.Context, bucket, key, byteRange string) (io.ReadCloser, error) {
 	r, want := Request{Method: http.MethodGet, Bucket: bucket, Key: key}, http.StatusOK
 	if byteRange != "" {
@@ -257,13 +256,13 @@ func (c *Client) GetObject(ctx context.Context, bucket, key, byteRange string) (
 	}
 	if resp.StatusCode != want {
 		defer resp.Body.Close()
-		body, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswer)) // what there is helps
+		body, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswer)) // a partial body is still useful
 		return nil, newError(resp, body)
 	}
 	return resp.Body, nil
 }
 
-// DeleteObject deletes an object; one that is absent is no error.
+// DeleteObject deletes an object. A missing object is not an error.
 func (c *Client) DeleteObject(ctx context.Context, bucket, key string) error {
 	_, err := c.call(ctx, http.StatusNoContent, Request{Method: http.MethodDelete, Bucket: bucket, Key: key}, nil)
 	return err
@@ -278,7 +277,7 @@ func (c *Client) HeadObject(ctx context.Context, bucket, key string) (size int64
 	return strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 }
 
-// Key is an object as a listing shows it.
+// Key is an object in a listing.
 type Key struct {
 	Key  string `json:"key"`
 	Size int64  `json:"size"`
@@ -290,7 +289,7 @@ type KeyPage struct {
 	Next string `json:"next_marker"`
 }
 
-// List returns up to limit keys with a prefix, after a marker ("": from the first).
+// List returns up to limit keys with a prefix, starting after marker. An empty marker starts at the first key.
 func (c *Client) List(ctx context.Context, bucket, prefix, marker string, limit int) (page KeyPage, err error) {
 	query := url.Values{"prefix": {prefix}, "marker": {marker}, "limit": {strconv.Itoa(limit)}}
 	_, err = c.call(ctx, http.StatusOK, Request{Method: http.MethodGet, Bucket: bucket, Query: query}, &page)

@@ -5,8 +5,7 @@ import (
 	"net/http"
 )
 
-// StatusOf is the status of the answer that err is about: 200 without an error, 0
-// if there was no answer.
+// StatusOf returns the HTTP status in err. It returns 200 if err is nil, and 0 if there was no response.
 func StatusOf(err error) int {
 	var answer *Error
 	switch {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Fault is one fault and what it cost the clients. Times are seconds of the run.
+// Fault describes one fault and its effect on clients. Times are in seconds since the start of the run.
 type Fault struct {
 	Do      string   `json:"do"`
 	Nodes   string   `json:"nodes"`
@@ -21,13 +21,13 @@ type Fault struct {
 	Errors   int64   `json:"errors"`
 }
 
-// Seconds around a fault.
+// The periods around a fault that are evaluated, in seconds.
 const (
-	usualTime = 30 // before it: they show what is usual
-	aftermath = 5  // after the cluster is clean: requests that the fault held up end in them
+	usualTime = 30 // the baseline before the fault
+	aftermath = 5  // after the cluster is clean, for delayed requests to finish
 )
 
-// Mark adds the faults of the run, in order of time, and works out their cost.
+// Mark adds the run's faults, in chronological order, and computes their effect on clients.
 func (r *Report) Mark(faults []Fault) {
 	t := r.Timeline
 	var calm Line
@@ -50,8 +50,8 @@ func (r *Report) Mark(faults []Fault) {
 	}
 }
 
-// slowerThan counts the points whose p99 is over twice the usual one, which is what nine
-// in ten usual points stay within. A point without any success counts by its gap.
+// slowerThan counts the points whose p99 is more than twice the baseline, which is the 90th percentile of the p99
+// values in usual. For a point without a success, the gap is used instead.
 func (l Line) slowerThan(usual Line) (n int) {
 	if len(usual) == 0 {
 		return 0

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Kinds of findings. Each one is a broken promise of the store.
+// Kinds of findings. Each is a violation of one of the store's guarantees.
 const (
 	WrongBytes  = "wrong_bytes"
 	LostPart    = "lost_part"
@@ -26,7 +26,7 @@ func Kinds() []string {
 	return []string{WrongBytes, LostPart, False404, FalseHit, LostObject, ForeignPart, CutBody, StaleRead, StaleList, SkippedKey, Duplicate}
 }
 
-// Finding is one broken promise, with what it takes to look into it.
+// Finding is one violation, with the details needed to investigate it.
 type Finding struct {
 	Kind      string    `json:"kind"`
 	Time      time.Time `json:"time"`
@@ -46,16 +46,16 @@ func (f Finding) String() string {
 	return fmt.Sprintf("%s in %s of %s at %s, request %s: %s", f.Kind, f.Operation, what, f.Endpoint, f.RequestID, f.Detail)
 }
 
-// maxDetails bounds how many findings are kept in full; all are counted.
+// maxDetails limits how many findings are kept in full; all are counted.
 const maxDetails = 100
 
-// Found is the findings of a run or a verification.
+// Found holds the findings of a run or a verification.
 type Found struct {
 	Findings       map[string]int64 `json:"findings"`
 	FindingDetails []Finding        `json:"finding_details"`
 }
 
-// NothingFound has a count of 0 for each kind.
+// NothingFound returns a Found with a count of 0 for each kind.
 func NothingFound() Found {
 	f := Found{Findings: map[string]int64{}}
 	for _, kind := range Kinds() {
@@ -75,7 +75,7 @@ func (f *Found) add(other Found) {
 	f.FindingDetails = f.FindingDetails[:min(len(f.FindingDetails), maxDetails)]
 }
 
-// Harm is all findings in three classes.
+// Harm counts the findings in three classes.
 type Harm struct {
 	Lost     int64 `json:"lost"`
 	Wrong    int64 `json:"wrong"`
@@ -97,7 +97,7 @@ func (f Found) Harm() (h Harm) {
 	return h
 }
 
-// Err names the findings, or is nil.
+// Err returns an error that lists the findings, or nil if there are none.
 func (f Found) Err() error {
 	var errs []error
 	for _, kind := range Kinds() {
@@ -108,22 +108,22 @@ func (f Found) Err() error {
 	return errors.Join(errs...)
 }
 
-// Verification is the outcome of holding a store against a ledger.
+// Verification is the result of comparing a store with a ledger.
 type Verification struct {
-	Acknowledged int64 `json:"acknowledged"` // writes
-	Verified     int64 `json:"verified"`     // of them, the last of their key, upload or part: right through every node
-	Listed       int64 `json:"only_listed"`  // of the verified, parts of open uploads: their bytes were not read
-	Superseded   int64 `json:"superseded"`   // of the acknowledged, those that later writes replaced
+	Acknowledged int64 `json:"acknowledged"` // acknowledged writes
+	Verified     int64 `json:"verified"`     // latest writes of a key, upload or part that every node confirmed
+	Listed       int64 `json:"only_listed"`  // verified parts of open uploads, whose data was not read
+	Superseded   int64 `json:"superseded"`   // acknowledged writes that later writes replaced
 	Ambiguous    int64 `json:"ambiguous"`    // other writes, whose outcome is unknown
 	Harm
-	Unreadable int64  `json:"unreadable"`                   // keys, uploads and listings that some node did not answer for
-	Why        string `json:"unreadable_because,omitempty"` // of the first
+	Unreadable int64  `json:"unreadable"`                   // keys, uploads and listings that some node failed to return
+	Why        string `json:"unreadable_because,omitempty"` // the first error counted in Unreadable
 	Nodes      int    `json:"nodes"`
 	Bytes      int64  `json:"bytes"` // read and compared
 	Found
 }
 
-// Err says why the store has not passed, or is nil.
+// Err returns the reason why the verification failed, or nil.
 func (v *Verification) Err() error {
 	if v.Unreadable > 0 {
 		return errors.Join(v.Found.Err(), fmt.Errorf("%d × unreadable, the first: %s", v.Unreadable, v.Why))

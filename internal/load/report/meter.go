@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Bounds of a Meter.
+// Limits of a Meter.
 const (
-	maxPoints    = 3600 // of a line; then steps become twice as long
+	maxPoints    = 3600 // points per line; beyond this, the step doubles
 	maxNodeLines = 32
-	maxCodes     = 50 // of the errors of an operation: the store chooses them
+	maxCodes     = 50 // distinct error codes per operation, since the store can return any
 )
 
 // Meter counts the operations of a run. It is safe for concurrent use.
@@ -22,17 +22,17 @@ type Meter struct {
 	open     map[string]*openPoint // by line
 	lap      openPoint
 	timeline Timeline
-	steps    int // that are in the timeline
+	steps    int // the number of steps in the timeline
 }
 
-// openPoint is the point of the present step.
+// openPoint is the point of the current step.
 type openPoint struct {
 	Point
 	latency Histogram
-	last    time.Time // of a success; before the first, the begin
+	last    time.Time // the time of the last success, or the start if there was none
 }
 
-// NewMeter begins to measure. The operations get a row even if they never happen.
+// NewMeter starts a measurement. Each given operation gets a row, even if it never runs.
 func NewMeter(operations ...string) *Meter {
 	m := &Meter{began: time.Now(), ops: map[string]*Operation{}, open: map[string]*openPoint{}, timeline: Timeline{1, map[string]Line{}}}
 	m.lap.last = m.began
@@ -45,17 +45,17 @@ func NewMeter(operations ...string) *Meter {
 	return m
 }
 
-// Sample is one request, and if it succeeded the operation that it ended.
+// Sample describes one request. A successful request also completes its operation.
 type Sample struct {
 	Operation string
 	Node      int // counted from 1; 0: none
 	Writes    bool
 	Bytes     int64
-	Error     string // its code; "": success
+	Error     string // the error code, or "" for success
 	GaveUp    bool
 
-	Due, Began time.Time // of the operation
-	Sent       time.Time // of the request
+	Due, Began time.Time // when the operation was due, and when it began
+	Sent       time.Time // when the request was sent
 }
 
 // Record counts a request that has just ended.
@@ -131,7 +131,7 @@ func (m *Meter) point(line string) *openPoint {
 	return m.open[line]
 }
 
-// advance closes the steps that are over, and returns the time.
+// advance closes the steps that have ended, and returns the current time.
 func (m *Meter) advance() time.Time {
 	for now := time.Now(); ; {
 		end := m.began.Add(time.Duration(m.steps+1) * time.Duration(m.timeline.Step) * time.Second)
@@ -158,15 +158,14 @@ func (m *Meter) total(now time.Time) Point {
 	return Line{m.timeline.Lines[All].Sum(), m.open[All].Point, {Gap: m.open[All].gapAt(now)}}.Sum()
 }
 
-// Lap returns all operations since the Lap before. Unlike a sum of points, it has their true
-// percentiles.
+// Lap returns all operations since the previous call of Lap. Unlike a sum of points, it has their true percentiles.
 func (m *Meter) Lap() Point {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lap.close(time.Now())
 }
 
-// Timeline returns the steps that are over.
+// Timeline returns the completed steps.
 func (m *Meter) Timeline() Timeline {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,9 +9,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Operation is what a report says of one kind of operation. Latencies are those a user
-// sees: from the due time to success, retries included. Service times leave out the wait
-// for a free client.
+// Operation holds the results for one kind of operation. Latency is measured as a user sees it, from the due time to
+// success, including retries. Service time excludes the wait for a free client.
 type Operation struct {
 	Count       int64            `json:"count"`
 	PerSecond   float64          `json:"per_second"`
@@ -31,10 +30,10 @@ type Operation struct {
 	Service     Histogram        `json:"service_us,omitzero"`
 }
 
-// WholeUpload is the operation that is made of others. Totals leave it out.
+// WholeUpload is the operation that spans all requests of a multipart upload. Totals exclude it.
 const WholeUpload = "upload"
 
-// Combine returns operations that ran side by side for so many seconds as one.
+// Combine merges the results of operations that ran concurrently for the given number of seconds.
 func Combine(seconds float64, ops ...Operation) Operation {
 	o := Operation{Errors: map[string]int64{}}
 	for _, one := range ops {
@@ -62,18 +61,18 @@ func (o Operation) ErrorCount() (n int64) {
 	return n
 }
 
-// maxLatency is the largest latency a histogram tells from a larger one.
+// maxLatency is the largest value in a histogram. Higher latencies are recorded as this value.
 const maxLatency = 30 * time.Minute
 
-// Histogram counts durations to three digits. The zero value is empty. In JSON it is a
-// string of pairs MICROSECONDS:COUNT.
+// Histogram counts durations with three significant digits. The zero value is empty. In JSON it is a string of pairs
+// MICROSECONDS:COUNT.
 type Histogram struct{ counts *hdrhistogram.Histogram }
 
 func (h *Histogram) record(microseconds, n int64) {
 	if h.counts == nil {
 		h.counts = hdrhistogram.New(1, maxLatency.Microseconds(), 3)
 	}
-	// The value is inside the bounds, so it cannot be refused.
+	// The value is clamped to the histogram's range, so this cannot fail.
 	_ = h.counts.RecordValues(min(max(microseconds, 1), maxLatency.Microseconds()), n)
 }
 

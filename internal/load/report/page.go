@@ -16,10 +16,10 @@ import (
 //go:embed page.html
 var pageTemplate string
 
-// Widths of plots: alone in a row, and one of two.
+// The widths of a plot that fills a row, and of one that fills half a row.
 const wide, half = 1100, 540
 
-// section is plots under one heading.
+// section is a group of plots under one heading.
 type section struct {
 	Title string
 	Plots []chart.Plot

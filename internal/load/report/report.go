@@ -28,14 +28,14 @@ type Report struct {
 	Seconds     float64   `json:"seconds"`
 	Interrupted bool      `json:"interrupted"`
 	EndedBy     string    `json:"ended_by"`
-	Error       string    `json:"error,omitempty"` // why the run could not go on, or not clean up
+	Error       string    `json:"error,omitempty"` // why the run or its cleanup failed
 
 	Operations  map[string]Operation `json:"operations"`
-	LongestGap  float64              `json:"longest_gap_ms"` // without any success
+	LongestGap  float64              `json:"longest_gap_ms"` // the longest time without a success
 	Bytes       int64                `json:"bytes"`
 	BytesPerSec float64              `json:"bytes_per_second"`
-	Errors      int64                `json:"errors"` // failed requests, most of them tried again
-	Failed      int64                `json:"failed"` // operations given up
+	Errors      int64                `json:"errors"` // failed requests, most of which were retried
+	Failed      int64                `json:"failed"` // abandoned operations
 	Arrivals    Arrivals             `json:"arrivals"`
 
 	Found
@@ -56,7 +56,7 @@ type Report struct {
 	Timeline Timeline          `json:"timeline,omitzero"`
 }
 
-// Arrivals counts those of an open loop.
+// Arrivals counts the scheduled operations of an open loop.
 type Arrivals struct {
 	Due     int64 `json:"due"`
 	Queued  int64 `json:"queued"`  // waited for a free client
@@ -64,7 +64,7 @@ type Arrivals struct {
 	Dropped int64 `json:"dropped"` // waited longer than the timeout, and were never sent
 }
 
-// Server is what a node's process used during the run.
+// Server is the resource usage of a node's process during the run.
 type Server struct {
 	PID          int     `json:"pid"`
 	CPUSeconds   float64 `json:"cpu_seconds"`
@@ -72,10 +72,10 @@ type Server struct {
 	PeakRSSBytes int64   `json:"peak_rss_bytes"`
 }
 
-// Host is a machine that made load, and what the harness used of it.
+// Host describes a machine that generated load, and the load generator's resource usage on it.
 type Host struct {
 	System       string  `json:"system"`
-	CPUs         int     `json:"cpus"` // that the harness may use
+	CPUs         int     `json:"cpus"` // available to the load generator
 	Build        string  `json:"build"`
 	CPUSeconds   float64 `json:"cpu_seconds"`
 	PeakRSSBytes int64   `json:"peak_rss_bytes"`
@@ -104,7 +104,7 @@ func Read(path string) (*Report, error) {
 	return &r, nil
 }
 
-// Add takes in the report of another host that ran at the same time. Call Sum afterwards.
+// Add merges the report of another host that ran at the same time. Call Sum afterwards.
 func (r *Report) Add(other *Report) {
 	r.Clients += other.Clients
 	r.Seconds = max(r.Seconds, other.Seconds)
@@ -120,7 +120,7 @@ func (r *Report) Add(other *Report) {
 	r.Timeline.add(other.Timeline)
 }
 
-// Sum works out the totals and the warnings from the rest.
+// Sum computes the totals and warnings from the other fields.
 func (r *Report) Sum() {
 	all := Combine(r.Seconds, slices.Collect(maps.Values(r.Operations))...)
 	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount(), all.Failed
@@ -143,7 +143,7 @@ func (r *Report) perGiB(seconds float64) float64 {
 	return seconds / (float64(r.Bytes) / (1 << 30))
 }
 
-// warn says where the figures tell less about the store than they seem to.
+// warn adds warnings about figures that may be misleading.
 func (r *Report) warn() {
 	r.Warnings = nil
 	warnIf := func(so bool, format string, args ...any) {
@@ -164,7 +164,7 @@ func (r *Report) warn() {
 	warnIf(strings.HasPrefix(r.EndedBy, "max-"), "the run ended early, at --%s", r.EndedBy)
 }
 
-// Err says why the run failed, apart from its SLO, or is nil.
+// Err returns the reason why the run failed, or nil. It ignores the SLO.
 func (r *Report) Err() error {
 	errs := []error{r.Found.Err()}
 	if r.Ledger != nil {

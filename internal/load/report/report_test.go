@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
-// metered is a run of one client whose requests take as long as took says at that second.
+// metered returns the report of a run with one client. took gives the request latency at each second.
 func metered(t *testing.T, length time.Duration, took func(second int) time.Duration) (r *Report) {
 	testbubble.Run(t, func(*testing.T) {
 		m := NewMeter()
@@ -23,7 +23,7 @@ func metered(t *testing.T, length time.Duration, took func(second int) time.Dura
 	return r
 }
 
-// troubled stands still from second 20 to 23, and is slow until 26.
+// troubled returns a run that stalls from second 20 to 23, and is slow until 26.
 func troubled(t *testing.T) *Report {
 	return metered(t, time.Minute, func(second int) time.Duration {
 		return cmp.Or(map[int]time.Duration{20: 3000, 23: 500, 24: 500, 25: 500}[second], 100) * time.Millisecond

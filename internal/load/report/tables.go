@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Table is part of a report as people read it, on a terminal or in the page.
+// Table is a section of a report, formatted for the terminal or the HTML page.
 type Table struct {
 	Title string
 	Head  []string
@@ -25,7 +25,7 @@ func (t *Table) add(format string, args ...any) {
 	t.Rows = append(t.Rows, row)
 }
 
-// Tables returns the tables of results that have any rows.
+// Tables returns the result tables that are not empty.
 func (r *Report) Tables() []Table {
 	all := []Table{r.operationTable(), r.faultTable()}
 	if r.Ledger != nil {
@@ -74,7 +74,7 @@ func (v *Verification) Table() Table {
 	return t
 }
 
-// circumstances returns the tables that say where and how the run was made.
+// circumstances returns the tables that describe the run's environment and settings.
 func (r *Report) circumstances() []Table {
 	hosts, settings := newTable("Hosts", "system|CPUs|build of partload|CPU s|peak RSS MiB"), newTable("Settings", "setting|value")
 	for _, h := range r.Hosts {

@@ -6,11 +6,11 @@ import (
 	"strconv"
 )
 
-// Timeline is a run in steps of equal length.
+// Timeline holds the results of a run in time steps of equal length.
 type Timeline struct {
 	Step float64 `json:"step_seconds"`
-	// Lines has All, Writes, each operation by its name, and each endpoint by NodeLine.
-	// The line of a node is of single requests, without waits and retries.
+	// Lines has the keys All and Writes, the name of each operation, and the NodeLine of each endpoint. A node's line
+	// measures single requests, without waits and retries.
 	Lines map[string]Line `json:"lines"`
 }
 
@@ -23,21 +23,21 @@ const (
 // NodeLine names the line of an endpoint, counted from 1.
 func NodeLine(node int) string { return "node " + strconv.Itoa(node) }
 
-// Line has a point for each whole step.
+// Line has a point for each complete step.
 type Line []Point
 
-// Point is what ended within one step.
+// Point summarizes the operations that ended within one step.
 type Point struct {
 	Count  int64   `json:"count,omitempty"`
 	Bytes  int64   `json:"bytes,omitempty"`
 	Errors int64   `json:"errors,omitempty"`
 	P50    float64 `json:"p50_ms,omitempty"`
 	P99    float64 `json:"p99_ms,omitempty"`
-	Gap    float64 `json:"gap_ms,omitempty"` // the oldest that the last success became
+	Gap    float64 `json:"gap_ms,omitempty"` // the longest time since the last success
 }
 
-// Sum returns the points as one. Points keep no histograms, so its P50 is the weighted
-// mean of theirs and its P99 the highest.
+// Sum merges the points into one. Points have no histograms, so P50 is the weighted mean of their P50s, and P99 is
+// their highest P99.
 func (l Line) Sum() (sum Point) {
 	for _, p := range l {
 		sum.Count, sum.Bytes, sum.Errors = sum.Count+p.Count, sum.Bytes+p.Bytes, sum.Errors+p.Errors
@@ -48,7 +48,7 @@ func (l Line) Sum() (sum Point) {
 	return sum
 }
 
-// Coarser returns the timeline in steps n times as long, without a last one that is short.
+// Coarser returns the timeline with steps that are n times as long. It drops an incomplete last step.
 func (t Timeline) Coarser(n int) Timeline {
 	coarse := Timeline{t.Step * float64(n), map[string]Line{}}
 	for name, line := range t.Lines {
@@ -60,7 +60,7 @@ func (t Timeline) Coarser(n int) Timeline {
 	return coarse
 }
 
-// add takes in the timeline of another host.
+// add merges the timeline of another host.
 func (t *Timeline) add(other Timeline) {
 	step := max(t.Step, other.Step)
 	*t, other = t.Coarser(int(step/t.Step)), other.Coarser(int(step/other.Step))
@@ -75,7 +75,7 @@ func (t *Timeline) add(other Timeline) {
 	}
 }
 
-// between returns the points of a line that touch a time, in seconds of the run.
+// between returns the points of a line that overlap an interval, given in seconds since the start of the run.
 func (t Timeline) between(name string, from, to float64) Line {
 	line := t.Lines[name]
 	end := max(0, min(len(line), int(math.Ceil(to/t.Step))))

@@ -15,12 +15,12 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// Payloads lists the forms in which S3 takes the bytes of a part or an object.
+// Payloads lists the ways to sign and encode the body of an S3 PUT.
 func Payloads() []string { return []string{"unsigned", "signed", "signed-chunks", "unsigned-crc32"} }
 
 const crcTrailer = "x-amz-checksum-crc32"
 
-// attach gives a request its body in the store's form of payload, and signs it.
+// attach sets the request's body in the configured payload encoding, and signs the request.
 func (s s3Store) attach(r *http.Request, body content.Content) {
 	if body.Size > 0 {
 		r.ContentLength, r.Body = body.Size, io.NopCloser(body.Reader())
@@ -49,22 +49,21 @@ func (s s3Store) attachChunks(r *http.Request, body content.Content, form string
 	r.ContentLength, r.Body = chunks.size(), io.NopCloser(chunks)
 }
 
-const chunkSize = 64 << 10 // as many clients have it
+const chunkSize = 64 << 10 // the size that many clients use
 
-// chunkReader yields a payload in the framing aws-chunked: in signed chunks, or in
-// plain ones with a CRC behind them.
+// chunkReader encodes a payload as aws-chunked: either signed chunks, or unsigned chunks with a trailing CRC.
 type chunkReader struct {
 	body  content.Content
 	chain *signature.Chain // or nil
 	crc   hash.Hash        // or nil
 
-	frame []byte // that comes next
-	left  int    // of the open chunk, behind that
-	at    int64  // in the body
+	frame []byte // the framing bytes to send next
+	left  int    // the remaining bytes of the current chunk, which follow frame
+	at    int64  // the offset in body
 	ended bool
 }
 
-// Read implements io.Reader. It fills p, as the payload alone would.
+// Read implements io.Reader. It fills p across chunk boundaries, like a reader of the plain payload.
 func (r *chunkReader) Read(p []byte) (n int, err error) {
 	for n < len(p) {
 		switch {
@@ -73,7 +72,7 @@ func (r *chunkReader) Read(p []byte) (n int, err error) {
 			r.frame, n = r.frame[copied:], n+copied
 		case r.left > 0:
 			data := p[n:min(len(p), n+r.left)]
-			_, _ = r.body.ReadAt(data, r.at) // it is all there
+			_, _ = r.body.ReadAt(data, r.at) // the range is within the body
 			if r.crc != nil {
 				r.crc.Write(data)
 			}
@@ -87,12 +86,12 @@ func (r *chunkReader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// next opens the next chunk. The empty one is the last.
+// next starts the next chunk. An empty chunk ends the body.
 func (r *chunkReader) next() {
 	r.left = int(min(chunkSize, r.body.Size-r.at))
 	r.frame = r.frame[:0]
 	if r.at > 0 {
-		r.frame = append(r.frame, "\r\n"...) // behind the one before
+		r.frame = append(r.frame, "\r\n"...) // ends the previous chunk
 	}
 	r.frame = strconv.AppendInt(r.frame, int64(r.left), 16)
 	if r.chain != nil {
@@ -112,7 +111,7 @@ func (r *chunkReader) trailer() string {
 	return crcTrailer + ":" + base64.StdEncoding.EncodeToString(r.crc.Sum(nil)) + "\r\n"
 }
 
-// size is how long the payload becomes.
+// size returns the length of the encoded payload.
 func (r *chunkReader) size() int64 {
 	framed := func(n int64) int64 {
 		size := int64(len(strconv.FormatInt(n, 16))+len("\r\n\r\n")) + n

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
-// qingstor is a store that speaks the QingStor API.
+// qingstor implements Store with the QingStor API.
 type qingstor struct{ *qsclient.Client }
 
 func openQingStor(t Target, endpoint string, client *http.Client) Store {

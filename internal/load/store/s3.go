@@ -17,9 +17,8 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// s3Store is a store that speaks S3. Unless it is told so, it asks for no more than
-// the QingStor dialect does: bodies are neither signed nor sent with checksums,
-// nothing is tried again, and no PUT waits for "100 Continue".
+// s3Store implements Store with the S3 API. By default it causes the same work as the QingStor client: bodies have no
+// signature or checksum, requests are not retried, and a PUT does not wait for "100 Continue".
 type s3Store struct {
 	client  *s3.Client
 	http    *http.Client
@@ -67,7 +66,7 @@ func (s s3Store) ListParts(ctx context.Context, bucket, key, uploadID string, af
 	if after >= 0 {
 		in.PartNumberMarker = aws.String(strconv.Itoa(after + 1))
 	}
-	// An answer may hold less than was asked for.
+	// A response may have fewer parts than requested.
 	for len(page.Parts) < limit {
 		in.MaxParts = aws.Int32(int32(limit - len(page.Parts)))
 		out, err := s.client.ListParts(ctx, in)
@@ -129,8 +128,8 @@ func (s s3Store) List(ctx context.Context, bucket, prefix, marker string, limit 
 
 func s3Number(number int) *int32 { return aws.Int32(int32(number) + 1) }
 
-// s3Error turns an answer that is an error into ours; what is no answer, or a success
-// that broke off, stays.
+// s3Error converts an error response to a *qsclient.Error. Other errors, such as a failed connection or a truncated
+// successful response, are returned unchanged.
 func s3Error(err error) error {
 	var answer *smithyhttp.ResponseError
 	if !errors.As(err, &answer) || answer.HTTPStatusCode() < http.StatusMultipleChoices {

@@ -7,7 +7,7 @@ import (
 	"net/url"
 )
 
-// S3 is a Store that serves the S3 API. Target.Open returns these for the dialect s3.
+// S3 is a Store that serves the S3 API. Target.Open returns these if Dialect is "s3".
 type S3 interface {
 	Store
 	// ListXML opens the first page of a listing without parsing it. Parsing 1,000 keys takes more

@@ -15,19 +15,18 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// The requests in this file have no XML in them and make up most of a load. They bypass
-// the library, which builds a stack of middleware for each call and frames chunks only
-// over TLS.
+// The requests in this file have no XML in them and make up most of a load. They bypass the AWS SDK, which builds a
+// stack of middleware for each call and frames chunks only over TLS.
 
 // objectRequest is a request for one key.
 type objectRequest struct {
 	method, bucket, key string
 	query               url.Values
 	byteRange           string
-	body                content.Content // of a PUT
+	body                content.Content // for a PUT
 }
 
-// open sends a request and returns an answer that is a success.
+// open sends a request, and returns the response if it is successful.
 func (s s3Store) open(ctx context.Context, o objectRequest) (*http.Response, error) {
 	target := url.URL{Path: "/" + o.bucket + "/" + o.key, RawQuery: o.query.Encode()}
 	r, err := http.NewRequestWithContext(ctx, o.method, s.url+target.RequestURI(), nil)
@@ -56,7 +55,7 @@ func (s s3Store) open(ctx context.Context, o objectRequest) (*http.Response, err
 	return nil, &qsclient.Error{Status: resp.StatusCode, Code: said.Code, Message: said.Message, RequestID: resp.Header.Get("X-Amz-Request-Id")}
 }
 
-// call sends a request whose answer has no body.
+// call sends a request whose response has no body.
 func (s s3Store) call(ctx context.Context, o objectRequest) (http.Header, error) {
 	resp, err := s.open(ctx, o)
 	if err != nil {

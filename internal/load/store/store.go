@@ -14,48 +14,46 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 )
 
-// Store is one endpoint of the system under load. An answer that is not the operation's
-// success is a *qsclient.Error.
+// Store is one endpoint of the system under test. An unsuccessful response is returned as a *qsclient.Error.
 type Store interface {
 	CreateBucket(ctx context.Context, bucket string) error
 	Initiate(ctx context.Context, bucket, key string) (uploadID string, err error)
-	// PutPart takes part numbers from 0 on and returns the ETag without quotes.
+	// PutPart uploads a part and returns its ETag without quotes. Part numbers start at 0.
 	PutPart(ctx context.Context, bucket, key, uploadID string, number int, body content.Content) (etag string, err error)
-	// ListParts returns up to limit parts with numbers above after. Their Count
-	// is -1 where the dialect does not tell the number of all parts.
+	// ListParts returns up to limit parts with numbers above after. Count is -1 if the API does not report the total number
+	// of parts.
 	ListParts(ctx context.Context, bucket, key, uploadID string, after, limit int) (qsclient.PartPage, error)
 	Complete(ctx context.Context, bucket, key, uploadID string, parts []qsclient.Part) error
 	Abort(ctx context.Context, bucket, key, uploadID string) error
 	PutObject(ctx context.Context, bucket, key string, body content.Content) error
-	// GetObject opens an object; byteRange is a Range header value, or "" for the
-	// whole. The caller closes the body.
+	// GetObject opens an object; byteRange is a Range header value, or "" for the whole object. The caller closes the body.
 	GetObject(ctx context.Context, bucket, key, byteRange string) (io.ReadCloser, error)
 	HeadObject(ctx context.Context, bucket, key string) (size int64, err error)
 	DeleteObject(ctx context.Context, bucket, key string) error
-	// List returns a page of keys; marker is "" or the Next of the page before.
+	// List returns a page of keys; marker is "" or the Next of the previous page.
 	List(ctx context.Context, bucket, prefix, marker string, limit int) (qsclient.KeyPage, error)
 }
 
-// Target says where a store is and how to speak to it.
+// Target holds the endpoints, credentials and API of a store.
 type Target struct {
 	Endpoints                    []string
 	AccessKeyID, SecretAccessKey string
-	SessionToken                 string // of s3: for temporary credentials
+	SessionToken                 string // S3 only: for temporary credentials
 	Dialect                      string // qingstor or s3
-	Region                       string // of s3
-	Payload                      string // of s3: one of Payloads
+	Region                       string // S3 only
+	Payload                      string // S3 only: one of Payloads
 
 	// AdjustTransport, if set, changes the HTTP transport before its first use. Agents do not receive it.
 	AdjustTransport func(*http.Transport) `json:"-"`
 }
 
-// Rules are what differs between dialects.
+// Rules holds the limits that differ between the APIs.
 type Rules struct {
-	MinPartSize int64 // of a part that is not the last one listed
+	MinPartSize int64 // applies to every part except the last
 	LastPart    int   // highest part number, counted from 0
 }
 
-// Rules returns those of the target's dialect.
+// Rules returns the limits of the target's API.
 func (t Target) Rules() Rules {
 	if t.Dialect == "s3" {
 		return Rules{5 << 20, 9999}
@@ -63,8 +61,7 @@ func (t Target) Rules() Rules {
 	return Rules{4 << 20, int(layout.MaxPartNumber)}
 }
 
-// Open returns a Store for each endpoint, which keeps up to so many connections until
-// hangUp is called.
+// Open returns a Store for each endpoint. Each keeps up to the given number of connections open until hangUp is called.
 func (t Target) Open(connections int) (stores []Store, hangUp func()) {
 	transport := &http.Transport{MaxIdleConnsPerHost: connections, DisableCompression: true, WriteBufferSize: 16 << 10}
 	if t.AdjustTransport != nil {
@@ -86,7 +83,7 @@ func (t Target) Open(connections int) (stores []Store, hangUp func()) {
 
 type requestIDKey struct{}
 
-// NoteRequestID returns a context whose requests leave the ID of their answer in id.
+// NoteRequestID returns a context that makes each request store the request ID of its response in id.
 func NoteRequestID(ctx context.Context, id *string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	largest = 16 << 30           // file system that is filled
+	largest = 16 << 30           // the size of the largest file system that may be filled
 	filler  = "filled-by-faults" // the file that uses up the free space
 )
 
-// CanFill says why the drive at dir must not be filled.
+// CanFill returns an error if the drive at dir must not be filled.
 func CanFill(dir string) error {
 	own, errOwn := vfs.Device(dir)
 	above, errAbove := vfs.Device(dir + "/..")
