@@ -1,6 +1,8 @@
 // Package node assembles one member of a Partstore cluster. It defines the node's settings, and creates, connects
 // and stops its components. The components are the packages below this directory, and each owns its state.
 //
+// This package is meant for use in other modules. See docs/reference/go-api.md.
+//
 // To run a node, fill in a Config, and call Open and then Run. Serve is like Run, but restarts the node after an
 // error that a restart can resolve.
 //

@@ -9,4 +9,6 @@
 // The nodes are the real server, with files in a temporary directory and free ports on 127.0.0.1.
 // Each cluster has its own data and access key, so tests can run in parallel. The package works on
 // Linux, and builds for macOS.
+//
+// This package is meant for use in other modules. See docs/reference/go-api.md.
 package partstoretest

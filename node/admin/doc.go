@@ -1,6 +1,9 @@
 // Package admin implements the admin API, which partctl, health probes and metrics scrapers use. It
 // has its own listener.
 //
+// This package is meant for use in other modules. See docs/reference/go-api.md.
+// To manage a cluster, call NewClient and use the methods of Client. The rest of this comment describes the server.
+//
 // Invariants:
 //
 //   - If a bearer token is configured, every route requires it except those listed below, which

@@ -1,6 +1,6 @@
 //go:build system
 
-// Package gomodule tests that a module outside this repository can use partstoretest with the AWS SDK.
+// Package gomodule tests that a module outside this repository can use the packages that are meant for users.
 package gomodule
 
 import (

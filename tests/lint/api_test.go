@@ -46,23 +46,28 @@ func TestReleasedAPIIsKept(t *testing.T) {
 		writeAPI(t, *updateAPI)
 	}
 	sources(t) // read them, so that "go test" does not use a cached result after they change
-	files, err := filepath.Glob(apiDir + "/*.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no API listing in %s: %v", apiDir, err)
-	}
 	prefix, packages := importablePackages(t, root)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		release := strings.Split(strings.TrimSpace(string(text)), "\n")
+	for file, release := range releasedAPIs(t) {
 		if breaks := apiBreaks(prefix, packages, release); len(breaks) > 0 {
 			const limit = 40
 			t.Errorf("%d incompatible changes to the released API in %s. Restore the declarations, and add new ones beside them. At most %d are shown:\n%s",
 				len(breaks), file, limit, strings.Join(breaks[:min(len(breaks), limit)], "\n"))
 		}
 	}
+}
+
+// releasedAPIs returns the lines of each file in apiDir.
+func releasedAPIs(t *testing.T) map[string][]string {
+	t.Helper()
+	files, err := filepath.Glob(apiDir + "/*.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no API listing in %s: %v", apiDir, err)
+	}
+	releases := map[string][]string{}
+	for _, file := range files {
+		releases[file] = readList(t, file)
+	}
+	return releases
 }
 
 // apiBreaks describes the incompatible changes since a release. Removed declarations come first,
@@ -107,7 +112,7 @@ func importablePackages(t *testing.T, dir string) (prefix string, packages []*ty
 	prefix = strings.TrimSpace(output(t, dir, "go", "list", "-m")) + "/"
 	paths := strings.Fields(output(t, dir, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
 	paths = slices.DeleteFunc(paths, func(path string) bool {
-		return strings.Contains(path+"/", "/internal/") || strings.HasPrefix(path, prefix+"tests/")
+		return isInternal(path) || strings.HasPrefix(path, prefix+"tests/")
 	})
 	exports := map[string]string{}
 	for line := range strings.Lines(output(t, dir, "go", append([]string{"list", "-export", "-f", "{{.ImportPath}}={{.Export}}"}, paths...)...)) {
