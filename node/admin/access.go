@@ -11,37 +11,34 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// AccessService knows the users of the client API and their access keys.
+// AccessService manages the users of the client APIs and their access keys.
 type AccessService interface {
 	// Users lists the users of the client API.
 	Users(ctx context.Context) ([]User, error)
 
-	// CreateUser makes a user; an empty ID has the service choose one.
+	// CreateUser creates a user. If the ID is empty, the service chooses one.
 	CreateUser(ctx context.Context, id, name string) (User, error)
 
-	// DeleteUser ends a user; one who has keys or buckets is an error wrapping
-	// metadata.ErrUserInUse.
+	// DeleteUser deletes a user. If the user has keys or buckets, the error wraps metadata.ErrUserInUse.
 	DeleteUser(ctx context.Context, id string) error
 
 	// Keys lists the access keys of all users.
 	Keys(ctx context.Context) ([]Key, error)
 
-	// CreateKey makes an access key of a user. Its secret is told here and
-	// never again.
+	// CreateKey creates an access key for a user. The secret is returned only this once.
 	CreateKey(ctx context.Context, user string) (NewKey, error)
 
 	// SetKey disables or enables an access key.
 	SetKey(ctx context.Context, id string, disabled bool) error
 
-	// DeleteKey ends an access key for good.
+	// DeleteKey deletes an access key permanently.
 	DeleteKey(ctx context.Context, id string) error
 
 	// ResealKeys re-encrypts every key that is not encrypted with the node's first key-encryption key, and returns
 	// how many there were.
 	ResealKeys(ctx context.Context) (int, error)
 
-	// ResealDataKeys does the same for some of the objects and uploads that the
-	// service encrypts: those that come after a position, nil for the start.
+	// ResealDataKeys re-encrypts the data keys of the next objects and uploads after a position, which is nil at the start.
 	ResealDataKeys(ctx context.Context, after []byte) (ResealedData, error)
 }
 
@@ -92,12 +89,12 @@ func (h *handler) users(ctx context.Context, _ None) (UserList, error) {
 	return UserList{Users: users}, err
 }
 
-// CreateUser makes a user; an empty ID has the node choose one.
+// CreateUser creates a user. If the ID is empty, the node chooses one.
 func (c *Client) CreateUser(ctx context.Context, id, name string) (User, error) {
 	return createUser.Call(ctx, c, userQuery{id, name})
 }
 
-// DeleteUser ends a user who has neither access keys nor buckets.
+// DeleteUser deletes a user who has neither access keys nor buckets.
 func (c *Client) DeleteUser(ctx context.Context, id string) error {
 	return deleteUser.do(ctx, c, id)
 }
@@ -110,7 +107,7 @@ type Key struct {
 	Created  time.Time `json:"created"`
 	// UserDisabled is true if the key does not work because its user is disabled. Disabled is the key's own state.
 	UserDisabled bool `json:"user_disabled,omitempty"`
-	// Stale keys are not sealed with the first sealing key of the answering node.
+	// A Stale key is not encrypted with the first key-encryption key of the responding node.
 	Stale bool `json:"stale"`
 	// Configured keys are root keys whose secret is in the settings of nodes.
 	Configured bool `json:"configured,omitempty"`
@@ -156,10 +153,9 @@ type ResealedData struct {
 	Seen   int    `json:"seen"`           // objects and uploads that were looked at
 	Sealed int    `json:"sealed"`         // the number of rows whose keys were re-encrypted
 	Lost   int    `json:"lost"`           // whose keys this node cannot open
-	Next   []byte `json:"next,omitempty"` // where to go on; none at the end
+	Next   []byte `json:"next,omitempty"` // where to continue; absent at the end
 
-	// Others are the nodes that seal with another key, or do not say. Only the first step
-	// asks them.
+	// Others are the nodes that encrypt with another key, or do not report theirs. Only the first step queries them.
 	Others []NodeRef `json:"others,omitempty"`
 }
 
@@ -181,7 +177,7 @@ func (h *handler) keys(ctx context.Context, _ None) (KeyList, error) {
 	return l, err
 }
 
-// CreateKey makes an access key of a user.
+// CreateKey creates an access key for a user.
 func (c *Client) CreateKey(ctx context.Context, user string) (NewKey, error) {
 	return createKey.Call(ctx, c, user)
 }
@@ -198,7 +194,7 @@ func (h *handler) setKey(ctx context.Context, q disableQuery) error {
 	return h.cfg.Service.SetKey(ctx, q.ID, q.Disabled)
 }
 
-// DeleteKey ends an access key for good.
+// DeleteKey deletes an access key permanently.
 func (c *Client) DeleteKey(ctx context.Context, id string) error {
 	return deleteKey.do(ctx, c, id)
 }

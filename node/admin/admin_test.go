@@ -438,7 +438,7 @@ func TestAStartingNodeSaysSo(t *testing.T) {
 	}
 }
 
-// A backup that ends too early never looks like a whole one to who asked.
+// A truncated backup never looks complete to the client.
 func TestBackupArrivesWholeOrAsAnError(t *testing.T) {
 	whole := strings.Repeat("rows ", 1<<20)
 	tests := []struct {

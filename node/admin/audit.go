@@ -14,7 +14,7 @@ const AuditMessage = "audit"
 
 // Actor is who made a request.
 type Actor struct {
-	Token   string // its name; "" for a program of the node's machine that brought none
+	Token   string // the token's name; "" for a local program without a token
 	Address string
 	Account string // on the actor's machine, as the actor claims
 	Right   Right
@@ -46,7 +46,7 @@ type (
 	auditKey   struct{}
 )
 
-// WithAccount has a Client say under which account of its machine it makes calls.
+// WithAccount makes a Client report the local account on whose behalf it calls.
 func WithAccount(ctx context.Context, account string) context.Context {
 	return context.WithValue(ctx, accountKey{}, account)
 }
@@ -57,7 +57,7 @@ func ActorOf(ctx context.Context) Actor {
 	return a
 }
 
-// dryRunParam has a change only say what it would do, in the routes that list it.
+// dryRunParam turns a change into a preview, in the routes that accept it.
 const dryRunParam = "dry_run"
 
 // auditRule describes the audit record of a route.

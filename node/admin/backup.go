@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// Backup describes the backups of the registry that a node makes by itself.
+// Backup describes the backups of the registry that a node makes automatically.
 type Backup struct {
 	Dir   string    `json:"dir"`
 	File  string    `json:"file,omitempty"` // the newest; absent if there is none

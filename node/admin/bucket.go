@@ -7,19 +7,19 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// BucketService knows what is in the buckets.
+// BucketService reports the usage of buckets.
 type BucketService interface {
 	// Buckets lists all buckets by name.
 	Buckets(ctx context.Context) ([]Bucket, error)
 }
 
-// Bucket says whose a bucket is and what is in it.
+// Bucket describes the owner and usage of a bucket.
 type Bucket struct {
 	Name    string    `json:"name"`
 	Owner   string    `json:"owner"`
 	Created time.Time `json:"created"`
 	Objects int64     `json:"objects"`
-	Bytes   int64     `json:"bytes"`   // of objects, without what keeps them safe
+	Bytes   int64     `json:"bytes"`   // the size of the objects, without parity
 	Uploads int       `json:"uploads"` // unfinished
 
 	UploadBytes       int64 `json:"upload_bytes"` // of the parts of unfinished uploads

@@ -14,14 +14,14 @@ type Certificate struct {
 	NotAfter time.Time `json:"not_after"`
 	Expiring bool      `json:"expiring,omitempty"` // it is valid, and should have been renewed by now
 	Expired  bool      `json:"expired,omitempty"`
-	Fault    string    `json:"fault,omitempty"` // why the node does not use what the files hold now
+	Fault    string    `json:"fault,omitempty"` // why the node does not use the current files
 }
 
 const (
-	// renewBefore is how long before its end a certificate is expiring.
+	// renewBefore is the remaining validity below which a certificate is reported as expiring.
 	renewBefore = 14 * 24 * time.Hour
-	// shortLife is the life of certificates that a program renews every few days or hours. Such
-	// a one is expiring in its last quarter.
+	// shortLife is the lifetime of certificates that are renewed automatically every few days or hours. They are reported
+	// as expiring in the last quarter of their lifetime.
 	shortLife = 7 * 24 * time.Hour
 )
 
@@ -38,14 +38,14 @@ func DescribeCertificate(leaf *x509.Certificate, now time.Time) Certificate {
 	return c
 }
 
-// ServeUnencrypted answers a plain request that should have come by TLS.
+// ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.
 func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Connection", "close")
 	writeJSON(w, http.StatusBadRequest, &Error{Code: "tls_required", Message: "this node requires TLS for remote connections: use https:// instead of http://"})
 }
 
-// Trust has the client believe these certificate authorities in place of the system's, unless
-// they are nil. Call it before the first request.
+// Trust makes the client trust these CAs instead of the system's, unless the pool is nil. Call it before the first
+// request.
 func (c *Client) Trust(authorities *x509.CertPool) {
 	c.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// UntilHealthy says what keeps health from being ok.
+// UntilHealthy describes why health is not ok.
 func UntilHealthy(ctx context.Context, c *Client) (waits []string, err error) {
 	s, err := c.Status(ctx)
 	return s.untilHealthy(), err
@@ -23,7 +23,7 @@ func (s *Status) untilHealthy() (waits []string) {
 	return waits
 }
 
-// UntilClean says that, or what is left to heal, to move or to re-encode.
+// UntilClean is like UntilHealthy, but also describes what is left to heal, move or re-encode.
 func UntilClean(ctx context.Context, c *Client) ([]string, error) {
 	s, err := c.Status(ctx)
 	waits := s.untilHealthy()

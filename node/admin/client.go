@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// maxAnswer bounds an answer, in bytes. The largest is the report of an object
-// of 10,000 parts with 32 chunks each, about 100 MB.
+// maxAnswer limits the size of a response, in bytes. The largest is the report of an object of 10,000 parts with 32
+// chunks each, about 100 MB.
 const maxAnswer = 256 << 20
 
 // Client calls the admin API of one node. Its errors wrap the sentinels of this
@@ -24,7 +24,7 @@ type Client struct {
 	base  string
 	token string
 	http  *http.Client
-	next  *Client // is asked if the node cannot be
+	next  *Client // the fallback if this node is unreachable
 }
 
 // NewClient returns a client of the API at base, such as
@@ -34,8 +34,7 @@ func NewClient(base, token string) (*Client, error) {
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 		return nil, fmt.Errorf("%w: invalid address %q; use http://HOST:PORT or https://HOST:PORT", ErrInvalid, base)
 	}
-	// A proxy that the environment names for the world outside would hear the
-	// token, and does not reach the node.
+	// Ignore proxies from the environment: they would see the token, and usually cannot reach the node.
 	direct := http.DefaultTransport.(*http.Transport).Clone()
 	direct.Proxy = nil
 	direct.WriteBufferSize = 64 << 10 // sends each piece of a streamed body with one system call instead of three
@@ -57,7 +56,7 @@ func public[R any](path string) Endpoint[None, R] {
 	return Endpoint[None, R]{route: &route{pattern: "GET " + path, request: reflect.TypeFor[None]()}}
 }
 
-// Else returns a client that asks the node of another one, if that of c does not answer.
+// Else returns a client that falls back to next if the node of c does not respond.
 func (c *Client) Else(next *Client) *Client {
 	both := *c
 	if both.next = next; c.next != nil {
@@ -66,9 +65,8 @@ func (c *Client) Else(next *Client) *Client {
 	return &both
 }
 
-// send makes one request, to the first node that answers it. What changes something is
-// only sent to another if nothing reached the one before. The caller closes the body of
-// the answer, which is no error.
+// send sends a request to the first node that responds. A change goes to the next node only if it did not reach the
+// previous one. An error response is returned as an error; otherwise the caller must close the body.
 func (c *Client) send(ctx context.Context, route string, params url.Values, body []byte) (*http.Response, error) {
 	resp, err := c.sendHere(ctx, route, params, body)
 	if err == nil || c.next == nil || ctx.Err() != nil {
@@ -144,8 +142,7 @@ func unreachable(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// parseError reads an error answer. One that is not ours, of a proxy say, is
-// known by its status alone.
+// parseError parses an error response. A response from another server, such as a proxy, is classified by its status.
 func parseError(status int, body io.Reader) error {
 	e := &Error{status: status}
 	if err := json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(e); err != nil {

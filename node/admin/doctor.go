@@ -7,7 +7,7 @@ import (
 
 // DoctorService examines machines and settings.
 type DoctorService interface {
-	// Doctor has every node examine itself. One that is starting examines itself alone.
+	// Doctor runs the checks on every node. A node that is starting checks only itself.
 	Doctor(ctx context.Context) []Check
 }
 
@@ -39,7 +39,7 @@ func (c Check) Verdict() string {
 
 // Diagnosis is the answer to "doctor".
 type Diagnosis struct {
-	OK     bool    `json:"ok"` // all are
+	OK     bool    `json:"ok"` // all checks are OK
 	Checks []Check `json:"checks"`
 }
 

@@ -7,13 +7,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// DomainService knows the host names of buckets.
+// DomainService manages the host names of buckets.
 type DomainService interface {
 	// Domains lists the host names that users bound to buckets.
 	Domains(ctx context.Context) ([]Domain, error)
 
-	// UnbindDomain takes a host name from its bucket; one that no bucket has is an
-	// error wrapping ErrNotFound.
+	// UnbindDomain removes a host name from its bucket. If the name is not bound, the error wraps ErrNotFound.
 	UnbindDomain(ctx context.Context, name string) error
 }
 

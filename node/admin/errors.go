@@ -15,17 +15,15 @@ var (
 	// ErrNotFound reports a bucket, upload, object, user or access key that does not exist. It is
 	// a fact about the cluster.
 	ErrNotFound = errors.New("not found")
-	// ErrUnavailable reports that the answer could not be had: no leader, no
-	// quorum, no time, or a node that cannot be reached.
+	// ErrUnavailable reports a missing leader or quorum, a timeout, or an unreachable node.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrNotReady reports a node that cannot serve yet, or no longer.
 	ErrNotReady = errors.New("not ready")
-	// ErrUnauthorized reports a missing or wrong bearer token, or one of too low a role.
+	// ErrUnauthorized reports a missing or wrong bearer token, or a token whose role does not allow the request.
 	ErrUnauthorized = errors.New("missing or wrong token")
-	// ErrInvalid reports a request that makes no sense.
+	// ErrInvalid reports an invalid request.
 	ErrInvalid = errors.New("invalid request")
-	// ErrConflict reports a change that was decided on an older membership:
-	// somebody was faster. Look again, then decide again.
+	// ErrConflict reports that the membership has changed since the caller read it. Read it again before you retry.
 	ErrConflict = errors.New("conflicting change")
 	// ErrRefused reports a change that would not be safe. The message says why.
 	ErrRefused = errors.New("refused")
@@ -43,7 +41,7 @@ var errorTable = []struct {
 	err    error
 	status int
 	code   string
-	means  error // what the client makes of the code
+	means  error // the error that the client returns for the code
 }{
 	{ErrUnauthorized, http.StatusUnauthorized, "unauthorized", ErrUnauthorized},
 	{errForbidden, http.StatusForbidden, "forbidden", ErrUnauthorized},
@@ -104,8 +102,7 @@ func statusOf(err error) (status int, code string) {
 	return http.StatusInternalServerError, "internal_error"
 }
 
-// Error is an error answer, as the client got it. It wraps one of the
-// sentinels above.
+// Error is an error response, as the client received it. It wraps one of the sentinels above.
 type Error struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`

@@ -9,23 +9,23 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// EventService knows what was decided and what changed.
+// EventService lists the cluster's events.
 type EventService interface {
-	// Events returns the last events, at most limit, oldest first. The answer is
-	// as old as this node's copy of the registry.
+	// Events returns the last events, at most limit, oldest first. It reads this node's copy of the registry, which may
+	// lag.
 	Events(ctx context.Context, limit int) ([]Event, error)
 }
 
-// Event is something that was decided or has changed, as the registry keeps it.
+// Event is a decision or a change that is recorded in the registry.
 type Event struct {
-	Sequence       uint64          `json:"sequence"`                 // one more for each
+	Sequence       uint64          `json:"sequence"`                 // increases by one with each event
 	Time           time.Time       `json:"time"`                     // when it happened
 	TimeEstimated  bool            `json:"time_estimated,omitempty"` // recorded before cluster version 7: it may have happened earlier
 	AgeSeconds     float64         `json:"age_seconds"`              // by the clock of the answering node
 	RegistryMillis uint64          `json:"registry_ms"`              // time of the registry
 	Kind           string          `json:"kind"`
-	Node           *NodeRef        `json:"node"`  // null if it is about none
-	Store          *layout.StoreID `json:"store"` // null if it is about none
+	Node           *NodeRef        `json:"node"`  // null unless the event concerns a node
+	Store          *layout.StoreID `json:"store"` // null unless the event concerns a drive
 	Reason         string          `json:"reason"`
 
 	// Text is the event as a sentence. It is set in an Overview, and by DescribeEvents.

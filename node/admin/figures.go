@@ -6,14 +6,14 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// Work is something that nodes do in the background, and how far they are.
+// Work is the progress of one kind of background work.
 type Work struct {
 	Kind        string   `json:"kind"` // heal, move, narrow, scheme or scrub
-	What        string   `json:"what"` // for people
+	What        string   `json:"what"` // a readable description
 	Unit        string   `json:"unit"` // of Done and Left: bytes or chunks
 	Done        int64    `json:"done"`
 	Left        int64    `json:"left"`
-	SecondsLeft *float64 `json:"seconds_left"` // at the pace so far; null: there is none
+	SecondsLeft *float64 `json:"seconds_left"` // at the rate so far; null if there is no rate yet
 	Paused      bool     `json:"paused"`
 
 	// Stalled says that none of the work can proceed.
@@ -22,8 +22,8 @@ type Work struct {
 	Waiting int64 `json:"waiting,omitempty"`
 }
 
-// scrubbing is the passes under way as one, if there is anything to read. It ends with the
-// slowest of them.
+// scrubbing combines the running scrub passes, if they have anything to read. The slowest pass determines the time
+// left.
 func scrubbing(nodes []Node, now time.Time) []Work {
 	w := Work{Kind: "scrub", What: "scrub", Unit: "chunks"}
 	for _, n := range nodes {
@@ -46,7 +46,7 @@ func scrubbing(nodes []Node, now time.Time) []Work {
 	return []Work{w}
 }
 
-// Growth is how fast objects take up drives.
+// Growth is the rate at which drive usage grows.
 type Growth struct {
 	BytesPerDay int64   `json:"growth_bytes_per_day"`
 	Seconds     float64 `json:"growth_seconds"` // over which that was measured; 0: not yet
@@ -85,12 +85,12 @@ func space(nodes []Node, growth Growth, usable *Usable) Space {
 	return all
 }
 
-// Answers is how clients were served in the last minutes, by the nodes that answer now.
+// Answers summarizes the client requests of the last minutes, on the nodes that currently respond.
 type Answers struct {
 	Minutes int         `json:"minutes"`
 	Reads   AnswerTimes `json:"reads"`
 	Writes  AnswerTimes `json:"writes"`
-	Failed  int64       `json:"failed"` // by the cluster's fault
+	Failed  int64       `json:"failed"` // server errors
 }
 
 // AnswerTimes are in seconds, from the last byte of a request to the first of its answer.
@@ -101,7 +101,7 @@ type AnswerTimes struct {
 	P99ByMinute []float64 `json:"p99_by_minute"` // of a whole hour, oldest first; 0: no request
 }
 
-// answerMinutes is how many minutes count as now.
+// answerMinutes is the period that Answers covers.
 const answerMinutes = 5
 
 func answers(hour *traffic.Minutes) Answers {

@@ -20,20 +20,20 @@ const (
 	SeverityInfo     Severity = "info"     // good to know
 )
 
-// Reason is one finding behind a verdict. One that is only a warning leaves it at HealthOK.
+// Reason is one health finding. A finding that is only a warning leaves the health at HealthOK.
 type Reason struct {
 	Code     string   `json:"code"` // one of the Reason constants
 	Message  string   `json:"message"`
-	Severity Severity `json:"severity,omitempty"` // earlier programs say none of what follows
+	Severity Severity `json:"severity,omitempty"` // earlier releases omit this and the following fields
 	Risk     string   `json:"risk,omitempty"`     // what is lost or refused if nothing is done
 	Do       string   `json:"do,omitempty"`
-	// Commands help, or do it, word by word.
+	// Commands diagnose or fix the problem. Each is a list of arguments.
 	Commands [][]string `json:"commands,omitempty"`
 	// LastResort has the destructive commands. It is absent while a node or drive has only recently gone offline.
 	LastResort *LastResort `json:"last_resort,omitempty"`
 
-	Nodes []NodeRef  `json:"nodes,omitempty"` // it is about
-	Since *time.Time `json:"since,omitempty"` // absent: for less than half a minute, or for longer than the events reach
+	Nodes []NodeRef  `json:"nodes,omitempty"` // the affected nodes
+	Since *time.Time `json:"since,omitempty"` // absent if it began under 30 seconds ago, or before the oldest event
 }
 
 // Codes of Reason.
@@ -115,7 +115,7 @@ const (
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
 )
 
-// finding is something to look for in a Status, and what is known of it beforehand.
+// finding defines a condition to check in a Status, with its fixed description and advice.
 // docs/reference/health-codes.md is generated from the findings, and links are relative to it.
 type finding struct {
 	code       string
@@ -127,7 +127,7 @@ type finding struct {
 	do         string
 	outage     bool // it ends when the offline nodes and drives come back, so new ones are not the first advice
 
-	found func(*Status) string // says it of this cluster; "" if it is not so
+	found func(*Status) string // returns the message, or "" if the condition does not hold
 	nodes func(*Status) []NodeRef
 	cure  func(*Status) [][]string
 }
@@ -141,7 +141,7 @@ const (
 	trustOwnProxy = "if the address is your own proxy, [add it to `trusted_proxies`](../guides/reverse-proxy.md#trust-the-proxy) on every node. Otherwise do nothing: a trusted address can claim to be any client"
 )
 
-// findings are in the order of how bad they are.
+// findings is sorted by severity, worst first.
 var findings = []finding{
 	{
 		code: ReasonDamaged, health: HealthUnavailable, severity: SeverityCritical, alertAfter: time.Minute,

@@ -120,7 +120,7 @@ func TestTheManualHasTheCodes(t *testing.T) {
 	}
 }
 
-// One look says a code once, the worst that it can mean: alerts and events go by it.
+// One assessment reports each code once, with its worst severity, because alerts and events depend on that.
 func TestEveryFindingSaysWhatToDo(t *testing.T) {
 	rank := []Health{HealthUnavailable, HealthDegraded, HealthOK}
 	for i, f := range findings {

@@ -9,8 +9,7 @@ import (
 
 // GarbageService collects garbage.
 type GarbageService interface {
-	// Garbage says what waits to be freed. The answer is as old as this node's
-	// copy of the registry.
+	// Garbage describes the data that waits to be freed. It reads this node's copy of the registry, which may lag.
 	Garbage(ctx context.Context) (GarbageStatus, error)
 
 	// SweepGarbage has the leader free what is due.
@@ -53,9 +52,9 @@ type GarbageShare struct {
 type GarbageSwept struct {
 	Freed   Amount `json:"freed"`   // deleted, or found gone
 	Parts   int    `json:"parts"`   // taken off the queue
-	Waiting int    `json:"waiting"` // parts that are due and keep a chunk on a store that cannot be asked
-	Refused int    `json:"refused"` // entries that a record still names; this must not happen
-	// Unfinished says that the sweep ended with its time; the leader goes on.
+	Waiting int    `json:"waiting"` // due parts that still have a chunk on an unreachable drive
+	Refused int    `json:"refused"` // entries that a record still references; this must not happen
+	// Unfinished says that the sweep reached its time limit. The leader continues it.
 	Unfinished bool `json:"unfinished"`
 }
 

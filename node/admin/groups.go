@@ -29,7 +29,7 @@ func CountGroups(v *layout.View) GroupCounts {
 				c.Moving++
 			}
 			if slices.ContainsFunc(holders, func(s layout.StoreID) bool { return !v.Stores[s].Alive }) {
-				continue // only between them all chunks of the slot are there
+				continue // the slot is complete only if all its holders are up
 			}
 			readable++
 			if len(holders) > 1 || v.Stores[s].Writable || v.Stores[s].Full {
@@ -48,7 +48,7 @@ func CountGroups(v *layout.View) GroupCounts {
 		case up > k:
 			c.Degraded++
 		case readable >= k:
-			c.WithoutMargin++ // a fenced store is read as far as it can be, and may be the next to go
+			c.WithoutMargin++ // a fenced drive is still read, but may fail next
 		default:
 			c.Unreadable++
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Access is who may use the API: whoever has a bearer token.
+// Access holds the bearer tokens that give access to the API.
 type Access struct {
 	// Token is the one that an operator chose. Without it, and without TokensFile, the
 	// API must listen on a loopback address.
@@ -22,11 +22,11 @@ type Access struct {
 	// TokensFile has further ones, each with a name and a role: see ReadTokens.
 	TokensFile string
 
-	// Own returns the one that the node made, in place of Token, and the file in which
-	// programs of this machine find it; nothing while the node has none. May be nil.
+	// Own returns the token that the node generated instead of Token, and the file from which local programs read it. Both
+	// are empty while the node has no such token. Own may be nil.
 	//
-	// Unless there is a TokensFile they get in without it, too, for those written before
-	// there was one; pages from elsewhere that a browser there shows do not.
+	// Unless TokensFile is set, local programs are also admitted without this token, for compatibility. Web pages from
+	// other origins in a local browser are not.
 	Own func() (token, file string)
 
 	// Restricted reports whether a request without a token has only RightRead, unless it
@@ -55,7 +55,7 @@ func (a Access) own() (token, file string) {
 	return a.Own()
 }
 
-// guard lets only those through who may use a route.
+// guard refuses callers who may not use a route.
 func (h *handler) guard(needs Right, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if ActorOf(r.Context()).User.ID != "" { // set in process, by AsConsoleUser
@@ -83,7 +83,7 @@ func (h *handler) guard(needs Right, next http.Handler) http.Handler {
 func (h *handler) identify(r *http.Request) (Actor, error) {
 	actor := Actor{Right: RightAdmin}
 	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
-	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // a claim that makes no sense is none
+	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // ignore a malformed account
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	own, _ := h.cfg.Access.own()
 	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.cfg.Access.Token, own)}}, h.listed.now()...) {
@@ -121,15 +121,15 @@ func (h *handler) admitWithoutToken(r *http.Request) error {
 		"run the command with sudo, or pass the node's token with --token-file", ErrUnauthorized, err)
 }
 
-// isToken reports whether a request brought a token, which is "" if there is none.
+// isToken reports whether a request has the given token. An empty token never matches.
 func isToken(given, token string) bool {
-	// Digests have one length, so the comparison tells nothing by its time.
+	// Digests have a fixed length, so the time of the comparison reveals nothing.
 	got, want := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(token))
 	return token != "" && subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }
 
-// isOfPage reports whether a browser on this machine may have sent the request for a
-// page from elsewhere. Such a page may also have had its own name lead here.
+// isOfPage reports whether a local browser may have sent the request for a page from another origin, including one that
+// uses DNS rebinding.
 func isOfPage(r *http.Request) bool {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "none" && site != "same-origin" {
 		return true
@@ -142,6 +142,6 @@ func isOfPage(r *http.Request) bool {
 		host = strings.Trim(r.Host, "[]")
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	machine, _ := os.Hostname() // without a name it has none
+	machine, _ := os.Hostname() // after an error, the name is empty
 	return host != "" && net.ParseIP(host) == nil && host != "localhost" && !strings.HasSuffix(host, ".localhost") && host != strings.ToLower(machine)
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// A node that made its token itself lets programs of its machine in without, but no
-// web page that a browser there shows.
+// A node that generated its own token admits local programs without it, but not web pages in a local browser.
 func TestWithoutATokenOnlyProgramsGetIn(t *testing.T) {
 	var log strings.Builder
 	own := func() (string, string) { return "sesame", "/data/admin-token" }
@@ -52,7 +51,7 @@ func TestWithoutATokenOnlyProgramsGetIn(t *testing.T) {
 	}
 }
 
-// What opens everything is not for all programs of the machine.
+// A join token gives full access, so even local programs need the admin token to create one.
 func TestOnlyWhoHasTheTokenInvites(t *testing.T) {
 	own := func() (string, string) { return "sesame", "/data/admin-token" }
 	h := admin.NewHandler(admin.Config{Service: &fakeService{}, Metrics: metrics, Access: admin.Access{Own: own}})

@@ -122,7 +122,7 @@ type Config struct {
 	// BackupChunks writes the chunks that a backup of the node requests. Default: there is no such route.
 	BackupChunks func(ctx context.Context, q BackupChunksRequest, w io.Writer) error
 
-	// Record makes an event of what an operator changed. Default: it is only logged.
+	// Record records an operator's change as an event. Default: it is only logged.
 	Record func(ctx context.Context, kind, reason string)
 
 	// Logger receives all logs. Default: discard.
@@ -185,7 +185,7 @@ type handler struct {
 	log    *slog.Logger
 }
 
-// started has an error answered while the node is starting.
+// started responds with an error while the node is starting.
 func (h *handler) started(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := h.cfg.Starting(); err != nil {
@@ -217,7 +217,7 @@ func (h *handler) withToken(next http.Handler) http.Handler {
 	})
 }
 
-// answerFunc returns what a request is answered, as JSON.
+// answerFunc returns the value to send as the JSON response.
 type answerFunc func(*http.Request) (any, error)
 
 // answer turns a function into a handler: a nil value is 204, an error goes
@@ -252,7 +252,7 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) 
 	writeJSON(w, status, &Error{Code: code, Message: message})
 }
 
-// writeJSON answers with v. A client that went away is no error of ours.
+// writeJSON responds with v. It ignores a client that has disconnected.
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Assess sets the verdict that the rest of s amounts to. Reasons come worst first. What
-// is down is one of them for its slots, and has a reason of its own only if it has
-// none, or needs something else than to come back.
+// Assess computes the health and its reasons, worst first, from the other fields of s. An offline node or drive is
+// reported through its slots. It gets its own reason only if it has no slots, or if bringing it back is not enough.
 func (s *Status) Assess() {
 	s.Health, s.Reasons = HealthOK, []Reason{}
 	for _, f := range findings {
@@ -31,13 +30,13 @@ func (s *Status) Assess() {
 	s.shareAdvice(s.LongOffline)
 }
 
-// Survived says what may be lost without a part.
+// Survived describes the failures that would lose no data.
 //
 // Deprecated: use FaultTolerance, which gives numbers.
 func (s *Status) Survived() string {
 	switch s.Survives {
 	case "":
-		return "-" // an earlier program answers
+		return "-" // an earlier release responded
 	case "nothing":
 		return "no failure"
 	}
@@ -46,7 +45,7 @@ func (s *Status) Survived() string {
 
 var link = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
 
-// plain is text of the manual as it is read elsewhere: without links.
+// plain removes the Markdown links from a text of the manual.
 func plain(markdown string) string {
 	return strings.ReplaceAll(link.ReplaceAllString(markdown, "$1"), "`", "")
 }

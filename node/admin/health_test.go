@@ -44,8 +44,7 @@ func TestCountGroups(t *testing.T) {
 	}
 }
 
-// What takes no writes can be read all the same, and what cannot be written to is told
-// by whether uploads are refused.
+// Drives that refuse writes still count as readable. Refused uploads are reported separately.
 func TestReadableIsNotWritable(t *testing.T) {
 	writable := layout.StoreState{Alive: true, Writable: true}
 	full := layout.StoreState{Alive: true, Full: true}

@@ -8,10 +8,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// InvitationService lets machines in that have none of the secrets.
+// InvitationService issues join tokens, for machines that do not have the cluster's secrets.
 type InvitationService interface {
-	// Invite makes a token that holds for so long. Where nodes talk in the clear it is
-	// refused with ErrRefused.
+	// Invite creates a join token with the given lifetime. It returns ErrRefused if the nodes do not use TLS with each
+	// other.
 	Invite(ctx context.Context, lifetime time.Duration) (Invitation, error)
 }
 
@@ -28,13 +28,13 @@ type Invitation struct {
 
 var invite = changes[time.Duration, Invitation]("POST /v1/invitations", metadata.EventMember, "invite nodes", "lifetime").parameter("lifetime")
 
-// Invite makes a token that lets machines join for so long.
+// Invite creates a join token with the given lifetime.
 func (c *Client) Invite(ctx context.Context, lifetime time.Duration) (Invitation, error) {
 	return invite.Call(ctx, c, lifetime)
 }
 
-// invite is for those with the token of the API alone, also where all programs of the
-// machine get in without: what it gives away opens everything.
+// invite needs an admin token even where local programs are admitted without one, because a join token gives full
+// access.
 func (h *handler) invite(ctx context.Context, lifetime time.Duration) (Invitation, error) {
 	if ActorOf(ctx).Token == "" {
 		return Invitation{}, fmt.Errorf("%w: inviting a node needs the admin token; run partctl as root or as the user that runs partd", ErrUnauthorized)
@@ -45,5 +45,5 @@ func (h *handler) invite(ctx context.Context, lifetime time.Duration) (Invitatio
 	return h.cfg.Service.Invite(ctx, lifetime)
 }
 
-// maxInvitation bounds how long a token holds: it cannot be taken back.
+// maxInvitation limits the lifetime of a join token, which cannot be revoked.
 const maxInvitation = 30 * 24 * time.Hour

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// MemberService knows the members of the registry.
+// MemberService manages the members of the registry.
 type MemberService interface {
 	// Members lists the members of the registry.
 	Members(ctx context.Context) (MemberList, error)
@@ -18,15 +18,14 @@ type MemberService interface {
 	// afterwards. Errors are those of metadata.Raft.ChangeMembers.
 	ChangeMembers(ctx context.Context, c metadata.MembersChange) error
 
-	// TransferLeadership has a voter lead, or any other one than now if to is zero. It
-	// returns once that one does.
+	// TransferLeadership makes the given voter the leader, or any other voter if to is zero. It waits until that voter
+	// leads.
 	TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error)
 }
 
 // MemberList is the membership of the registry.
 type MemberList struct {
-	// Version names this membership: a change carries it and is refused if
-	// the membership is another by then.
+	// Version identifies this membership. A change includes it, and is refused if the membership has changed since.
 	Version uint64 `json:"version"`
 	// Settled is false while a change is still under way.
 	Settled bool     `json:"settled"`
@@ -88,7 +87,7 @@ type Leadership struct {
 	Term   uint64  `json:"term"`
 }
 
-// TransferLeadership has a voter lead, or any other one than now if to is zero.
+// TransferLeadership makes the given voter the leader, or any other voter if to is zero.
 func (c *Client) TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error) {
 	return transferLeadership.Call(ctx, c, to)
 }

@@ -39,7 +39,7 @@ type Node struct {
 	AppliedIndex *uint64       `json:"applied_index"` // null if the node could not be asked
 	Version      string        `json:"version"`       // "" if the node could not be asked
 	Stores       []Store       `json:"stores"`
-	Refused      []RefusedDir  `json:"refused,omitempty"` // directories for stores that it left alone
+	Refused      []RefusedDir  `json:"refused,omitempty"` // drive directories that the node refused to use
 	Freed        *Amount       `json:"freed"`             // on its stores since it started; null if the node could not be asked
 	Heal         *Heal         `json:"heal"`              // null if the node could not be asked
 	Scrub        *Scrub        `json:"scrub"`             // null if the node could not be asked
@@ -58,25 +58,23 @@ type Node struct {
 	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	// Lifecycle is null if the node could not be asked.
 	Lifecycle *Lifecycle `json:"lifecycle"`
-	// ClockAheadSeconds is how far the node's clock is ahead of what most agree on, if
-	// it is off by more than a minute.
+	// ClockAheadSeconds is how far the node's clock is ahead of the majority's, if it is off by more than a minute.
 	ClockAheadSeconds float64 `json:"clock_ahead_seconds,omitempty"`
-	// Damage is why the node gave up its registry; "" once it has caught up
-	// with another, and if the node could not be asked.
+	// Damage is the reason why the node discarded its registry. It is "" once the node has resynced, or if it could not be
+	// queried.
 	Damage string `json:"damage,omitempty"`
 
 	// Room is the level of free space on the disk of the node's registry, as in Status.Room. It is "" if the node
 	// could not be queried.
 	Room string `json:"registry_room,omitempty"`
 
-	// Fault is what the disk of the node's registry did; "" unless the node
-	// waits for it.
+	// Fault is the error of the disk that holds the node's registry. It is "" unless the node is waiting for that disk.
 	Fault string `json:"fault,omitempty"`
 	// RegistryStalled says that a write to that disk has been running for seconds. If that lasts, Fault is set.
 	RegistryStalled bool `json:"registry_stalled,omitempty"`
 
-	// Mirror is where another drive of the node has a mirror of its data directory, and
-	// MirrorFault why none has one that could; "" if other nodes have the registry.
+	// Mirror is the location of the data directory's mirror on another drive of the node. MirrorFault says why there is no
+	// mirror although a drive could hold one. Both are "" if other nodes have the registry.
 	Mirror      string `json:"mirror,omitempty"`
 	MirrorFault string `json:"mirror_fault,omitempty"`
 
@@ -84,8 +82,7 @@ type Node struct {
 	// "" unless the node waits for one.
 	Outdated string `json:"outdated,omitempty"`
 
-	// Alone says that the node leads the registry, and refuses what clients write: no other
-	// node has all that it has.
+	// Alone says that the node leads the registry but refuses client writes, because no other node has an up-to-date copy.
 	Alone bool `json:"registry_alone,omitempty"`
 
 	// CutOff says that the node hears from the registry leader but cannot connect to it.
@@ -97,8 +94,8 @@ type Node struct {
 	// SlowPeers are the nodes with which this one has recently transferred chunks much more slowly than with the others.
 	SlowPeers []NodeRef `json:"slow_peers,omitempty"`
 
-	// StallSeconds is for how long the node stands still again and again, because its
-	// machine has too much to do; 0 unless that is too long for its vote.
+	// StallSeconds is the length of the node's repeated stalls on an overloaded machine. It is 0 unless they are too long
+	// for a voter.
 	StallSeconds float64 `json:"stall_seconds,omitempty"`
 	// OtherHistory is the evidence of diverged metadata: the other nodes lack a change that this node's registry
 	// has applied. It is "" unless the node is quarantined for that reason.
@@ -133,21 +130,19 @@ type Node struct {
 	Backup *Backup `json:"backup,omitempty"`
 }
 
-// Heal is what a node's last pass over the part records did, and all since it
-// started.
+// Heal holds the results of a node's last healing pass, and the totals since the node started.
 type Heal struct {
-	Chunks      int `json:"chunks"`   // of the node's stores, by the records
-	Recorded    int `json:"recorded"` // were there and whole, and the record did not say so
+	Chunks      int `json:"chunks"`   // that the records place on the node's drives
+	Recorded    int `json:"recorded"` // found intact, but not yet listed in their record
 	Rebuilt     int `json:"rebuilt"`
 	Left        int `json:"left"`   // could not be healed
-	Narrow      int `json:"narrow"` // parts with their first chunk here that have a narrower scheme than the cluster's still
+	Narrow      int `json:"narrow"` // parts with their first chunk here that still have a smaller scheme than the cluster
 	AllRecorded int `json:"all_recorded"`
 	AllRebuilt  int `json:"all_rebuilt"`
-	AllWidened  int `json:"all_widened"` // parts that have the full scheme since
-	// RebuildSeconds is how long all rebuilt ones took, pauses that keep to the
-	// bandwidth included.
+	AllWidened  int `json:"all_widened"` // parts re-encoded with the full scheme
+	// RebuildSeconds is the total time spent rebuilding chunks, including pauses for the bandwidth limit.
 	RebuildSeconds float64 `json:"rebuild_seconds"`
-	// Of slots that changed hands, since the node started.
+	// Totals for reassigned slots, since the node started.
 	AllCopied  int `json:"all_copied"`  // of those rebuilt, chunks copied from the former holder
 	AllSettled int `json:"all_settled"` // slots that have all their chunks here
 	AllLetGo   int `json:"all_let_go"`  // chunks freed here that another store has
@@ -161,12 +156,11 @@ type Heal struct {
 	LimitedBy string `json:"limited_by,omitempty"`
 }
 
-// Lifecycle is how far a node has come in applying the lifecycle rules of all
-// buckets, which it does while it leads, and what that deleted since it started.
-// Times are those of the node's clock.
+// Lifecycle is a node's progress in applying the lifecycle rules of all buckets, and what it has deleted since it
+// started. Only the leader applies the rules. Times are from the node's clock.
 type Lifecycle struct {
-	Began   time.Time `json:"began"`  // of the pass under way; zero: none is
-	Bucket  string    `json:"bucket"` // that it is at
+	Began   time.Time `json:"began"`  // the start of the running pass; zero if there is none
+	Bucket  string    `json:"bucket"` // the bucket being processed
 	Passed  time.Time `json:"passed"` // end of the last pass without a failure; zero: none yet
 	Failed  int       `json:"failed"` // buckets left out by the last pass
 	Expired int64     `json:"expired"`
@@ -194,7 +188,7 @@ type NodeList struct {
 
 var listNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
 
-// Nodes lists the nodes and their stores, but for those that were replaced.
+// Nodes lists the nodes and their drives, except those that were replaced.
 func (c *Client) Nodes(ctx context.Context) (NodeList, error) {
 	return listNodes.Call(ctx, c, nil)
 }
@@ -229,7 +223,7 @@ func (n Node) Needed() (slots int) {
 	return slots
 }
 
-// Retired reports whether nobody misses the node.
+// Retired reports whether the cluster no longer needs the node.
 func (n Node) Retired() bool {
 	for _, s := range n.Stores {
 		if !s.Retired() {
@@ -239,15 +233,15 @@ func (n Node) Retired() bool {
 	return !n.Alive && len(n.Stores) > 0
 }
 
-// A store that was replaced, and a node of which nothing is left, stay in the registry:
-// it never forgets who may have a chunk. Operators are not shown them, unless they ask.
+// Replaced drives and nodes stay in the registry, because they may still have chunks. They are shown to operators only
+// on request.
 
-// replaced reports whether another store took the place of this one, for good: it was
-// declared lost, is not there, and others have all that was its.
+// replaced reports whether the drive was permanently replaced: it is marked dead, it is offline, and other drives have
+// all its data.
 func (s Store) replaced() bool { return s.Duty == "dead" && s.State == StoreDown && s.Retired() }
 
-// replaced reports whether the node is gone for good: its stores were replaced, or it
-// was removed from the registry after others had taken over all it had.
+// replaced reports whether the node is permanently gone: its drives were replaced, or it was removed from the registry
+// after other nodes took over its data.
 func (n Node) replaced() bool {
 	if !n.Retired() || n.Role == RoleLeader || n.Role == RoleVoter {
 		return false
@@ -269,7 +263,7 @@ func Present(all []Node) []Node {
 		}
 		stores := make([]Store, 0, len(n.Stores))
 		for _, s := range n.Stores {
-			if !s.replaced() || !n.Alive { // of a node that is down all stores are, whatever is in its drives
+			if !s.replaced() || !n.Alive { // all drives of an offline node appear offline, whatever their state
 				stores = append(stores, s)
 			}
 		}

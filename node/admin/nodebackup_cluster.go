@@ -72,7 +72,7 @@ var (
 	ReadBackupParts = reveals[BackupPartsRequest, None]("POST /v1/backup/parts").withToken()
 )
 
-// BackupSnapshot writes a backup of the registry to w. After an error, what was written is no backup.
+// BackupSnapshot writes a backup of the registry to w. After an error, the output is not a valid backup.
 func (c *Client) BackupSnapshot(ctx context.Context, q BackupSnapshotRequest, w io.Writer) error {
 	body, err := ReadBackupSnapshot.Download(ctx, c, q)
 	if err != nil {

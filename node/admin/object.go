@@ -25,12 +25,12 @@ type VersionInspector interface {
 
 var errNoVersions = fmt.Errorf("%w: this node cannot inspect versions; upgrade it first", ErrRefused)
 
-// PartState is how readable a part, or an object as the worst of its parts, is.
+// PartState says how readable a part is. An object has the state of its worst part.
 type PartState string
 
 // The values of PartState, best first.
 const (
-	PartWhole      PartState = "whole"      // every chunk is ok, but for those in slots that no store has yet
+	PartWhole      PartState = "whole"      // every chunk is ok, except those in unassigned slots
 	PartDegraded   PartState = "degraded"   // readable, with fewer than k+m good chunks
 	PartUnreadable PartState = "unreadable" // fewer than k good chunks can be had now
 

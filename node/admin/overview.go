@@ -15,15 +15,15 @@ import (
 
 // OverviewService gathers what an Overview is made of.
 type OverviewService interface {
-	// Look asks all nodes. Like Status, it answers without a leader too.
+	// Look queries all nodes. Like Status, it works without a leader.
 	Look(ctx context.Context) (Look, error)
 }
 
-// Look is what the nodes said at one time, added up.
+// Look is the combined result of querying all nodes once.
 type Look struct {
 	Status  Status // not assessed
 	Nodes   []Node
-	Work    []Work // but for the scrub, of which Nodes tell
+	Work    []Work // except the scrub, which is in Nodes
 	Minutes traffic.Minutes
 	Growth  Growth
 	Stored  *Stored // nil if the registry did not respond
@@ -65,7 +65,7 @@ type Zone struct {
 	Nodes []NodeBrief `json:"nodes"`
 }
 
-// NodeBrief is a node in a word.
+// NodeBrief summarizes the state of a node.
 type NodeBrief struct {
 	Name    string `json:"name"`
 	State   string `json:"state"`             // up, troubled, draining, down or retired
@@ -83,8 +83,8 @@ func (c *Client) Overview(ctx context.Context) (Overview, error) {
 	return showOverview.Call(ctx, c, None{})
 }
 
-// lastOverview is shared by all who look: however many they are, a node spends a tenth of its
-// time asking the others, unless that would make the answer older than overviewAge.
+// lastOverview caches the overview for all viewers. A node spends at most 10% of its time querying the others, unless
+// the overview would then be older than overviewAge.
 type lastOverview struct {
 	mu    sync.Mutex
 	until time.Time
@@ -100,12 +100,12 @@ func (h *handler) overview(ctx context.Context, _ None) (Overview, error) {
 	if began.Before(h.last.until) {
 		return h.last.Overview, nil
 	}
-	ctx = context.WithoutCancel(ctx) // who leaves must not make nodes seem silent to the next
+	ctx = context.WithoutCancel(ctx) // a canceled request must not make nodes appear offline to later viewers
 	look, err := h.cfg.Service.Look(ctx)
 	if err != nil {
 		return Overview{}, err
 	}
-	events, _ := h.cfg.Service.Events(ctx, MaxEventLimit) // how the cluster is counts, with or without
+	events, _ := h.cfg.Service.Events(ctx, MaxEventLimit) // the overview is useful even without events
 	h.last.Overview, h.last.until = look.overview(events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
 	return h.last.Overview, nil
 }
@@ -131,7 +131,7 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 	}
 }
 
-// summary says of an assessed status who is down, and what that means for data.
+// summary describes which nodes of an assessed status are down, and the effect on data.
 func (s *Status) summary() string {
 	var who string
 	switch down := len(s.Down); {
@@ -161,7 +161,7 @@ func (s *Status) consequence() string {
 		return "some objects are lost"
 	case s.AwaitingData != nil:
 		return "some objects were not restored"
-	case len(s.Unhealed) > 0: // the count of parts goes by their records, which do not know
+	case len(s.Unhealed) > 0: // the part counts come from the records, which do not show these chunks
 		return "some chunks are missing and could not be healed"
 	case len(s.Upkeep.DrivesIncomplete) > 0:
 		return "some chunks are missing and are being healed"

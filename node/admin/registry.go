@@ -14,8 +14,8 @@ type RegistryService interface {
 	// RegistryCapacity counts the rows of this node's copy of the registry.
 	RegistryCapacity(ctx context.Context) (RegistryCapacity, error)
 
-	// RegistryBackup writes a backup of the registry. An error before the
-	// first byte is answered, one after it cuts the answer off.
+	// RegistryBackup writes a backup of the registry. An error before the first byte becomes an error response, and a later
+	// one aborts the response.
 	RegistryBackup(ctx context.Context, w io.Writer) error
 }
 
@@ -47,8 +47,7 @@ func (c *Client) RegistryCapacity(ctx context.Context) (RegistryCapacity, error)
 	return showCapacity.Call(ctx, c, None{})
 }
 
-// RegistryBackup writes a backup of the registry to w. After an error, what was
-// written is no backup.
+// RegistryBackup writes a backup of the registry to w. After an error, the output is not a valid backup.
 func (c *Client) RegistryBackup(ctx context.Context, w io.Writer) error {
 	resp, err := backUpRegistry.send(ctx, c, None{})
 	if err != nil {

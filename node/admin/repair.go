@@ -8,24 +8,23 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// RepairService knows what operators want of healing.
+// RepairService manages the healing settings.
 type RepairService interface {
-	// Repair says what operators want of healing.
+	// Repair returns the healing settings.
 	Repair(ctx context.Context) (RepairPolicy, error)
 
-	// ChangeRepair records what an operator wants of healing; every node
-	// follows.
+	// ChangeRepair changes the healing settings of all nodes.
 	ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error
 }
 
-// RepairPolicy is what operators want of healing on all nodes.
+// RepairPolicy holds the healing settings that operators have set for all nodes.
 type RepairPolicy struct {
 	Paused              bool   `json:"paused"`
 	Hurries             bool   `json:"hurries"`                // healing, moves and re-encoding do not yield to clients
-	BytesPerSecond      uint64 `json:"bytes_per_second"`       // on each node; 0: what each is configured for
-	TotalBytesPerSecond uint64 `json:"total_bytes_per_second"` // on all nodes together; 0: no bound
-	ChunksAtOnce        uint64 `json:"chunks_at_once"`         // made at a time on all nodes together; 0: no bound
-	Nodes               int    `json:"healing_nodes"`          // that hold slots, and share what is for all alike
+	BytesPerSecond      uint64 `json:"bytes_per_second"`       // per node; 0 uses each node's own setting
+	TotalBytesPerSecond uint64 `json:"total_bytes_per_second"` // on all nodes together; 0: no limit
+	ChunksAtOnce        uint64 `json:"chunks_at_once"`         // concurrent rebuilds in the cluster; 0: no limit
+	Nodes               int    `json:"healing_nodes"`          // nodes with slots, which share the total limits equally
 }
 
 var (
@@ -39,13 +38,13 @@ type repairQuery struct {
 	Chunks         *uint64 `query:"chunks"`
 }
 
-// Repair asks what operators want of healing.
+// Repair returns the healing settings.
 func (c *Client) Repair(ctx context.Context) (RepairPolicy, error) {
 	return showRepair.Call(ctx, c, None{})
 }
 
-// ChangeRepair pauses, hurries or throttles healing on all nodes; the limit, bytes a
-// second or chunks, is that of a throttle.
+// ChangeRepair pauses, prioritizes or throttles healing on all nodes. The limit is for throttling, in bytes per second
+// or in chunks.
 func (c *Client) ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error {
 	return changeRepair.do(ctx, c, newRepairQuery(verb, &limit))
 }

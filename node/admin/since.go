@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Begun returns the codes of Reason that events say began and do not say ended, and
-// when that was. Events are oldest first. The leader records them.
+// Begun returns the start time of each finding that has begun and not ended, by code. It reads the events that the
+// leader has recorded, which must be ordered oldest first.
 func Begun(events []Event) map[string]time.Time {
 	begun := map[string]time.Time{}
 	for _, e := range events {
@@ -24,7 +24,7 @@ func Begun(events []Event) map[string]time.Time {
 	return begun
 }
 
-// date says of each reason since when it holds, as far as events reach.
+// date sets the start time of each reason, if the events include it.
 func (s *Status) date(events []Event) {
 	begun := Begun(events)
 	for i, r := range s.Reasons {
@@ -49,14 +49,13 @@ const (
 	looksToEnd   = 6
 )
 
-// Lasting tells findings that last from those that come and go. Its methods are for
-// one goroutine.
+// Lasting distinguishes persistent findings from transient ones. It is not safe for concurrent use.
 type Lasting struct {
-	begun map[string]int // looks since it was there last
-	new   map[string]int // looks that found it
+	begun map[string]int // checks since each finding was last seen
+	new   map[string]int // checks that found it
 }
 
-// NewLasting goes on from the codes that began before.
+// NewLasting returns a Lasting in which the given codes have already begun.
 func NewLasting(begun map[string]time.Time) *Lasting {
 	l := &Lasting{begun: map[string]int{}, new: map[string]int{}}
 	for code := range begun {
@@ -65,8 +64,7 @@ func NewLasting(begun map[string]time.Time) *Lasting {
 	return l
 }
 
-// Look takes what one look found, and returns the reasons that have begun and the
-// codes that have ended.
+// Look takes the findings of one check, and returns the reasons that have begun and the codes that have ended.
 func (l *Lasting) Look(found []Reason) (begins []Reason, ends []string) {
 	there := map[string]int{}
 	for _, r := range found {

@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// SpareCount counts what could lose so many more chunks and still be read.
+// SpareCount counts the groups and parts that can lose Spare more chunks and stay readable.
 type SpareCount struct {
 	Spare  int   `json:"spare"` // -1: it cannot be read now
 	Groups int64 `json:"groups"`

@@ -6,12 +6,12 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Health is the verdict over a cluster.
+// Health is the overall state of a cluster.
 type Health string
 
 // The values of Health, best first.
 const (
-	HealthOK          Health = "ok"          // every part can be whole, every write finds all its stores
+	HealthOK          Health = "ok"          // all drives that parts and new writes need are available
 	HealthDegraded    Health = "degraded"    // everything is served, but with less redundancy than the scheme provides
 	HealthUnavailable Health = "unavailable" // some reads or writes fail
 )
@@ -31,10 +31,9 @@ type Status struct {
 	Leader *NodeRef  `json:"leader"` // null while none is known
 	Term   uint64    `json:"term"`
 	Voters []NodeRef `json:"voters"`
-	// Copies are the nodes without a vote that have all that was acknowledged, too.
+	// Copies are the non-voters that also have every acknowledged change.
 	Copies []NodeRef `json:"registry_copies,omitempty"`
-	// Alone says that one of two nodes is away, or its registry behind, and that what clients
-	// write is refused.
+	// Alone says that client writes are refused, because one of two nodes is offline or its registry lags.
 	Alone bool `json:"registry_alone,omitempty"`
 
 	// Digest is the newest comparison of the answering node's registry with
@@ -54,8 +53,7 @@ type Status struct {
 	Mirror      string `json:"registry_mirror,omitempty"`
 	MirrorFault string `json:"registry_mirror_fault,omitempty"`
 
-	// Damaged are the nodes that gave up a damaged registry and have not caught
-	// up with another yet.
+	// Damaged are the nodes that discarded a damaged registry and have not resynced yet.
 	Damaged []NodeRef `json:"damaged,omitempty"`
 
 	// Recovery is set while the registry serves nothing until an operator recovers it.
@@ -68,7 +66,7 @@ type Status struct {
 	// Outdated are the nodes whose program is too old for their registry.
 	Outdated []NodeRef `json:"outdated,omitempty"`
 
-	// Split are the nodes whose registry has another history than the others'.
+	// Split are the nodes whose metadata has diverged from that of the others.
 	Split []NodeRef `json:"split,omitempty"`
 
 	// CutOff are the nodes that hear from the registry leader but cannot connect to it.
@@ -80,16 +78,15 @@ type Status struct {
 	// Offline says where the nodes in Down were last seen.
 	Offline []OfflineNode `json:"offline,omitempty"`
 
-	// WrongClocks are the nodes whose clocks differ from what most agree on. ClocksDiffer
-	// is true if they differ, and it cannot be said which are wrong.
+	// WrongClocks are the nodes whose clocks differ from the majority's. ClocksDiffer is true if clocks differ, but it is
+	// not known which are wrong.
 	WrongClocks  []WrongClock `json:"wrong_clocks,omitempty"`
 	ClocksDiffer bool         `json:"clocks_differ,omitempty"`
 
 	// Absentees are the retired nodes that still vote.
 	Absentees []NodeRef `json:"absentees,omitempty"`
 
-	// Slow are the voters that stand still again and again, for longer than the
-	// registry waits for its leader.
+	// Slow are the voters that stall repeatedly, for longer than the registry waits for its leader.
 	Slow []NodeRef `json:"slow,omitempty"`
 
 	Upkeep Upkeep `json:"upkeep,omitzero"`
@@ -161,7 +158,7 @@ type Status struct {
 	// PartsUncounted says that the node could not count the newest parts in time, so some may lack chunks.
 	PartsUncounted bool `json:"parts_uncounted,omitempty"`
 
-	// Survives is what may be lost now, as in Groups, with the registry left.
+	// Survives is like Groups.Survives, but also requires that the registry survives.
 	Survives string `json:"survives"`
 	// Tolerance is absent in the responses of earlier releases.
 	Tolerance *Tolerance `json:"fault_tolerance,omitempty"`
@@ -180,10 +177,10 @@ type Digest struct {
 	Sum   string    `json:"sum"` // hex
 	Equal int       `json:"equal"`
 	Asked int       `json:"asked"`
-	Other []NodeRef `json:"other"` // members that found another
+	Other []NodeRef `json:"other"` // members with a different hash
 }
 
-// WrongClock says of a node how far its clock is ahead of what most nodes' agree on.
+// WrongClock says how far a node's clock is ahead of the majority's.
 type WrongClock struct {
 	NodeRef
 	AheadSeconds float64 `json:"ahead_seconds"`
@@ -195,8 +192,7 @@ type NodeCounts struct {
 	Up    int `json:"up"`
 	Down  int `json:"down"`
 	Idle  int `json:"idle"` // of those down, nodes without a slot
-	// Retired nodes are down and missed by nobody: their stores are out or dead,
-	// and others have all that was theirs.
+	// Retired nodes are down and no longer needed: their drives are out or dead, and other drives have all their data.
 	Retired int `json:"retired"`
 }
 
@@ -206,17 +202,17 @@ type StoreCounts struct {
 	Total int `json:"total"`
 	Up    int `json:"up"`
 	// Full, Over90 and Over80 count the drives that are up by how much of their space is in use.
-	Full     int `json:"full"`      // all that chunks may take: no new ones go there
+	Full     int `json:"full"`      // no space for new chunks
 	Over90   int `json:"over_90"`   // percent, and not full
 	Over80   int `json:"over_80"`   // percent, and not over 90
-	NoDrives int `json:"no_drives"` // directories for stores in which a running node has none
+	NoDrives int `json:"no_drives"` // drive directories in which a running node has no drive
 
 	TooManyChunks int `json:"too_many_chunks,omitempty"` // drives with more than MaxDriveChunks
 
 	Down          int   `json:"down"`
 	Missing       int   `json:"missing"` // of those down, stores that a running node is without
 	Fenced        int   `json:"fenced"`
-	Retired       int   `json:"retired"` // out or dead, and others have all that was theirs
+	Retired       int   `json:"retired"` // out or dead, and other drives have all their data
 	CapacityBytes int64 `json:"capacity_bytes"`
 	FreeBytes     int64 `json:"free_bytes"` // of the stores that are up
 	// Waiting is the number of slots that are still assigned to drives that are out or dead, because no other
@@ -224,10 +220,9 @@ type StoreCounts struct {
 	Waiting int `json:"waiting"`
 }
 
-// GroupCounts sorts groups by how many of their slots are up, measured against
-// their scheme k+m, and by how many have a store where not all do yet. A slot is up if its store can be read and did not fence
-// itself; one that is full is up. That does not prove the chunks in it good; object
-// inspection does.
+// GroupCounts classifies groups by the number of slots that are up, compared with their scheme k+m, or with the number
+// of assigned slots if some are still empty. A slot is up if its drive is readable and not fenced, even if it is full.
+// This does not prove that its chunks are intact; inspecting an object does.
 type GroupCounts struct {
 	Total         int `json:"total"`
 	Whole         int `json:"whole"`          // all slots up
@@ -238,23 +233,23 @@ type GroupCounts struct {
 	// others, count as at risk. Parts are spread evenly over groups, so
 	// AtRisk/Total estimates the share of parts.
 	AtRisk int `json:"at_risk"`
-	// Moving is how many slots changed hands and have not settled: the new store
-	// may not have all chunks yet. Such a slot counts as up while both are there.
+	// Moving is the number of slots that were reassigned and have not settled, so the new drive may still lack chunks. Such
+	// a slot counts as up while both drives are up.
 	Moving int `json:"moving"`
-	// Narrow is how many groups survive the loss of less, with all slots up, than they did
-	// once; NarrowNode of those survived that of a node, and do no more.
+	// Narrow is the number of groups that have a lower fault tolerance than they once had, even with all slots up.
+	// NarrowNode is how many of those no longer survive the loss of a node.
 	Narrow     int `json:"narrow"`
 	NarrowNode int `json:"narrow_node"`
-	// Survives is the most that none of them would lose a part by now: "nothing", or any
-	// "drive", "node", "rack" or "zone".
+	// Survives is the largest failure that all groups currently survive: "nothing", or any "drive", "node", "rack" or
+	// "zone".
 	Survives string `json:"survives"`
-	// Empty is how many slots no store has yet: the parts there have fewer chunks.
+	// Empty is the number of slots that have no drive yet. The parts in their groups have fewer chunks.
 	Empty int `json:"empty"`
-	// Refusing is true if no group takes new parts: uploads are refused, all else goes on.
+	// Refusing is true if no group accepts new parts. Uploads are then refused, but other requests work.
 	Refusing bool `json:"refusing"`
 }
 
-// StatusService says how the cluster and its nodes are.
+// StatusService reports the state of the cluster and its nodes.
 type StatusService interface {
 	// Status describes the cluster as this node sees it. It answers without
 	// a leader too: that is when it is needed most. The caller sets Health
@@ -272,7 +267,7 @@ type StatusService interface {
 
 var showStatus = shows[None, Status]("GET /v1/status").beforeStart()
 
-// Status asks how the cluster is.
+// Status returns the state of the cluster.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return showStatus.Call(ctx, c, None{})
 }
@@ -292,7 +287,7 @@ func (h *handler) status(ctx context.Context, _ None) (Status, error) {
 	s.Assess()
 	if len(s.Reasons) > 0 {
 		if events, err := h.cfg.Service.Events(ctx, MaxEventLimit); err == nil {
-			s.date(events) // how the cluster is counts, not since when
+			s.date(events) // the status is useful even without start times
 		}
 	}
 	return s, nil

@@ -15,14 +15,14 @@ type StopService interface {
 	JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error)
 }
 
-// StopVerdict says what would be without some nodes.
+// StopVerdict describes the effects of stopping some nodes.
 type StopVerdict struct {
 	// Margin is the remaining fault tolerance: how many more drives the worst group could lose and still be
 	// readable. If it is negative, parts in that group would be unreadable while the nodes are stopped.
 	Margin   int      `json:"margin"`
-	Voters   int      `json:"voters"`                   // of the registry, that would be left and answer
-	Majority int      `json:"majority"`                 // of voters, that the registry needs
-	Problems []string `json:"problems" nullable:"true"` // for people; none: the nodes may be stopped
+	Voters   int      `json:"voters"`                   // responsive voters that would remain
+	Majority int      `json:"majority"`                 // voters that the registry needs
+	Problems []string `json:"problems" nullable:"true"` // readable messages; empty if the nodes can be stopped
 
 	// Unchecked says that it is not known yet whether all data would stay readable. That is one of the Problems.
 	Unchecked bool `json:"unchecked,omitempty"`

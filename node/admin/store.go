@@ -35,7 +35,7 @@ type Store struct {
 	FreeBytes     int64          `json:"free_bytes"` // that chunks may take; -1 if unknown
 	Full          bool           `json:"full"`       // has no free space for new chunks
 
-	// Of what only the node knows; nothing if it could not be asked.
+	// Only the drive's node knows these fields. They are empty if it could not be queried.
 	Dir   string  `json:"dir"`             // where it is, or was seen last
 	Fault string  `json:"fault,omitempty"` // why it is not open, or takes no writes
 	Freed *Amount `json:"freed"`           // since the node started
@@ -82,18 +82,18 @@ type Store struct {
 	DamagedChunks int `json:"damaged_chunks,omitempty"`
 
 	Duty     string `json:"duty"`             // drive state: in, draining, out or dead
-	Reason   string `json:"reason,omitempty"` // for that, if it was decided
+	Reason   string `json:"reason,omitempty"` // the reason for Duty, if one was recorded
 	Version  uint64 `json:"version"`          // of the decision
 	Slots    int    `json:"slots"`            // of groups, that it holds
 	Arriving int    `json:"arriving"`         // of those, not known to have all chunks yet
-	Leaving  int    `json:"leaving"`          // held before, whose new store may still need it
+	Leaving  int    `json:"leaving"`          // former slots whose new drive may still need this one
 }
 
 // MaxDriveChunks is the most chunks that a drive should hold, because its index is in memory and
 // is read at every start. Nothing is refused above it.
 const MaxDriveChunks = 100_000_000
 
-// RefusedDir is a directory that a node was told to have a store in, and has not.
+// RefusedDir is a configured drive directory that the node does not use.
 type RefusedDir struct {
 	Dir   string `json:"dir"`
 	Fault string `json:"fault"`
@@ -113,12 +113,12 @@ func (s Store) AwaitsCheck() bool { return s.Unchecked && s.Slots+s.Leaving > 0 
 // LacksChunks reports whether the cluster relies on the drive for chunks that are not there.
 func (s Store) LacksChunks() bool { return s.MissingChunks > 0 && s.Slots > 0 && s.State != StoreDown }
 
-// Retired reports whether nobody misses the store.
+// Retired reports whether the cluster no longer needs the drive.
 func (s Store) Retired() bool {
 	return (s.Duty == "out" || s.Duty == "dead") && s.Slots == 0 && s.Leaving == 0
 }
 
-// StoreService decides about stores.
+// StoreService changes the states of drives.
 type StoreService interface {
 	// DecideStore records an operator's change to the state of a drive. A dry run only returns the plan. If the
 	// change is not safe, the error wraps ErrMargin.
@@ -129,19 +129,19 @@ type StoreService interface {
 // space.
 var ErrMargin = errors.New("not enough redundancy or free space")
 
-// StoreDecision is an operator's decision about a store.
+// StoreDecision is an operator's request to change the state of a drive.
 type StoreDecision struct {
 	Store   layout.StoreID `query:"store,required"`
 	Duty    string         `query:"duty"` // drive state: in, draining, out or dead
 	Reason  string         `query:"reason"`
-	DryRun  bool           `query:"dry_run,required"` // only say what would follow
+	DryRun  bool           `query:"dry_run,required"` // only return the plan
 	NoRoom  bool           `query:"no_room,required"` // skip the checks of redundancy and free space
 	Version uint64         `query:"version,required"`
-	// Besides are stores that are given up together with it, and take nothing over.
+	// Besides lists other drives that are removed at the same time, and so cannot take over any slots.
 	Besides []layout.StoreID `query:"besides"`
 }
 
-// StorePlan is what follows from a decision.
+// StorePlan describes the effects of a StoreDecision.
 type StorePlan struct {
 	Done    bool   `json:"done"`
 	Slots   int    `json:"slots"`   // that go to other stores
@@ -168,7 +168,7 @@ type StorePlan struct {
 
 var setDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", dryRunParam)
 
-// DecideStore records a decision about a store, or says what would follow.
+// DecideStore changes the state of a drive. A dry run only returns the plan.
 func (c *Client) DecideStore(ctx context.Context, d StoreDecision) (StorePlan, error) {
 	return setDriveState.Call(ctx, c, d)
 }

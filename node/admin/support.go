@@ -7,9 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// SupportService tells what somebody needs who helps from afar.
+// SupportService collects logs and diagnostics for a support bundle.
 type SupportService interface {
-	// Support asks a node, or this one if the ID is zero: then it answers while it is starting too.
+	// Support returns the diagnostics of a node. A zero ID selects this node, and works even while it is starting.
 	Support(ctx context.Context, node layout.NodeID) (NodeSupport, error)
 }
 
@@ -26,7 +26,7 @@ type NodeSupport struct {
 
 var collectSupport = reveals[layout.NodeID, NodeSupport]("GET /v1/support").parameter("node,omitzero").beforeStart()
 
-// Support asks for the share of a node; of the answering one if the ID is zero.
+// Support returns a node's part of a support bundle. A zero ID selects the responding node.
 func (c *Client) Support(ctx context.Context, node layout.NodeID) (NodeSupport, error) {
 	return collectSupport.Call(ctx, c, node)
 }

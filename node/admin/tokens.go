@@ -18,7 +18,7 @@ type Right int
 // The values of Right.
 const (
 	RightMetrics Right = iota + 1 // scrape
-	RightRead                     // see how the cluster is
+	RightRead                     // view the cluster's state
 	RightAdmin                    // everything
 )
 
@@ -84,11 +84,11 @@ func parseToken(words []string, before []Token) (Token, error) {
 	return t, nil
 }
 
-// tokensAge is how long a token counts after it has left its file.
+// tokensAge is how long a token stays valid after it is removed from the file.
 const tokensAge = time.Second
 
-// listedTokens are what a file has now. A line that cannot be read lets nobody in, and locks
-// nobody else out.
+// listedTokens holds the current tokens of a file. An invalid line grants no access, and does not affect the other
+// lines.
 type listedTokens struct {
 	path string // "": there are none
 	log  *slog.Logger

@@ -13,23 +13,23 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// TrafficService watches what clients ask of all nodes.
+// TrafficService observes the client requests on all nodes.
 type TrafficService interface {
 	// Watch is traffic.Tap.Take of all nodes, or of the one that the filter names. Requests
 	// come in the order in which they ended.
 	Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []Silent, error)
 }
 
-// Silent is a node that an answer lacks.
+// Silent is a node whose data is missing from a response.
 type Silent struct {
 	NodeRef
 	Why string `json:"why"`
 }
 
-// Trace is the requests that ended since the question before.
+// Trace holds the requests that ended since the previous poll.
 type Trace struct {
 	Requests []traffic.Request `json:"requests"`
-	Lost     int64             `json:"lost"` // further ones, that came faster than they were asked for
+	Lost     int64             `json:"lost"` // requests dropped because they arrived faster than they were polled
 	Missing  []Silent          `json:"missing"`
 }
 
@@ -50,9 +50,8 @@ type topQuery struct {
 	Filter url.Values
 }
 
-// Trace asks for the requests that fit a filter (traffic.Terms) and ended since the question
-// before with the same random ID, to any node. Nodes keep them for traffic.Lease, unless it was
-// the last.
+// Trace returns the requests that match a filter (traffic.Terms) and ended since the previous poll with the same random
+// ID, on any node. Nodes keep requests for traffic.Lease after each poll except the last.
 func (c *Client) Trace(ctx context.Context, id string, filter url.Values, last bool) (Trace, error) {
 	return traceRequests.Call(ctx, c, traceQuery{id, last, filter})
 }
@@ -70,7 +69,7 @@ func (h *handler) trace(ctx context.Context, q traceQuery) (Trace, error) {
 	return Trace{Requests: seen.Requests, Lost: seen.Lost, Missing: missing}, err
 }
 
-// Top is what the requests amount to that ended within some seconds.
+// Top summarizes the requests that ended within an interval.
 type Top struct {
 	By      traffic.By `json:"by"`
 	Seconds float64    `json:"seconds"`
@@ -78,7 +77,7 @@ type Top struct {
 	Missing []Silent   `json:"missing"`
 }
 
-// TopRow is that of one user, bucket, and so on. Times are in seconds.
+// TopRow summarizes the requests of one user, bucket or other category. Times are in seconds.
 type TopRow struct {
 	Name     string  `json:"name"`
 	Requests int64   `json:"requests"`
@@ -93,7 +92,7 @@ type TopRow struct {
 // MaxTop is how long a Top may watch.
 const MaxTop = 5 * time.Minute
 
-// Top watches for so long, and sums up what fits a filter (traffic.Terms).
+// Top watches for the given time, and summarizes the requests that match a filter (traffic.Terms).
 func (c *Client) Top(ctx context.Context, by traffic.By, filter url.Values, span time.Duration) (Top, error) {
 	return showTop.Call(ctx, c, topQuery{string(by), span, filter})
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// UpgradeService knows the version of the cluster.
+// UpgradeService manages the cluster version.
 type UpgradeService interface {
-	// Upgrade says which version the cluster has, and what keeps it there.
+	// Upgrade returns the cluster version, and what prevents raising it.
 	Upgrade(ctx context.Context) (Upgrade, error)
 
 	// HoldUpgrade makes the cluster keep its current version, or releases that hold. If the minimum version of a
@@ -17,9 +17,8 @@ type UpgradeService interface {
 	HoldUpgrade(ctx context.Context, hold bool) error
 }
 
-// Upgrade says which version the cluster has, and what keeps it from a later one.
-// Programs of a later version may run all the while; what they know beyond the
-// cluster's waits.
+// Upgrade describes the cluster version, and what prevents raising it. Nodes may run newer releases, but do not use
+// their new formats until the version is raised.
 type Upgrade struct {
 	Version metadata.Version `json:"version"` // of the cluster
 	Newest  metadata.Version `json:"newest"`  // that a member knows
@@ -27,8 +26,8 @@ type Upgrade struct {
 	Members []UpgradeMember  `json:"members"` // of the registry, by name
 }
 
-// UpgradeMember is what a member said of itself. One that could not be asked has no
-// Program, and knows nothing.
+// UpgradeMember holds the versions that a member reported. If it could not be queried, it has no Program and no
+// supported version.
 type UpgradeMember struct {
 	NodeRef
 	Program string           `json:"program"`
@@ -65,7 +64,7 @@ func (u *Upgrade) which(is func(UpgradeMember) bool) (names []string) {
 	return names
 }
 
-// Assess sets what follows from the rest.
+// Assess computes the derived fields from the others.
 func (u *Upgrade) Assess() {
 	u.Newest, u.Waits = u.Version, ""
 	for _, m := range u.Members {
@@ -100,7 +99,7 @@ func (c *Client) Upgrade(ctx context.Context) (Upgrade, error) {
 	return showUpgrade.Call(ctx, c, None{})
 }
 
-// HoldUpgrade has the cluster keep its version, or lets go of it.
+// HoldUpgrade keeps the cluster at its current version, or releases that hold.
 func (c *Client) HoldUpgrade(ctx context.Context, hold bool) error {
 	return holdUpgrade.do(ctx, c, hold)
 }

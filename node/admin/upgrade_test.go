@@ -36,7 +36,7 @@ func TestWhatKeepsTheVersion(t *testing.T) {
 	}
 }
 
-// What some nodes do not know yet is refused with their names.
+// A feature that some nodes do not support yet is refused, and the error names those nodes.
 func TestARefusalNamesTheNodesInItsWay(t *testing.T) {
 	f := &fakeService{err: fmt.Errorf("%w: a reason", metadata.ErrNotYet), version: admin.Upgrade{Waits: "node5 runs an older release"}}
 	client := dial(t, serve(t, f, ""), "")

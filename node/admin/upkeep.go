@@ -40,7 +40,7 @@ type Lapse struct {
 // Lapses are the nodes that have the same kind of lapse.
 type Lapses []Lapse
 
-// Add notes what a node tells of itself.
+// Add records the problems that a node reports.
 func (u *Upkeep) Add(n Node) {
 	if c := n.Certificate; c != nil {
 		end := c.NotAfter.UTC().Format(time.RFC3339)
@@ -111,7 +111,7 @@ func (l *Lapses) addIf(is bool, n Node, detail string) {
 // namedLapses is how many nodes a message names: all may have the same certificate.
 const namedLapses = 3
 
-// message says what is the matter, and where; "" if it is so nowhere.
+// message describes the problem and the affected nodes. It returns "" if there are none.
 func (l Lapses) message(what string) string {
 	var named []string
 	for _, one := range l[:min(len(l), namedLapses)] {

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// UploadService knows the uploads in progress.
+// UploadService manages the uploads in progress.
 type UploadService interface {
 	// Uploads lists open uploads by bucket, key and creation.
 	Uploads(ctx context.Context, q UploadQuery) (UploadList, error)
@@ -26,7 +26,7 @@ type UploadService interface {
 // DefaultUploadLimit of all.
 type UploadQuery struct {
 	Bucket   string `query:"bucket"`                 // "" for every bucket
-	Prefix   string `query:"prefix"`                 // only keys that begin so
+	Prefix   string `query:"prefix"`                 // only keys with this prefix
 	Limit    int    `query:"limit,omitzero,orempty"` // 1 to MaxUploadLimit
 	AfterKey string `query:"after_key"`              // continue after this key of Bucket, and after AfterID within it
 	AfterID  string `query:"after_id"`
@@ -107,4 +107,4 @@ func (c *Client) AbortUpload(ctx context.Context, ref metadata.UploadRef) error 
 	return abortUpload.do(ctx, c, uploadRef(ref))
 }
 
-// Keys hold any byte, so they travel in the query, never in the path.
+// Keys can contain any byte, so they are sent in the query, never in the path.

@@ -93,7 +93,7 @@ type aclAnswer struct {
 	Grants []aclGrant `json:"acl"`
 }
 
-// showACL answers with what was set, or what holds if nothing was.
+// showACL returns the stored ACL, or the default if there is none.
 func showACL(_ context.Context, c *call, document []byte) (any, error) {
 	if ofS3(document) {
 		return nil, errOfS3

@@ -68,11 +68,9 @@ func locate(host, path string, bases []string, zone, bound string) (address, err
 	return a, nil
 }
 
-// hostBucket finds a bucket label in front of a base domain, bucket.zone.base
-// or bucket.base, and the base domain of a host without a zone. One server is
-// one zone, so which zone a host names is not looked at; a single label that is
-// our zone, or too short for a bucket as the zones of clients' defaults are, is
-// taken for a zone.
+// hostBucket finds a bucket label in front of a base domain, bucket.zone.base or bucket.base, and the base domain of a
+// host without a zone. The server has one zone, so the zone in a host is ignored. A single label is a zone if it is the
+// server's zone or is too short for a bucket name, like the default zones of clients.
 func hostBucket(host string, bases []string, zone string) (bucket, global string) {
 	labels, base := front.Domains(bases).Split(host)
 	switch first, second, two := strings.Cut(labels, "."); {
@@ -91,8 +89,7 @@ func validBucketName(name string) bool {
 	return len(name) >= 6 && !strings.Contains(name, ".") && object.IsBucketName(name)
 }
 
-// checkKey refuses what is no object key. Control characters, leading slashes
-// and dots are as good as any other byte.
+// checkKey validates an object key. Control characters, leading slashes and dots are allowed.
 func checkKey(key string) error {
 	switch {
 	case key == "":

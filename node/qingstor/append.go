@@ -12,8 +12,8 @@ import (
 
 const nextPosition = "X-Qs-Next-Append-Position"
 
-// appendObject extends an object at its end, or creates one. What the request
-// says of headers counts when it creates.
+// appendObject extends an object at its end, or creates one. The request's headers apply only when it creates the
+// object.
 func (c *call) appendObject(ctx context.Context) error {
 	position, ok := decimal[int64](c.query.get("position"), math.MaxInt64)
 	if !ok || !c.query.has("append") {
@@ -36,7 +36,7 @@ func (c *call) appendObject(ctx context.Context) error {
 	return c.empty(http.StatusOK)
 }
 
-// writeAppendable says of an object where the next append goes.
+// writeAppendable reports the position of an object's next append.
 func writeAppendable(h http.Header, o metadata.Object) {
 	if o.Appendable {
 		h.Set("X-Qs-Object-Type", "appendable")

@@ -16,7 +16,7 @@ import (
 // maxSkew is how far a client's clock may be from ours.
 const maxSkew = 15 * time.Minute
 
-// claim is who a request says it comes from, and the proof.
+// claim is the unverified identity and signature of a request.
 type claim struct {
 	accessKeyID string
 	mac         []byte
@@ -24,7 +24,7 @@ type claim struct {
 	expired     bool   // the clock differs too much, or the URL is out of date
 }
 
-// authenticate finds out who calls; nobody is an answer too.
+// authenticate determines the caller, who may be anonymous.
 func (c *call) authenticate(ctx context.Context) error {
 	if c.preflight() {
 		return nil
@@ -61,8 +61,8 @@ func (c *call) expired() error {
 	return errRequestExpired
 }
 
-// readClaim reads the claim of a request, nil if it makes none. Two claims are
-// refused: whoever made the one did not know of the other.
+// readClaim returns the claim of a request, or nil if it is unsigned. A request with two claims is ambiguous, and is
+// refused.
 func readClaim(h http.Header, q query, now time.Time) (*claim, error) {
 	values, header := h["Authorization"]
 	presigned := q.has("access_key_id") || q.has("expires") || q.has("signature")
@@ -94,8 +94,7 @@ func headerClaim(authorization string, h http.Header, now time.Time) (*claim, er
 	return cl, nil
 }
 
-// parseClock reads the one form of a date that clients sign. A date that says
-// the same in another way, or that contradicts its own weekday, is none.
+// parseClock parses the one date format that clients sign. It refuses other formats, and a date with the wrong weekday.
 func parseClock(s string) (time.Time, bool) {
 	t, err := time.Parse(http.TimeFormat, s)
 	return t, err == nil && t.Format(http.TimeFormat) == s
@@ -122,7 +121,7 @@ func queryClaim(q query, now time.Time) (*claim, error) {
 	if !ok {
 		return nil, object.Refuse(object.ErrInvalid, "The parameter expires is not a decimal number: %q", expires)
 	}
-	// Careless clients leave the plus of base64 as it is, which reads as blank.
+	// Some clients do not escape the plus sign of base64, so it is decoded as a space.
 	mac, ok := parseMAC(strings.ReplaceAll(signature, " ", "+"))
 	if !ok {
 		return nil, object.Refuse(errSignatureNotMatched, "The parameter signature is malformed")

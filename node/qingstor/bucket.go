@@ -28,9 +28,8 @@ type locationItem struct {
 	Endpoint string `json:"endpoint"` // a host, with its port if that is unusual
 }
 
-// listLocations names the one zone there is, which is called the same in every
-// language. It has a host of its own where a label can stand before the base
-// domain.
+// listLocations returns the only zone, which has the same name in every language. The zone has its own host name if the
+// base domain can have subdomains.
 func (c *call) listLocations(context.Context) error {
 	base, endpoint := c.addr.base, c.r.Host
 	if base == "" && len(c.bases) > 0 {
@@ -54,10 +53,8 @@ type bucketItem struct {
 	Created  string `json:"created"`
 }
 
-// listBuckets answers with one page of the caller's buckets and their number in
-// all, by which clients know when to stop. Those with names that only S3 allows are
-// left out, for clients stop at them too. We are one zone, so a client that asks for
-// another gets an empty list.
+// listBuckets returns one page of the caller's buckets and their total number, which tells clients when to stop. It
+// omits names that only S3 allows, because clients fail on them. A request for another zone gets an empty list.
 func (c *call) listBuckets(ctx context.Context) error {
 	offset, err := c.query.number("offset", 0, math.MaxInt32)
 	if err != nil {
@@ -106,8 +103,7 @@ func (c *call) putBucket(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusCreated, c.Objects.CreateBucket(ctx, c.addr.bucket, c.caller.BucketOwner()))
 }
 
-// headBucket has nothing left to find out: the bucket is there and the caller
-// may see it.
+// headBucket only responds, because the bucket's existence and the caller's permission are already checked.
 func (c *call) headBucket(ctx context.Context) error {
 	_, err := c.Registry.Bucket(ctx, c.bucket.Name)
 	return dialect.Empty(c.w, http.StatusOK, err)

@@ -37,7 +37,7 @@ type call struct {
 // Run implements dialect.Call.
 func (c *call) Run(ctx context.Context) error { return c.Objects.Doubt(c.run(ctx)) }
 
-// run is the order of checks.
+// run performs the checks in order, and then the operation.
 func (c *call) run(ctx context.Context) error {
 	err := dialect.InOrder(ctx, c.parse, c.authenticate, c.findBucket)
 	if err := cmp.Or(err, c.allowOrigin(ctx, err)); err != nil {
@@ -95,7 +95,7 @@ func (c *call) parse(ctx context.Context) (err error) {
 	return c.checkSources()
 }
 
-// findBucket makes a missing bucket the first thing a known caller hears of.
+// findBucket looks up the bucket. For an authenticated caller, a missing bucket is reported before other errors.
 func (c *call) findBucket(ctx context.Context) (err error) {
 	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
 		return nil
@@ -109,7 +109,7 @@ func (c *call) target() object.Target {
 	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.authorizer}
 }
 
-// validate refuses what is wrong for every operation alike.
+// validate runs the checks that all operations share.
 func (c *call) validate(context.Context) error {
 	if c.addr.level == objectLevel {
 		if err := checkKey(c.addr.key); err != nil {

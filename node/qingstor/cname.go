@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// normalDomain is the type of a domain that nobody says.
+// normalDomain is the default type of a domain.
 const normalDomain = "normal"
 
 type cnameRequest struct {
@@ -99,10 +99,9 @@ func parseCNAME(text []byte) (req cnameRequest, err error) {
 	return req, nil
 }
 
-// checkBinding refuses a domain that is not for users to take. Whoever has a
-// name gets all requests for it, of others too, and nothing proves whose it is:
-// so the operator says below which domains names are free, and those by which
-// the service itself is reached never are.
+// checkBinding refuses a domain that users may not bind. A bound name receives everyone's requests for it, and its
+// ownership cannot be verified. So only subdomains of the domains that the operator lists are allowed, and never the
+// service's own names.
 func (c *call) checkBinding(domain string) error {
 	own := append(c.OwnNames(), c.r.Host)
 	if c.bases.Cover(domain) || slices.ContainsFunc(own, func(name string) bool { return front.NormalHost(name) == domain }) {

@@ -57,8 +57,7 @@ func TestCustomDomains(t *testing.T) {
 	s.must(t, request{method: "GET", target: "/mybucket/object", host: "img.example.com"}, 200)
 }
 
-// Whoever has a name gets the requests of all who use it, so nobody takes one
-// that is not his to take.
+// A bound name receives everyone's requests for it, so users can bind only the allowed names.
 func TestDomainsNobodyBinds(t *testing.T) {
 	s := newServer(t)
 	bind := func(domain, host string) request {

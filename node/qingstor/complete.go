@@ -80,8 +80,8 @@ func parseComplete(text []byte) ([]metadata.CompletePart, error) {
 	return parts, nil
 }
 
-// partETag reads the ETag of a listed part; empty or null is not given. What is
-// no MD5 is no part's ETag.
+// partETag parses the ETag of a listed part. An empty or null ETag is absent, and one that is not an MD5 matches no
+// part.
 func partETag(s *string) (*metadata.ETag, error) {
 	if s == nil || *s == "" {
 		return nil, nil

@@ -12,7 +12,7 @@ import (
 func (c *call) copyObject(ctx context.Context) (err error) {
 	copy := object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Source: c.source(copySource), Owner: c.caller.WriterTo(c.bucket)}
 	copy.SourceByID = c.sourceVersion() != ""
-	// All attributes are replaced, or none but the storage class.
+	// Either all attributes are replaced, or only the storage class.
 	switch strings.ToUpper(c.r.Header.Get("X-Qs-Metadata-Directive")) {
 	case "REPLACE":
 		copy.Attributes, err = readAttributes(c.r.Header)

@@ -19,9 +19,8 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// What a request may cost: allocated bytes, and how often any statement of the package,
-// the object service or the connection runs for each byte of the request. Whatever
-// multiplies one length that a client chooses by another is far beyond.
+// Limits on the cost of a request: the bytes allocated, and how often any statement in this package, the object service
+// or the connection runs per request byte. Work that is quadratic in the client's input far exceeds them.
 const (
 	allocatedBesides = 6 << 20 // most of it the largest settings a bucket may have
 	stepsForByte     = 2

@@ -71,8 +71,7 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	return c.json(http.StatusOK, list)
 }
 
-// parseDelete reads the keys to be deleted, and whether only failures are to be
-// told.
+// parseDelete reads the keys to be deleted, and whether only failures should be reported.
 func parseDelete(text []byte) (keys []object.Target, quiet bool, err error) {
 	if n := longestList(text); n > maxDeletes {
 		return nil, false, object.Refuse(errTooManyObjects, "The request lists %d objects; the limit is %d", n, maxDeletes)

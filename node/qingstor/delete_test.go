@@ -131,7 +131,7 @@ func FuzzDelete(f *testing.F) {
 	})
 }
 
-// A client that leaves has no more deleted for it.
+// A batch delete stops when its client disconnects.
 func TestDeletesEndWithTheirClient(t *testing.T) {
 	s := newServer(t)
 	s.must(t, request{method: "PUT", target: "/mybucket/object", body: "payload"}, 201)

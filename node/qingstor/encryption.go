@@ -7,20 +7,20 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// The headers by which clients are told of a key.
+// The response headers that describe an SSE-C key.
 const (
 	algorithmHeader = "x-qs-encryption-customer-algorithm"
 	keyMD5Header    = "x-qs-encryption-customer-key-md5"
 )
 
-// The beginnings of the three headers that bring a key.
+// The prefixes of the three SSE-C headers.
 const (
 	ownKey    = "X-Qs-Encryption-Customer-"
 	sourceKey = "X-Qs-Copy-Source-Encryption-Customer-"
 )
 
-// readCustomerKey reads the key that a request brings, nil if it brings none. A
-// key without an algorithm asks for nothing: clients are known to send one.
+// readCustomerKey returns the request's SSE-C key, or nil if it has none. A key without an algorithm is ignored,
+// because some clients send one for plain uploads.
 func readCustomerKey(h http.Header, prefix string) (*object.CustomerKey, error) {
 	algorithm, given := h[prefix+"Algorithm"]
 	if !given {
@@ -40,7 +40,7 @@ func readCustomerKey(h http.Header, prefix string) (*object.CustomerKey, error) 
 	return &key, nil
 }
 
-// tellKey says in an answer with which key something is encrypted, "" for none.
+// tellKey sets the response headers that identify an SSE-C key, if there is one.
 func tellKey(h http.Header, md5 string) {
 	if md5 != "" {
 		h.Set(algorithmHeader, object.KeyAlgorithm)
@@ -60,7 +60,7 @@ func (c *call) checkKeyUse() error {
 	return nil
 }
 
-// unlock gives an object the key that the request brings for it.
+// unlock passes the request's SSE-C key to an object.
 func (c *call) unlock(o *object.Reader, prefix string) error {
 	key, err := readCustomerKey(c.r.Header, prefix)
 	if err != nil {

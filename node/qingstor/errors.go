@@ -18,7 +18,7 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// What this package itself refuses.
+// The errors that this package detects.
 var (
 	errInvalidRequest      = errors.New("invalid request")
 	errInvalidJSON         = errors.New("invalid JSON")
@@ -112,7 +112,7 @@ var errorTable = []errorRow{
 	{errOwnClock, 503, "service_unavailable", "The clock of this node is wrong. Try another node."},
 	{object.ErrNoSealingKey, 501, "not_implemented", "The bucket has default encryption, but sealing_keys is not set on this node"},
 	{errNotImplemented, 501, "not_implemented", "This operation is not supported"},
-	// Nothing is known or nothing can be done now; the client may try again.
+	// The cluster is temporarily unavailable, and the client may retry.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{layout.ErrDrivesFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{metadata.ErrFeedFull, 503, "service_unavailable", "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},
@@ -146,8 +146,8 @@ func rowOf(err error) errorRow {
 	return internalError
 }
 
-// messageOf is what the client is told. Only refusals speak for themselves:
-// other errors name things inside that are none of the client's business.
+// messageOf returns the message for the client. Only a refusal uses its own text, because other errors contain internal
+// details.
 func messageOf(err error, row errorRow) string {
 	if own := new(object.Refusal); errors.As(err, &own) && errors.Is(own.Kind, row.err) {
 		return own.Message

@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// The dialect has a word for everything that the object service does and refuses.
+// The API translates every action and error of the object service.
 func TestVocabularyIsWhole(t *testing.T) {
 	v := object.Vocabulary{Policies: maps.Clone(policyActions)}
 	v.Policies["not in policies"] = object.Of(object.ListUploads)

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// fetchObject makes an object of what another server has.
+// fetchObject creates an object by downloading it from another server.
 func (c *call) fetchObject(ctx context.Context) error {
 	if c.Fetcher == nil {
 		return errNotImplemented
@@ -63,8 +63,7 @@ func (c *call) checkReplaced(ctx context.Context) error {
 	return err
 }
 
-// fetchURL reads where to fetch from: a URL, percent-encoded as a whole or not,
-// http if it does not say.
+// fetchURL parses the source URL, which may be percent-encoded as a whole. The default scheme is http.
 func fetchURL(text string) (*url.URL, error) {
 	if !strings.Contains(text, "://") {
 		text = decodeLeniently(text)
@@ -72,7 +71,7 @@ func fetchURL(text string) (*url.URL, error) {
 	if !strings.Contains(text, "://") {
 		text = "http://" + text
 	}
-	text, _, _ = strings.Cut(text, "#") // what follows is for browsers
+	text, _, _ = strings.Cut(text, "#") // drop the fragment
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, object.Refuse(object.ErrInvalid, "The source must be an HTTP or HTTPS URL without credentials")

@@ -114,7 +114,7 @@ func TestFetchCondition(t *testing.T) {
 	s.refuses(t, since(0), 503, "service_unavailable")
 }
 
-// Whatever a client names, nothing is asked but a named server at a public address.
+// A fetch contacts only allowed servers at public addresses, whatever URL the client sends.
 func TestFetchAsksNobodyElse(t *testing.T) {
 	var asked []string
 	var redirect string

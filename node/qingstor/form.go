@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// form is one as this dialect reads its fields.
+// form is a browser form with the fields of the QingStor API.
 type form struct{ *front.Form }
 
 func readForm(contentType string, body io.Reader, hold func(int64) error) (form, error) {
@@ -66,7 +66,7 @@ func decodeCharset(s, charset string) (decoded string, err error) {
 	return decoded, nil
 }
 
-// header is what the form says of the object, as a request would.
+// header converts the form's fields to the headers of an equivalent request.
 func (f form) header() (http.Header, error) {
 	h := http.Header{}
 	for name, value := range f.Fields {
@@ -88,7 +88,7 @@ func (f form) header() (http.Header, error) {
 	return h, nil
 }
 
-// signed reports whether the form says who sends it.
+// signed reports whether the form has credentials.
 func (f form) signed() bool {
 	_, id := f.Fields["access_key_id"]
 	_, policy := f.Fields["policy"]
@@ -96,8 +96,8 @@ func (f form) signed() bool {
 	return id || policy || signature
 }
 
-// obeys compares the form with its policy: a flat object that has every field
-// before the file but the three of the signature itself, and nothing else.
+// obeys compares the form with its policy. The policy is a flat JSON object with exactly the fields that precede the
+// file, except the three signature fields.
 func (f form) obeys(policy []byte) error {
 	var allowed map[string]string
 	if json.Unmarshal(policy, &allowed) != nil {

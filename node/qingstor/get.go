@@ -38,8 +38,7 @@ func (c *call) getObject(ctx context.Context) error {
 	}
 	defer body.Close()
 
-	// The first stripe is in hand: from here on there is a status, and an
-	// error can only cut the connection.
+	// The first stripe has been read, so the status can be sent. After that, an error can only abort the connection.
 	header, status := c.w.Header(), http.StatusOK
 	writeAttributes(header, info)
 	c.tellVersion(info)
@@ -54,13 +53,13 @@ func (c *call) getObject(ctx context.Context) error {
 	return dialect.Send(c.w, body, span.Length)
 }
 
-// headObject tells all of an object but its bytes, and touches none.
+// headObject returns an object's metadata without reading its data.
 func (c *call) headObject(ctx context.Context) error {
 	info, err := c.Objects.Stat(ctx, c.target())
 	if err != nil {
 		return err
 	}
-	// The key need not be shown to see that there is one.
+	// HEAD reports that an object is encrypted even if the request has no key.
 	if key, err := readCustomerKey(c.r.Header, ownKey); err != nil {
 		return err
 	} else if key != nil {

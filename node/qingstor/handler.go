@@ -39,8 +39,8 @@ type Config struct {
 	// Default: none.
 	CustomDomains []string
 
-	// OwnNames are hosts, with port or without, by which clients may reach the
-	// service besides BaseDomains. Nobody binds one. Optional.
+	// OwnNames are hosts, with port or without, by which clients may reach the service besides BaseDomains. They cannot be
+	// bound to a bucket. Optional.
 	OwnNames func() []string
 
 	// Replication stores replication settings. Default: no target exists.
@@ -59,38 +59,37 @@ type Config struct {
 	// Fetcher serves fetches and mirrors. Default: a new one for FetchHosts.
 	Fetcher *fetch.Fetcher
 
-	// TrustedProxies are believed about where a request comes from, and whether by TLS.
-	// Default: none.
+	// TrustedProxies may report a request's source address and whether it used TLS. Default: none.
 	TrustedProxies front.Proxies
 
-	// Memory is what all requests have, in bytes, for what clients send beside the
-	// payload; for the payload Objects takes it from there. Default 128 MiB.
+	// Memory is the budget, in bytes, that all requests share for data other than payloads. Objects reserves the memory for
+	// payloads from the same budget. Default: 128 MiB.
 	Memory *shares.Pool
 
 	// Now is the clock that signatures and stored times are read from.
 	// Default time.Now.
 	Now func() time.Time
 
-	// ClockUsable returns nil unless that clock is known to be wrong: then it is not
-	// the client's that is. Optional.
+	// ClockUsable returns an error if that clock is known to be wrong, so that clients are not blamed for the skew.
+	// Optional.
 	ClockUsable func() error
 
-	// Observer hears of every request when it is over. Optional.
+	// Observer is notified when each request ends. Optional.
 	Observer func(*dialect.Access)
 
-	// Logger receives what clients are not told. Default: discard.
+	// Logger receives the error details that are hidden from clients. Default: discard.
 	Logger *slog.Logger
 }
 
-// handler serves every operation of the dialect.
+// handler serves every operation of the QingStor API.
 type handler struct {
 	Config
 	bases    front.Domains // BaseDomains
 	pictures *pictureLimiter
 }
 
-// NewHandler returns the dialect as an http.Handler. It must not stand behind
-// an http.ServeMux, which cleans paths and redirects.
+// NewHandler returns the QingStor API as an http.Handler. Do not put it behind an http.ServeMux, which cleans paths and
+// redirects.
 func NewHandler(cfg Config) http.Handler {
 	cfg.Zone = cmp.Or(cfg.Zone, DefaultZone)
 	if cfg.Memory == nil {
@@ -132,7 +131,7 @@ func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 	}
 }
 
-// exchange is the request for what all dialects do alike.
+// exchange returns the request in the form that the code shared by both APIs uses.
 func (c *call) exchange() *dialect.Exchange {
 	return &dialect.Exchange{ID: c.id, Request: c.r, Answer: c.w, Body: c.body, Observer: c.Observer, Logger: c.Logger}
 }

@@ -22,7 +22,7 @@ const (
 	storageClassHeader = "x-qs-storage-class"
 )
 
-// readAttributes collects what a request wants kept with its object.
+// readAttributes returns the headers and metadata to store with the object.
 func readAttributes(h http.Header) (object.Attributes, error) {
 	kept := object.Attributes{}
 	for _, name := range object.HTTPAttributes {
@@ -38,7 +38,7 @@ func readAttributes(h http.Header) (object.Attributes, error) {
 	return kept, readUserMetadata(kept, h)
 }
 
-// storageClass is the class of an object as clients know it: they know two.
+// storageClass returns an object's class as one of the two that QingStor clients know.
 func storageClass(kept object.Attributes) string {
 	if class := kept.StorageClass(); class == object.InfrequentAccess {
 		return class
@@ -102,7 +102,7 @@ func validMetaName(name string) bool {
 	}) < 0
 }
 
-// writeAttributes puts what was kept with an object into an answer.
+// writeAttributes adds an object's stored headers and metadata to a response.
 func writeAttributes(h http.Header, o metadata.Object) {
 	kept := object.Attributes(o.Headers)
 	for _, name := range object.HTTPAttributes {
@@ -131,9 +131,8 @@ var overrideParams = map[string]string{
 	"response-expires":             "Expires",
 }
 
-// readOverrides reads the response- parameters. Only who may read the object in
-// his own right may have them, else anyone could make a public object of somebody
-// else look like another thing, such as a page with scripts.
+// readOverrides parses the response-* parameters. They need the caller's own permission to read the object. Otherwise
+// anyone could make a public object appear as something else, such as a page with scripts.
 func (c *call) readOverrides() (http.Header, error) {
 	overrides := http.Header{}
 	for _, p := range c.query {

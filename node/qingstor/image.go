@@ -19,8 +19,7 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Bounds of image processing. Together they hold what it takes of a node's
-// memory below 1 GiB, whatever pictures are asked for.
+// Limits of image processing. Together they keep its memory use below 1 GiB per node, for any request.
 const (
 	maxPictures      = 2        // at a time
 	maxPictureSource = 10 << 20 // bytes, as documented
@@ -29,10 +28,10 @@ const (
 
 var pictureLimits = picture.Limits{Decoded: 128 << 20, Pixels: 16 << 20, Result: 16 << 20}
 
-// pictureTime is how long one picture may take: a JPEG may have scans without end.
+// pictureTime limits the processing time of one image, because a JPEG can have any number of scans.
 const pictureTime = time.Minute
 
-// errPicturesBusy reports that others are having pictures processed.
+// errPicturesBusy reports that other requests are using all capacity for image processing.
 var errPicturesBusy = errors.New("too many images")
 
 // pictureLimiter limits the pictures that are being processed and the bytes of results that are being sent. It
@@ -63,8 +62,8 @@ func (d *pictureLimiter) acquire(ctx context.Context, of *shares.Pool, n int64) 
 	return l.Release, nil
 }
 
-// processImage answers with what an action makes of a picture, and stores it
-// besides if the action says so.
+// processImage applies an action to an image and returns the result. It also stores the result if the action requests
+// that.
 func (c *call) processImage(ctx context.Context) error {
 	overrides, err := c.readOverrides()
 	if err != nil {
@@ -106,8 +105,7 @@ func (c *call) processImage(ctx context.Context) error {
 	return dialect.Document(c.w, http.StatusOK, cmp.Or(overrides.Get("Content-Type"), result.Type), result.Bytes)
 }
 
-// developed does the action. The memory of the result is the caller's until
-// release.
+// developed applies the action. The memory for the result stays reserved until the caller calls release.
 func (c *call) developed(ctx context.Context, source *object.Reader, action picture.Action, stamps []object.Target) (r picture.Result, release func(), err error) {
 	leave, err := c.pictures.enter(ctx)
 	if err != nil {
@@ -139,8 +137,8 @@ func (c *call) developed(ctx context.Context, source *object.Reader, action pict
 	return r, release, err
 }
 
-// refusePicture is the refusal for an error of picture, which are fit for the
-// client.
+// refusePicture converts an error of package picture to a refusal. The texts of those errors are safe to show to
+// clients.
 func refusePicture(err error) error {
 	for _, kind := range []error{picture.ErrAction, picture.ErrUnreadable, picture.ErrTooLarge} {
 		if errors.Is(err, kind) {
@@ -177,9 +175,8 @@ func readPicture(ctx context.Context, o *object.Reader) ([]byte, error) {
 	return b, err
 }
 
-// locateStamps finds the objects that the URLs of watermarks name, and lets in
-// who may read them. Nothing is fetched: a URL leads to an object here, or
-// nowhere.
+// locateStamps finds the objects that watermark URLs refer to, and checks that the caller may read them. It fetches
+// nothing: each URL must refer to an object in this store.
 func (c *call) locateStamps(ctx context.Context, action picture.Action) (names []object.Target, err error) {
 	for _, text := range action.Stamps() {
 		name, err := c.locateURL(ctx, text)
@@ -219,7 +216,7 @@ func (c *call) locateURL(ctx context.Context, text string) (name object.Target, 
 	return object.Target{Bucket: a.bucket, Key: a.key, Judge: c.authorizer}, checkKey(a.key)
 }
 
-// authoriseSave lets in who may store the result.
+// authoriseSave checks that the caller may store the result.
 func (c *call) authoriseSave(ctx context.Context, to *picture.Target) error {
 	if to == nil {
 		return nil

@@ -134,12 +134,12 @@ func TestProcessImageSaves(t *testing.T) {
 	s.refuses(t, save("x"), 404, "bucket_not_exists")
 	s.refuses(t, processing("save:b_mybucket,k_"+strings.Repeat("k", maxKeyBytes+1)), 400, "invalid_object_name")
 
-	// Who may read may not write.
+	// Read permission does not allow saving the result.
 	s.must(t, request{method: "DELETE", target: "/mybucket/a/b%20c"}, 204)
 	stranger := save(testBucket).with(func(r *request) { r.accessKey = otherKey })
 	s.set(t, "acl", grantTo(aStranger, "READ"))
 	s.refuses(t, stranger, 403, "permission_denied")
-	// Nor may who was given a presigned URL, though its owner may.
+	// Neither does a presigned URL, even if its signer may write.
 	presigned := processing("info").presigned(testNow.Add(time.Hour))
 	s.must(t, presigned, 200)
 	presigned.target = strings.Replace(presigned.target, "action=info", "action=save:b_mybucket,k_a/b%20c", 1)
@@ -175,7 +175,7 @@ func TestProcessImageStamps(t *testing.T) {
 	s.refuses(t, stamped("http://qs.test/"), 404, "bucket_not_exists")
 	s.refuses(t, stamped("http://qs.test/mybucket"), 400, "invalid_object_name")
 
-	// A watermark shows nobody what he may not read.
+	// A watermark cannot reveal an object that the caller may not read.
 	s.set(t, "policy", `{"statement":[{"id":"1","user":"*","action":"get_object","effect":"allow","resource":"mybucket/picture"}]}`)
 	secret, open := stamped("http://qs.test/mybucket/dir/a+b%20%25.png"), stamped("http://qs.test/mybucket/picture")
 	for _, as := range []func(*request){func(r *request) { r.unsigned = true }, func(r *request) { r.accessKey = otherKey }} {

@@ -31,7 +31,7 @@ type lifecycleRule struct {
 	OldExpire  *lifecycleExpire      `json:"noncurrent_version_expiration,omitempty"`
 	OldTransit *noncurrentTransition `json:"noncurrent_version_transition,omitempty"`
 	State      string                `json:"state,omitempty"`
-	Created    int64                 `json:"created,omitempty"` // Unix time; ours
+	Created    int64                 `json:"created,omitempty"` // Unix time; set by the server
 }
 
 type lifecycleFilter struct {
@@ -158,7 +158,7 @@ func (r lifecycleRule) wrong() string {
 	return ""
 }
 
-// showLifecycle tells of each rule whether it has an effect already.
+// showLifecycle also reports whether each rule is in effect yet.
 func showLifecycle(_ context.Context, c *call, document []byte) (any, error) {
 	if len(document) == 0 {
 		return lifecycle{Rules: []lifecycleRule{}}, nil
@@ -214,7 +214,7 @@ func (r lifecycleRule) read() object.LifecycleRule {
 	return read
 }
 
-// lifecycleOf writes the rules of the other dialect, if that can be.
+// lifecycleOf converts rules that were set through the S3 API, if possible.
 func lifecycleOf(rules []object.LifecycleRule) (l lifecycle, err error) {
 	for _, r := range rules {
 		rule := lifecycleRule{ID: r.ID, Status: "enabled", Filter: lifecycleFilter{r.Prefix}, Created: r.Given.Unix()}
@@ -242,7 +242,7 @@ func lifecycleOf(rules []object.LifecycleRule) (l lifecycle, err error) {
 	return l, nil
 }
 
-// isKeyPrefix reports whether some key may begin so.
+// isKeyPrefix reports whether a valid key can have this prefix.
 func isKeyPrefix(s string) bool { return s == "" || checkKey(s) == nil }
 
 func isStatus(s string) bool {

@@ -1,8 +1,7 @@
 package qingstor
 
-// longestList is how many items the longest list in a JSON text has. Items of
-// two bytes become values of a hundred, so who reads lists looks at this before
-// it makes anything of them. Of a text that is no JSON it says nothing useful.
+// longestList returns the length of the longest array in a JSON text. Callers check it before decoding, because a
+// two-byte item can take a hundred bytes of memory. The result is meaningless for invalid JSON.
 func longestList(text []byte) (most int) {
 	var items []int // of each open list, outermost first; objects are lists of -1
 	quoted, escaped := false, false

@@ -68,8 +68,7 @@ func (c *call) partRef() (ref metadata.UploadRef, number layout.PartNumber, err 
 	return ref, number, err
 }
 
-// abortUpload succeeds whether or not there is such an upload, so that a client
-// that is unsure may always ask.
+// abortUpload succeeds whether or not there is such an upload, so that a client can always retry.
 func (c *call) abortUpload(ctx context.Context) error {
 	switch ref, err := c.uploadRef(); {
 	case errors.Is(err, metadata.ErrUploadNotFound):

@@ -93,7 +93,7 @@ var policyActions = map[string]object.Actions{
 	"abort_multipart_upload": object.Of(object.AbortUpload), "abort_multipart": object.Of(object.AbortUpload),
 }
 
-// Settings reads the documents of buckets. They are kept as this dialect has them.
+// Settings parses the stored settings of buckets, in the format of the QingStor API.
 type Settings struct{}
 
 // Policy implements object.Settings.

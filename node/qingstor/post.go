@@ -57,7 +57,7 @@ func (c *call) postObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx = c.share(ctx) // with who sent it; the fields are done with
+	ctx = c.share(ctx) // the caller is now known, and the fields are no longer needed
 	o, err := c.Objects.Put(ctx, c.draft(key, attributes), object.Payload{Body: f.File, Size: -1, MD5: digest})
 	if err != nil {
 		return err
@@ -71,8 +71,8 @@ func (c *call) postObject(ctx context.Context) error {
 	return c.empty(http.StatusFound)
 }
 
-// authenticateForm finds out who sends a form: whoever signed its policy. A form
-// without one is sent by whoever signed the request, or nobody.
+// authenticateForm identifies the caller by the signature of the form's policy. Without one, the caller is the signer
+// of the request, or anonymous.
 func (c *call) authenticateForm(ctx context.Context, f form) error {
 	if !f.signed() {
 		return nil
@@ -127,9 +127,8 @@ func (c *call) checkReach(f form) error {
 	return nil
 }
 
-// redirectTarget reads where a browser is to go afterwards, "" if nowhere. What
-// an application put into its URL stays as it is, letter by letter; only what no
-// header may have is encoded.
+// redirectTarget returns the URL to redirect the browser to, or "". It keeps the application's URL unchanged, and
+// encodes only the characters that a header cannot contain.
 func redirectTarget(s string) (string, error) {
 	if s == "" {
 		return "", nil

@@ -17,7 +17,7 @@ func (c *call) redirectProbe() (done bool) {
 		return false
 	}
 	if front.IsIP(c.addr.base) {
-		return false // no label can stand before an address
+		return false // an IP address has no subdomains
 	}
 	host := c.zoneHost(c.addr.base)
 	status, location := http.StatusMovedPermanently, c.TrustedProxies.Scheme(c.r)+"://"+host+"/"+c.addr.bucket
@@ -29,8 +29,7 @@ func (c *call) redirectProbe() (done bool) {
 	return true
 }
 
-// zoneHost is where the zone is below a base domain, with the port the client
-// came by.
+// zoneHost returns the zone's host name under a base domain, with the port that the client used.
 func (c *call) zoneHost(base string) string {
 	host := c.Zone + "." + base
 	if _, port, err := net.SplitHostPort(c.r.Host); err == nil && port != "" {

@@ -48,7 +48,7 @@ func TestZoneProbes(t *testing.T) {
 	}
 }
 
-// Who came by TLS, which a proxy ended, is led to where he comes by TLS again.
+// A client that used TLS through a proxy is redirected to an HTTPS URL.
 func TestRedirectBehindAProxy(t *testing.T) {
 	h := *newServer(t).handler
 	h.TrustedProxies = front.Proxies{netip.MustParsePrefix("192.0.2.0/24")} // where httptest's requests come from

@@ -23,7 +23,7 @@ func (c *call) putObject(ctx context.Context) error {
 	return c.created(c.Objects.Put(ctx, c.draft(c.addr.key, attributes), payload))
 }
 
-// draft is what a request makes under a key of its bucket.
+// draft describes the object that the request creates under a key.
 func (c *call) draft(key string, attributes object.Attributes) object.Draft {
 	return object.Draft{Bucket: c.bucket.Name, Key: key, Attributes: attributes, Optional: metadata.Optional{Owner: c.caller.WriterTo(c.bucket)}}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// maxParams bounds the parameters of one request; no operation knows as many.
+// maxParams limits the parameters of one request. No operation has this many.
 const maxParams = 64
 
 // param is one query parameter.
@@ -67,15 +67,13 @@ func (q query) has(key string) bool {
 	return ok
 }
 
-// limit reads the size of a page. Clients send it empty or 0 for the default;
-// more than most is most.
+// limit reads the size of a page. Clients send it empty or 0 for the default. The result is capped at most.
 func (q query) limit(def, most int) (int, error) {
 	n, err := q.number("limit", 0, most)
 	return cmp.Or(n, def), err
 }
 
-// number reads a decimal parameter, def if it is absent or empty. Numbers above
-// most are most.
+// number reads a decimal parameter, def if it is absent or empty. The result is capped at most.
 func (q query) number(key string, def, most int) (int, error) {
 	value := q.get(key)
 	if value == "" {
@@ -88,8 +86,8 @@ func (q query) number(key string, def, most int) (int, error) {
 	return n, nil
 }
 
-// decimal reads a number written in decimal digits alone, without sign or
-// blank, however long. Numbers above most are most.
+// decimal reads a number written in decimal digits alone, without sign or blank, however long. The result is capped at
+// most.
 func decimal[T int | int64](s string, most T) (n T, ok bool) {
 	if s == "" {
 		return 0, false

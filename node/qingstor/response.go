@@ -13,7 +13,7 @@ import (
 // errorHelp is the url member of error bodies: where the codes are explained.
 const errorHelp = "http://docs.qingcloud.com/qingstor/api/common/error_code.html"
 
-// Times as they stand in JSON bodies.
+// The formats of times in JSON bodies.
 const (
 	timeMillis  = "2006-01-02T15:04:05.000Z"
 	timeSeconds = "2006-01-02T15:04:05Z"
@@ -22,8 +22,7 @@ const (
 // empty answers without a body.
 func (c *call) empty(status int) error { return dialect.Empty(c.w, status, nil) }
 
-// json answers with v. The content type is exact and the length is given,
-// because clients compare the one and do not read bodies without the other.
+// json responds with v. Clients compare the content type exactly, and do not read a body without Content-Length.
 func (c *call) json(status int, v any) error {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -51,7 +50,7 @@ func (c *call) answerError(row errorRow, err error) {
 	}
 	tellMarker(c.w.Header(), err)
 	if c.r.Method == http.MethodHead {
-		// A type beside no body makes SDKs try to parse it.
+		// A Content-Type makes SDKs try to parse even an empty body.
 		_ = c.empty(row.status)
 		return
 	}
@@ -63,14 +62,13 @@ func (c *call) answerError(row errorRow, err error) {
 	})
 }
 
-// ServeStarting answers clients of a node that has not found its cluster yet:
-// it cannot know anything, so it admits just that.
+// ServeStarting tells clients that the node is unavailable because it has not found its cluster yet.
 func ServeStarting(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Retry-After", "1")
 	turnAway(w, r, http.StatusServiceUnavailable, "service_unavailable", "The node is starting.")
 }
 
-// ServeUnencrypted answers a plain request that should have come by TLS.
+// ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.
 func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
 	turnAway(w, r, http.StatusBadRequest, "invalid_request", front.TLSRequired)
 }

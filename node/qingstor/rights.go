@@ -85,8 +85,8 @@ func (c *call) deleteRights() func(object.Target) error {
 	}
 }
 
-// authoriseCopyOf checks the destination again once the source is found. It may be another
-// reading of the header than the first, and it brings along its tags, or if moved all it has.
+// authoriseCopyOf checks the destination again once the source is found. The source may come from another decoding of
+// the header than the first. A copy inherits its tags, and a move inherits all its attributes.
 func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) error {
 	op, err := c.parseOperation()
 	if err != nil {

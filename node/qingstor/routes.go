@@ -67,7 +67,7 @@ var routes = []route{
 	{"list_multipart_uploads", bucketLevel, "GET", "uploads", "", object.ListUploads, policy.S3(policy.S3ListBucketMultipartUploads), (*call).listUploads},
 	{"list_object_versions", bucketLevel, "GET", "versions", "", object.ListVersions, policy.S3(policy.S3ListBucketVersions), (*call).listVersions},
 	{"delete_multiple_objects", bucketLevel, "POST", "delete", "", object.DeleteObjects, policy.S3(), (*call).deleteObjects},
-	// The signature of a form is one of its fields, so nobody is known yet.
+	// The signature of a form is one of its fields, so the caller is not known yet.
 	{"post_object", bucketLevel, "POST", "", "Content-Type: multipart/form-data", object.Public, policy.S3(), (*call).postObject},
 	{"put_bucket", bucketLevel, "PUT", "", "", object.CreateBucket, policy.S3(policy.S3CreateBucket), (*call).putBucket},
 	{"list_objects", bucketLevel, "GET", "", "", object.ListObjects, policy.S3(policy.S3ListBucket), (*call).listObjects},
@@ -114,7 +114,7 @@ func dispatch(method string, l level, q query, h http.Header) (*route, error) {
 
 func (r *route) matches(q query, h http.Header) bool {
 	if r.method == http.MethodOptions {
-		return true // a browser asks about whatever it is about to send
+		return true // a preflight can be for any request
 	}
 	own := strings.Fields(r.params)
 	for _, p := range q {

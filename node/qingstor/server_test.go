@@ -299,7 +299,7 @@ func readAnswer(r *bufio.Reader, method string) (answer, error) {
 	return answer{resp.StatusCode, resp.Header, string(body), resp.Close}, err
 }
 
-// checkAnswer holds what every answer owes.
+// checkAnswer verifies the properties that every response must have.
 func checkAnswer(t *testing.T, r request, a answer) {
 	t.Helper()
 	what := fmt.Sprintf("%s %s -> %d", r.method, r.target, a.status)

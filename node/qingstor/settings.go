@@ -37,8 +37,7 @@ var settings = map[string]setting{
 	"replication":  {checkReplication, showReplication},
 }
 
-// showOr shows what was set, or instead of nothing the given answer: a setting
-// that was never set is not an error.
+// showOr shows the stored setting, or the given default. A setting that was never set is not an error.
 func showOr(unset string) func(context.Context, *call, []byte) (any, error) {
 	return func(_ context.Context, _ *call, document []byte) (any, error) {
 		switch {
@@ -102,8 +101,7 @@ func (c *call) deleteSetting(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: metadata.Setting(c.route.params)}))
 }
 
-// readBody reads a JSON object from a client. Members nobody knows are ignored,
-// and a null member counts as absent.
+// readBody reads a JSON object from a client. Unknown members are ignored, and a null member counts as absent.
 func readBody[T any](text []byte) (v T, err error) {
 	if longestList(text) > maxKeptRules {
 		return v, object.Refuse(errInvalidRequest, "A list in the body has more than %d items", maxKeptRules)

@@ -12,16 +12,16 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// The headers that name where an operation takes its bytes from. What follows
-// one, such as "-If-Match", speaks of the source too.
+// The headers that name the source of an operation. Headers with such a prefix and a suffix such as "-If-Match" also
+// apply to the source.
 const (
 	copySource  = "X-Qs-Copy-Source"
 	moveSource  = "X-Qs-Move-Source"
 	fetchSource = "X-Qs-Fetch-Source"
 )
 
-// checkSources refuses the name of a source that the operation would not look
-// at: whoever sent it did not mean a plain upload.
+// checkSources refuses a source header that the operation would ignore, because the client did not intend a plain
+// upload.
 func (c *call) checkSources() error {
 	for _, name := range []string{copySource, moveSource, fetchSource} {
 		if _, given := c.r.Header[name]; given && c.route.header != name {
@@ -138,7 +138,7 @@ func sourceHolds(h http.Header, prefix string, o metadata.Object) error {
 	return nil
 }
 
-// noBody refuses a body where the source already has the bytes.
+// noBody refuses a body in a request that takes its data from a source.
 func (c *call) noBody() error {
 	if c.body.Announced() != 0 {
 		return object.Refuse(errInvalidRequest, "The request has a source and must have no body")

@@ -79,8 +79,7 @@ func bodies(size int) map[string]request {
 	}
 }
 
-// What a client sent of a body that the node collects is in the books, and what it only
-// announced is not.
+// A buffered body is charged for the bytes received, not for its declared length.
 func TestUnfinishedBodiesAreCounted(t *testing.T) {
 	for name, r := range bodies(15 << 10) {
 		t.Run(name, func(t *testing.T) {
@@ -110,8 +109,8 @@ func TestUnfinishedBodiesAreCounted(t *testing.T) {
 	}
 }
 
-// Clients that do not end their bodies are left alone until another wants what they hold.
-// Then as many as it takes hear that they may come back, and one line says so.
+// Unfinished bodies keep their memory until another request needs it. Then just enough of their clients are told to
+// retry, and one line is logged.
 func TestUnfinishedBodiesGiveWay(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		s := newPiped(t, 4<<20)

@@ -31,9 +31,8 @@ type address struct {
 	virtualHost bool   // the bucket came from the host, not the path
 }
 
-// locate finds the bucket and the key in a raw path, the bucket of the host given, ""
-// if it names none. In a path the bucket ends at the first literal slash; only then is
-// anything decoded.
+// locate finds the bucket and the key, given a raw path and the bucket in the host name, which may be "". In a path,
+// the bucket ends at the first literal slash. Decoding happens after that split.
 func locate(ofHost, path string) (address, error) {
 	a := address{path: path, bucket: ofHost, virtualHost: ofHost != ""}
 	rest, ok := strings.CutPrefix(path, "/")
@@ -63,15 +62,14 @@ func locate(ofHost, path string) (address, error) {
 	return a, nil
 }
 
-// hostBucket is what stands in front of a base domain, "" if nothing does. The
-// longest base counts: a bucket may have dots.
+// hostBucket returns the part of the host before a base domain, or "". It uses the longest base domain, because a
+// bucket name may contain dots.
 func hostBucket(host string, bases []string) (bucket string) {
 	bucket, _ = front.Domains(bases).Split(host)
 	return bucket
 }
 
-// checkKey refuses what is no object key. Control characters, leading slashes
-// and dots are as good as any other byte.
+// checkKey validates an object key. Control characters, leading slashes and dots are allowed.
 func checkKey(key string) error {
 	switch {
 	case key == "":

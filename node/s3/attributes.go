@@ -37,7 +37,7 @@ type objectPiece struct {
 	Checksum []element
 }
 
-// getAttributes says of an object what the request names, and S3 has no quotes here.
+// getAttributes returns the requested attributes of an object. In this response, S3 does not quote the ETag.
 func (c *call) getAttributes(ctx context.Context) error {
 	wanted := strings.Split(strings.Join(c.r.Header["X-Amz-Object-Attributes"], ","), ",")
 	var parts []metadata.Part
@@ -83,8 +83,8 @@ func (c *call) getAttributes(ctx context.Context) error {
 // inParts reports whether an object was not put in one piece.
 func inParts(o metadata.Object) bool { return strings.Contains(o.ETag, "-") }
 
-// pieces is the page of parts that headers ask for. They are counted by their place, as
-// they are for those who read one.
+// pieces returns the page of parts that the headers select. Parts are numbered by position, as in a GET with a part
+// number.
 func (c *call) pieces(parts []metadata.Part) (*objectPieces, error) {
 	paging := query{"x-amz-part-number-marker": c.r.Header.Get("X-Amz-Part-Number-Marker"), "x-amz-max-parts": c.r.Header.Get("X-Amz-Max-Parts")}
 	after, err := paging.number("x-amz-part-number-marker", 0, len(parts))

@@ -19,11 +19,11 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// body is the body of a request, and what its client says of it.
+// body is the body of a request, and the size and checksums that the client declared.
 type body struct {
 	*front.Body
 	form signature.Body
-	file io.Reader          // that the body has in it, if that alone is the payload
+	file io.Reader          // the file inside the body, if only that is the payload
 	sums func() digest.Sums // of the payload, if reading it computes them; or nil
 
 	pending *pendingBody // set if the signature is verified when the body ends
@@ -31,14 +31,13 @@ type body struct {
 
 	document []byte // what text has read and verified; nil before that
 
-	size     int64              // of the payload, -1 if the client does not say
-	md5      *metadata.ETag     // of the payload, if the client says
-	checksum *metadata.Checksum // of the payload, if the client says; without Sum until it was found true
+	size     int64              // of the payload; -1 if not declared
+	md5      *metadata.ETag     // of the payload, if declared
+	checksum *metadata.Checksum // of the payload, if declared; Sum is set once it is verified
 }
 
-// payload is the payload of the request for the object service. Nothing is read yet.
-// What reads it to its end knows that it is as the client said, but for the digests.
-// It may have at most limit bytes.
+// payload returns the request's payload for the object service, without reading it. Reading it to the end verifies
+// everything that the client declared, except the digests. It may have at most limit bytes.
 func (c *call) payload(limit int64) (object.Payload, error) {
 	if c.body.Announced() == 0 && c.r.Header["Content-Length"] == nil {
 		return object.Payload{}, object.Refuse(errMissingLength, "You must provide the Content-Length HTTP header.")
@@ -50,7 +49,7 @@ func (c *call) payload(limit int64) (object.Payload, error) {
 	if c.body.size > limit {
 		return object.Payload{}, front.ErrBodyTooLarge
 	}
-	if c.body.size == 0 { // whoever stores nothing reads nothing
+	if c.body.size == 0 { // the object service does not read an empty payload
 		if _, err := io.Copy(io.Discard, reader); err != nil {
 			return object.Payload{}, err
 		}
@@ -99,8 +98,8 @@ func documentError(err error, limit int64) error {
 	return err
 }
 
-// parseXML reads a document, in any namespace or none, with at most so many elements:
-// small ones become large values. What is not known in it is left alone.
+// parseXML parses a document in any namespace or none, and ignores unknown elements. It limits the number of elements,
+// because a small element can become a large value.
 func parseXML(text []byte, elements int, v any) error {
 	if err := checkXMLBounds(text, elements); err != nil {
 		return err
@@ -116,8 +115,8 @@ func unmarshalXML(text []byte, v any) error {
 	return nil
 }
 
-// openBody reads what the headers say of the body, and returns what yields the payload:
-// out of its framing, and compared with what was said of it before it ends.
+// openBody parses the headers that describe the body, and returns a reader of the payload. The reader removes the
+// framing, and verifies the declared values before it reports the end.
 func (c *call) openBody() (io.Reader, error) {
 	b, h := c.body, c.r.Header
 	var err error
@@ -191,7 +190,7 @@ func readContentMD5(h http.Header) (*metadata.ETag, error) {
 	return (*metadata.ETag)(digest), nil
 }
 
-// bounded is a payload that may grow so far.
+// bounded is a payload with a size limit.
 type bounded struct {
 	io.Reader
 	left int64

@@ -38,7 +38,7 @@ func chunks(chain *signature.Chain, trailer string, pieces ...string) string {
 	return b.String() + "\r\n"
 }
 
-// A body in chunks is stored without them, and only if all that was said of it is true.
+// A chunked body is stored without its framing, and only if all declared values match.
 func TestChunkedBodies(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
@@ -107,7 +107,7 @@ func TestChunkedBodies(t *testing.T) {
 	}
 }
 
-// Whatever else is said of a body has to be true as well.
+// The other declared values of a body must match too.
 func TestDigests(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
@@ -146,7 +146,7 @@ func TestDigests(t *testing.T) {
 	}
 }
 
-// Who waits for leave to send his body hears of a refusal first.
+// A client that waits for 100 Continue receives a refusal before it sends the body.
 func TestContinueComesAfterTheChecks(t *testing.T) {
 	s := newServer(t)
 	r := request{method: "PUT", target: "/missing/object", header: []string{"Expect: 100-continue"}, content: signature.UnsignedPayload}.build(t, s.endpoint)

@@ -69,7 +69,7 @@ func (c *call) listBuckets(ctx context.Context) error {
 	return c.xml(list)
 }
 
-// A token says where the next page of a list begins, to any node.
+// A token holds the position of the next page of a listing, and is valid on every node.
 const tokenVersion = 1
 
 func token(after string) string {
@@ -101,7 +101,7 @@ func (c *call) getLocation(context.Context) error {
 	return c.xml(location{Region: c.Region})
 }
 
-// createBucket makes a bucket. Where the client believes it to be is all the same.
+// createBucket creates a bucket. It ignores the requested region.
 func (c *call) createBucket(ctx context.Context) error {
 	name := c.addr.bucket
 	if !object.IsBucketName(name) {
@@ -166,14 +166,14 @@ func (c *call) readConfiguration() ([]tag, error) {
 // maxSettingBody bounds the document of a bucket.
 const maxSettingBody = 1 << 20
 
-// headBucket has nothing left to find out but whether the bucket is there now.
+// headBucket only has to confirm that the bucket still exists.
 func (c *call) headBucket(ctx context.Context) error {
 	_, err := c.Registry.Bucket(ctx, c.bucket.Name)
 	return dialect.Empty(c.w, http.StatusOK, err)
 }
 
-// deleteBucket ends the uploads of a bucket without objects: who empties a bucket
-// never looks for them.
+// deleteBucket also aborts the uploads of a bucket without objects, because clients that empty a bucket do not look for
+// uploads.
 func (c *call) deleteBucket(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.DeleteBucket(ctx, object.DeleteBucket{Name: c.bucket.Name, AbortUploads: true}))
 }

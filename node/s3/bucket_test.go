@@ -40,7 +40,7 @@ func TestBucketsByPages(t *testing.T) {
 	}
 }
 
-// A bucket in the host is the one in the path.
+// Virtual-hosted and path-style requests reach the same bucket.
 func TestVirtualHosts(t *testing.T) {
 	s := newServer(t)
 	const host = "my.bucket.s3.test"
@@ -95,7 +95,7 @@ func TestConditions(t *testing.T) {
 				t.Errorf("%s with %q: %v", method, tc.header, a)
 			}
 		}
-		// Of the source of a copy, whatever fails is 412.
+		// Every failed condition on the source of a copy returns 412.
 		of := []string{"X-Amz-Copy-Source: bucket/object"}
 		for _, line := range tc.header {
 			of = append(of, "X-Amz-Copy-Source-"+line)

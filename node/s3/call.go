@@ -57,7 +57,7 @@ func (c *call) Run(ctx context.Context) error {
 	return c.explainHost(ctx, c.explainAbsent(c.Objects.Doubt(c.verifyBeforeError(c.revealAbsent(c.run(ctx))))))
 }
 
-// run is the order of checks.
+// run performs the checks in order, and then the operation.
 func (c *call) run(ctx context.Context) error {
 	err := dialect.InOrder(ctx, c.parse, c.authenticateReading, c.findBucket)
 	if err := cmp.Or(err, c.allowOrigin(ctx, err)); err != nil {
@@ -118,7 +118,7 @@ func (c *call) parse(ctx context.Context) error {
 	return c.readParameters(plusIsSpace)
 }
 
-// authenticate finds out who calls, and how the body comes; nobody is an answer too.
+// authenticate determines the caller, who may be anonymous, and the encoding of the body.
 func (c *call) authenticate(ctx context.Context) error {
 	ofHost := ""
 	if c.addr.virtualHost {
@@ -147,7 +147,7 @@ func (c *call) authenticate(ctx context.Context) error {
 	return nil
 }
 
-// doubtClock returns err, unless it is for the wrong clock of this node.
+// doubtClock returns err, unless this node's own clock is wrong and caused it.
 func (c *call) doubtClock(err error) error {
 	if refusal := new(signature.Error); errors.As(err, &refusal) && refusal.Clock && c.ClockUsable != nil && c.ClockUsable() != nil {
 		return errOwnClock
@@ -155,7 +155,7 @@ func (c *call) doubtClock(err error) error {
 	return err
 }
 
-// findBucket makes a missing bucket the first thing a known caller hears of.
+// findBucket looks up the bucket. For an authenticated caller, a missing bucket is reported before other errors.
 func (c *call) findBucket(ctx context.Context) (err error) {
 	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
 		return nil
@@ -176,7 +176,7 @@ func (c *call) target() object.Target {
 	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.authorizer}
 }
 
-// validate refuses what is wrong for every operation alike.
+// validate runs the checks that all operations share.
 func (c *call) validate(context.Context) error {
 	if c.route.serve == nil {
 		return signature.NotImplemented

@@ -91,15 +91,15 @@ func readChecksum(h http.Header, form signature.Body) (name string, sum checksum
 	return name, sum, nil
 }
 
-// ofNothing reports whether a parameter is the checksum of an empty body: clients put it
-// into URLs that they make before there is one.
+// ofNothing reports whether a parameter is the checksum of an empty body. Clients add that to URLs that they presign
+// before the body exists.
 func ofNothing(header, value string) bool {
 	name, _ := strings.CutPrefix(header, checksumPrefix)
 	sum, ok := checksum.Parse(name)
 	return ok && value == checksum.Encode(sum.New().Sum(nil))
 }
 
-// readAlgorithm reads by which algorithm a request wants a checksum made, 0 for none.
+// readAlgorithm returns the requested checksum algorithm, or 0 if there is none.
 func readAlgorithm(h http.Header) (checksum.Algorithm, error) {
 	name := h.Get(checksumPrefix + "Algorithm")
 	sum, ok := checksum.Parse(name)
@@ -135,7 +135,7 @@ func typeOf(sum metadata.Checksum) string {
 	return fullObject
 }
 
-// tellChecksum says in headers what documents say in elements.
+// tellChecksum writes checksum elements as response headers.
 func tellChecksum(h http.Header, said []element) {
 	for _, e := range said {
 		name, _ := strings.CutPrefix(e.XMLName.Local, "Checksum")
@@ -143,7 +143,7 @@ func tellChecksum(h http.Header, said []element) {
 	}
 }
 
-// sumOf is a document's word of the checksum of a part, nil if there is none.
+// sumOf returns the XML form of a part's checksum, or nil if it has none.
 func sumOf(sum metadata.Checksum) []element {
 	if sum.Algorithm == 0 {
 		return nil
@@ -151,7 +151,7 @@ func sumOf(sum metadata.Checksum) []element {
 	return []element{{XMLName: xml.Name{Local: "Checksum" + sum.Algorithm.String()}, Text: checksum.Encode(sum.Sum)}}
 }
 
-// sumOfObject is that of the checksum of an object.
+// sumOfObject returns the XML form of an object's checksum.
 func sumOfObject(o metadata.Object) []element {
 	said := sumOf(o.Checksum)
 	if said == nil {
@@ -171,7 +171,7 @@ func sumOfPart(sum metadata.Checksum) []element {
 	return append(sumOf(sum), typeElement(sum))
 }
 
-// kindOf is what is said of a checksum where it is not shown itself.
+// kindOf describes a checksum in responses that omit its value.
 func kindOf(sum metadata.Checksum) []element {
 	if sum.Algorithm == 0 {
 		return nil

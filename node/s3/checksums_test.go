@@ -27,7 +27,7 @@ func (a answer) sums() string {
 	return strings.TrimSpace(strings.Join(all, " ") + " " + a.header.Get("X-Amz-Checksum-Type"))
 }
 
-// The checksum that a client gave is shown to who asks for it, with the whole object.
+// A client's checksum is returned on request when the whole object is read.
 func TestChecksumsAreKept(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
@@ -77,8 +77,8 @@ func TestChecksumsAreKept(t *testing.T) {
 	}
 }
 
-// The object of an upload has the checksum that the upload was to have, whoever computed
-// those of its parts, and what its client says of it is compared.
+// A completed upload has the requested checksum, whether the client or the server computed those of its parts. A
+// checksum that the client declares is verified.
 func TestChecksumsOfUploads(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)

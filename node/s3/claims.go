@@ -23,7 +23,7 @@ import (
 // because the client waits for the response.
 const maxReadBack = 5 << 30
 
-// claims are what a client that completes an upload says of the object that it makes.
+// claims are the values that a client declares for the object when it completes an upload.
 type claims struct {
 	sum   metadata.Checksum   // of the object
 	count string              // suffix of a composite checksum, such as "-3"
@@ -80,8 +80,8 @@ func claimOf(others []detail) (said metadata.Checksum, err error) {
 	return said, nil
 }
 
-// compare refuses claims that are not true of the parts an object is to be made of. Each
-// is named by its ETag, so the registry will take the same bytes or none.
+// compare checks the claims against the parts of the new object. Each part is identified by its ETag, so the registry
+// either uses the same data or refuses the request.
 func (c *call) compare(ctx context.Context, ref metadata.UploadRef, wanted []metadata.CompletePart, said claims) error {
 	if !hasSum(said.sum) && said.kind == "" && said.size == "" && !slices.ContainsFunc(said.parts, hasSum) {
 		return nil
@@ -187,8 +187,8 @@ func partChecksum(ctx context.Context, open func() (*object.Reader, error), n in
 	return metadata.Checksum{Algorithm: by, Sum: h.Sum(nil)}, err
 }
 
-// sumIs reports whether the checksum of the object is what the parts make, of the type that
-// the upload wants. If it wants none, the request may choose the type.
+// sumIs reports whether the object's checksum matches its parts and has the upload's checksum type. If the upload has
+// no type, the request may choose one.
 func (said claims) sumIs(want metadata.Checksum, parts []checksum.Part) bool {
 	types := []metadata.Checksum{want}
 	if !hasSum(want) {
@@ -205,8 +205,8 @@ func (said claims) sumIs(want metadata.Checksum, parts []checksum.Part) bool {
 
 func hasSum(sum metadata.Checksum) bool { return sum.Algorithm != 0 }
 
-// unlessEnded leaves it to the registry to say what became of an upload that is not open:
-// it may have ended by the same request.
+// unlessEnded lets the registry decide about an upload that is no longer open, because an earlier attempt of this
+// request may have completed it.
 func unlessEnded(err error) error {
 	if errors.Is(err, metadata.ErrUploadNotFound) {
 		return nil

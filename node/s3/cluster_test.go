@@ -19,7 +19,7 @@ const (
 	testSecret = testcluster.SecretAccessKey
 )
 
-// cluster is that of all tests: to start one takes longer than most of them.
+// cluster is shared by all tests, because starting one takes longer than most tests do.
 var cluster struct {
 	sync.Once
 	*testcluster.Cluster

@@ -16,8 +16,8 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// copySource is the header that names where an operation takes its bytes from. What
-// follows it, such as "-If-Match", speaks of the source too.
+// copySource is the header that names the source of a copy. Headers with this prefix and a suffix such as "-If-Match"
+// also apply to the source.
 const copySource = "X-Amz-Copy-Source"
 
 type copyResult struct {
@@ -34,7 +34,7 @@ func (c *call) copied(root, etag string, at time.Time, sum []element) error {
 // readCopy reads what a request says of the copy, and of the key of its source.
 func (c *call) readCopy() (wanted object.Copy, err error) {
 	wanted = object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Owner: c.caller.WriterTo(c.bucket), SSE: c.requestedSSE(), PublicRead: c.publishes}
-	// All attributes are replaced, or none but the storage class.
+	// Either all attributes are replaced, or only the storage class.
 	switch c.r.Header.Get("X-Amz-Metadata-Directive") {
 	case "REPLACE":
 		wanted.Attributes, err = readAttributes(c.r.Header)
@@ -192,7 +192,7 @@ func (c *call) copyPart(ctx context.Context) error {
 	return c.copied("CopyPartResult", hexETag(part.ETag), part.Modified, sumOf(part.Checksum))
 }
 
-// checkCopyRange wants both ends of a range, "" for all, and both in the object.
+// checkCopyRange requires a range with both ends inside the object. An empty range selects the whole object.
 func checkCopyRange(text string, size int64) error {
 	if text == "" {
 		return nil

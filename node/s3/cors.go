@@ -43,7 +43,7 @@ func (d corsDocument) read() object.CORS {
 	return read
 }
 
-// getCORS shows the rules, whoever set them.
+// getCORS shows the rules, whichever API set them.
 func (c *call) getCORS(ctx context.Context) error {
 	document, err := c.kept(ctx)
 	if err != nil {
@@ -116,8 +116,7 @@ func (r corsRule) wrong() string {
 	return ""
 }
 
-// answerOptions answers a browser that asks before it sends. What a rule of the bucket
-// allows it is in the headers by now.
+// answerOptions responds to a CORS preflight. The headers from the bucket's matching rule are already set.
 func (c *call) answerOptions(context.Context) error {
 	switch {
 	case c.r.Header.Get("Origin") == "" || c.r.Header.Get("Access-Control-Request-Method") == "":

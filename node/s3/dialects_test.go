@@ -94,7 +94,7 @@ func inBothDialects(s server, op operation, bucket string) {
 	}
 }
 
-// What one dialect does is there for the other, through other nodes.
+// Changes through one API are visible through the other, on other nodes.
 func TestEveryOperationInBothDialects(t *testing.T) {
 	s := newServer(t)
 	for i, op := range operations {
@@ -105,7 +105,7 @@ func TestEveryOperationInBothDialects(t *testing.T) {
 	}
 }
 
-// Clients hear of an error whichever dialect they speak.
+// Both APIs report each error.
 func TestEveryErrorInBothDialects(t *testing.T) {
 	s := newServer(t)
 	known := object.Vocabulary{Errors: slices.Clone(unprovoked)}
@@ -121,7 +121,7 @@ func TestEveryErrorInBothDialects(t *testing.T) {
 	}
 }
 
-// What a dialect can do is tried beside the other, and what it changes is looked at.
+// Every operation of each API is tested together with the other API, and its effects are checked.
 func TestOperationsAreWhole(t *testing.T) {
 	built := qingStorOperations(t)
 	for _, r := range s3.Routes() {
@@ -152,7 +152,7 @@ func TestOperationsAreWhole(t *testing.T) {
 	}
 }
 
-// What QingStor could not have made it serves, and does not list.
+// The QingStor API serves, but does not list, what it could not have created.
 func TestNamesAndClassesOfS3(t *testing.T) {
 	s := newServer(t)
 	for _, bucket := range []string{"abc", "with.dots", "mybucket"} {

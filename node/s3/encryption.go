@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// The beginnings of the three headers that bring a customer's key.
+// The prefixes of the three SSE-C headers.
 const (
 	ownKey    = "X-Amz-Server-Side-Encryption-Customer-"
 	sourceKey = copySource + "-Server-Side-Encryption-Customer-"
@@ -79,7 +79,7 @@ func (c *call) tellSSE(ctx context.Context, h http.Header, m sse.Mode) {
 	visible.SetHeader(h)
 }
 
-// readCustomerKey reads the key that a request brings, nil if it brings none.
+// readCustomerKey returns the request's SSE-C key, or nil if it has none.
 func readCustomerKey(h http.Header, prefix string) (*object.CustomerKey, error) {
 	algorithm, text, md5 := h.Get(prefix+"Algorithm"), h.Get(prefix+"Key"), h.Get(prefix+"Key-Md5")
 	switch {
@@ -101,7 +101,7 @@ func readCustomerKey(h http.Header, prefix string) (*object.CustomerKey, error) 
 	return &key, nil
 }
 
-// tellKey says in an answer with which key something is encrypted, "" for none.
+// tellKey sets the response headers that identify an SSE-C key, if there is one.
 func tellKey(h http.Header, md5 string) {
 	if md5 != "" {
 		h.Set(ownKey+"Algorithm", object.KeyAlgorithm)
@@ -109,8 +109,8 @@ func tellKey(h http.Header, md5 string) {
 	}
 }
 
-// admit returns nil if a key, nil for none, is the one that an object is encrypted with.
-// Only another key is a matter of rights.
+// admit checks that an SSE-C key, which may be nil, matches the object's encryption. Only a wrong key is a permission
+// error.
 func admit(o metadata.Object, key *object.CustomerKey) error {
 	kept := object.Attributes(o.Headers)
 	switch encrypted := kept.Encrypted(); {
@@ -122,8 +122,7 @@ func admit(o metadata.Object, key *object.CustomerKey) error {
 	return kept.Admits(key)
 }
 
-// keyOf reads the key that a request brings for an object, which must be the one it is
-// encrypted with; nil for a plain one.
+// keyOf returns the request's SSE-C key, which must match the object. It returns nil for an object without SSE-C.
 func (c *call) keyOf(o metadata.Object, prefix string) (*object.CustomerKey, error) {
 	key, err := readCustomerKey(c.r.Header, prefix)
 	if err != nil {
@@ -132,7 +131,7 @@ func (c *call) keyOf(o metadata.Object, prefix string) (*object.CustomerKey, err
 	return key, admit(o, key)
 }
 
-// unlock gives an object the key that the request brings for it.
+// unlock passes the request's SSE-C key to an object.
 func (c *call) unlock(o *object.Reader, prefix string) error {
 	key, err := c.keyOf(o.Info(), prefix)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// What this package itself refuses. An error of S3's own is its code.
+// The errors that this package detects. An S3 error is represented by its code.
 const (
 	errACLNotSupported       signature.Code = "AccessControlListNotSupported"
 	errACLWithOwnership      signature.Code = "InvalidBucketAclWithObjectOwnership"
@@ -164,7 +164,7 @@ var errorTable = []errorRow{
 	// A retry does not free any space, so this is not SlowDown.
 	{metadata.ErrFull, 507, insufficientStorage, "The disks that hold the metadata are full. Free space on them; reads and deletes still work."},
 	{layout.ErrDrivesFull, 507, insufficientStorage, "The drives are full. Delete objects or add drives; reads and deletes still work."},
-	// Nothing is known or nothing can be done now; the client may try again.
+	// The cluster is temporarily unavailable, and the client may retry.
 	{object.ErrMayExist, 503, unavailable, "The resource was not found, but a node with diverged metadata may have it. Ask the operator to run partctl health."},
 	{fetch.ErrUpstream, 503, unavailable, "The object is not in the bucket, and its mirror source returned an error or did not send a Content-Length"},
 	{errOwnClock, 503, unavailable, "The clock of this node is wrong. Try another node."},
@@ -236,8 +236,8 @@ func partNumberFailed(requested string, count int) error {
 	}}
 }
 
-// wordsOf is what the client is told. Only refusals speak for themselves: other
-// errors name things inside that are none of the client's business.
+// wordsOf returns the message for the client. Only a refusal uses its own text, because other errors contain internal
+// details.
 func wordsOf(err error, row errorRow) (message string, details []signature.Detail) {
 	if own := new(object.Refusal); errors.As(err, &own) && errors.Is(own.Kind, row.err) {
 		return own.Message, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// The dialect has a word for everything that the object service does and refuses.
+// The API translates every action and error of the object service.
 func TestVocabularyIsWhole(t *testing.T) {
 	v := object.Vocabulary{Policies: map[string]object.Actions{}}
 	for a := range policy.NumActions {

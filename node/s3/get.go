@@ -35,8 +35,7 @@ func (c *call) getObject(ctx context.Context) error {
 	}
 	defer body.Close()
 	describe()
-	// The first stripe is in hand: from here on there is a status, and an
-	// error can only cut the connection.
+	// The first stripe has been read, so the status can be sent. After that, an error can only abort the connection.
 	c.w.Gather(wanted.Length)
 	c.w.WriteHeader(wanted.status())
 	return dialect.Send(c.w, body, wanted.Length)
@@ -51,7 +50,7 @@ func (c *call) selection() object.Selection {
 	return s
 }
 
-// headObject tells all that getObject does but the bytes, and touches none.
+// headObject sends the same headers as getObject, without reading any data.
 func (c *call) headObject(ctx context.Context) error {
 	var o *object.Reader // its parts cost more than the object, and are seldom asked for
 	info, err := c.Objects.Stat(ctx, c.target())
@@ -119,7 +118,7 @@ func (c *call) evaluate(ctx context.Context, info metadata.Object, o *object.Rea
 	}, nil
 }
 
-// piece is what is wanted of an object.
+// piece is the requested range of an object.
 type piece struct {
 	object.Span
 	partial bool
@@ -144,9 +143,8 @@ func (p piece) describe(h http.Header, size int64) {
 	}
 }
 
-// wantedPiece is the bytes that a range or a part number asks for. A range that is
-// none, or that If-Range ties to another version of the object, counts as not given. o
-// is there if a part is wanted.
+// wantedPiece returns the bytes that a range or a part number selects. It ignores a malformed range, and one whose
+// If-Range does not match. o is set if a part was requested.
 func (c *call) wantedPiece(info metadata.Object, o *object.Reader) (piece, error) {
 	text := c.r.Header.Get("Range")
 	whole := piece{Span: object.Span{Length: info.Size}, sum: sumOfObject(info)}
@@ -168,7 +166,7 @@ func (c *call) wantedPiece(info metadata.Object, o *object.Reader) (piece, error
 	return piece{Span: span, partial: true}, nil
 }
 
-// wantedPart counts parts by their place, whatever their numbers were.
+// wantedPart numbers parts by position, regardless of their numbers in the upload.
 func (c *call) wantedPart(o *object.Reader, number string) (piece, error) {
 	n, err := strconv.ParseUint(number, 10, 31)
 	if err != nil || n == 0 {
@@ -185,9 +183,8 @@ func (c *call) wantedPart(o *object.Reader, number string) (piece, error) {
 // overrideParams let a reader choose headers of its answer.
 var overrideParams = strings.Fields("Cache-Control Content-Disposition Content-Encoding Content-Language Content-Type Expires")
 
-// readOverrides reads the response- parameters. Only who may read the object in his own
-// right may have them, else anyone could make a public object of somebody else look like
-// another thing, such as a page with scripts.
+// readOverrides parses the response-* parameters. They need the caller's own permission to read the object. Otherwise
+// anyone could make a public object appear as something else, such as a page with scripts.
 func (c *call) readOverrides() (http.Header, error) {
 	overrides := http.Header{}
 	for _, name := range overrideParams {

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
-// Requests that are large or odd are answered, and cost little; no answer is a bug's.
+// Large or unusual requests use few resources, and never cause an internal error.
 func TestOddRequests(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
@@ -56,7 +56,7 @@ func TestOddRequests(t *testing.T) {
 	}
 }
 
-// Who does not own a bucket has what its policy and its ACL give, by this dialect too.
+// In the S3 API too, users other than the owner have the permissions that the bucket's policy and ACL grant.
 func TestStrangers(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/mybucket"}, 200)

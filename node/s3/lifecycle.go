@@ -47,7 +47,7 @@ type lifecycleRule struct {
 	OldMoves   []noncurrentTransition `xml:"NoncurrentVersionTransition,omitempty"`
 	Markers    *struct{ Days int }    `xml:"DelMarkerExpiration,omitempty"` // a MinIO extension
 
-	Given int64 `xml:",omitempty" request:"-"` // Unix time; ours
+	Given int64 `xml:",omitempty" request:"-"` // Unix time; set by the server
 }
 
 type lifecycleFilter struct {
@@ -159,7 +159,7 @@ func (d lifecycle) read() (rules []object.LifecycleRule) {
 	return rules
 }
 
-// criteria is what a rule asks of objects, in whichever form it says so.
+// criteria returns a rule's filter, in whichever form it was written.
 func (r lifecycleRule) criteria() criteria {
 	switch {
 	case r.Filter == nil:
@@ -180,7 +180,7 @@ func midnight(s string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// getLifecycle shows the rules, whoever set them.
+// getLifecycle shows the rules, whichever API set them.
 func (c *call) getLifecycle(ctx context.Context) error {
 	document, err := c.kept(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	maxNewerVersions  = 100
 )
 
-// check refuses what is wrong, or cannot be done, and gives rules an ID that have none.
+// check refuses invalid and unsupported rules, and assigns IDs to rules without one.
 func (d lifecycle) check() error {
 	if len(d.Rules) == 0 || len(d.Rules) > maxLifecycleRules {
 		return object.Refuse(errMalformedXML, "A lifecycle configuration must have 1 to %d rules", maxLifecycleRules)
@@ -40,7 +40,7 @@ func (d lifecycle) check() error {
 	return nil
 }
 
-// nameRules gives the same rules the same IDs each time: those that change are new.
+// nameRules assigns IDs deterministically, because a rule whose ID changes counts as new.
 func (d lifecycle) nameRules(taken map[string]bool) {
 	n := 0
 	for i := range d.Rules {

@@ -88,8 +88,7 @@ func (c *call) partRef(ctx context.Context) (u metadata.Upload, number layout.Pa
 	return u, number, nil
 }
 
-// parsePartNumber reads a number that S3 writes under. There may be a part 0 besides,
-// which came by the other dialect.
+// parsePartNumber parses an S3 part number. An upload may also have a part 0, written through the QingStor API.
 func parsePartNumber(s string) (layout.PartNumber, error) {
 	n, err := strconv.ParseUint(s, 10, 16)
 	if err != nil || n < 1 || n > uint64(layout.MaxPartNumber) {
@@ -137,8 +136,8 @@ type completeResult struct {
 	Checksum []element
 }
 
-// completeUpload makes an object of parts. One registry command takes no time in which
-// the connection would have to be kept alive, so the status is always the true one.
+// completeUpload creates an object from its parts. That takes only one registry command, so the connection needs no
+// keep-alive, and the status always reflects the result.
 func (c *call) completeUpload(ctx context.Context) error {
 	ref, err := c.uploadRef()
 	if err != nil {

@@ -52,8 +52,7 @@ func TestObject(t *testing.T) {
 	s.refuses(request{target: "/my.bucket"}, 404, "NoSuchBucket")
 }
 
-// Who asks before he sends hears that he may, even if there is nothing to send: botocore
-// reads the next answer wrongly otherwise.
+// A client that expects 100 Continue gets it even for an empty body. Otherwise botocore misreads the next response.
 func TestNothingIsAskedFor(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)

@@ -14,7 +14,7 @@ import (
 // maxPage is both the default and the most entries of one page of a list.
 const maxPage = 1000
 
-// objectList is the answer of both versions. Elements are there if the version has them.
+// objectList is the response of ListObjects and ListObjectsV2. Each sets only its own elements.
 type objectList struct {
 	XMLName   xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListBucketResult"`
 	Name      string
@@ -50,8 +50,7 @@ type commonPrefix struct{ Prefix string }
 // spelling is how a list writes keys.
 type spelling func(string) string
 
-// spelling is what encoding-type asks for. Without it, characters that XML cannot say
-// come out as U+FFFD.
+// spelling is what encoding-type asks for. Without it, characters that XML cannot represent become U+FFFD.
 func (c *call) spelling() (spelling, error) {
 	switch c.query["encoding-type"] {
 	case "":
@@ -62,8 +61,7 @@ func (c *call) spelling() (spelling, error) {
 	return nil, object.Refuse(signature.InvalidArgument, "Invalid Encoding Method specified in Request")
 }
 
-// encodedKey makes of a query's encoding one that clients decode to the same whether
-// they take a plus for a blank or not.
+// encodedKey adjusts URL query encoding so that clients decode the same key whether or not they read a plus as a space.
 var encodedKey = strings.NewReplacer("+", "%20", "%2F", "/")
 
 func (s spelling) prefixes(list []string) (all []commonPrefix) {

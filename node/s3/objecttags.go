@@ -15,7 +15,7 @@ import (
 
 const maxObjectTags = 10
 
-// keptTags are tags as an object has them; they are not nil.
+// keptTags returns tags in the form that is stored with an object. The result is not nil.
 func keptTags(tags []tag) (metadata.Tags, error) {
 	kept := metadata.Tags{}
 	for _, t := range tags {

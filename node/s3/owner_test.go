@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// Objects and uploads are of who wrote or began them, by either dialect.
+// In both APIs, objects and uploads belong to the user who created them.
 func TestOwners(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)

@@ -122,7 +122,7 @@ func (p formPolicy) check(fields map[string]string) error {
 	return nil
 }
 
-// bound holds a file to the size that the policy allows.
+// bound limits a file to the size that the policy allows.
 func (p formPolicy) bound(file io.Reader) io.Reader { return &sized{file, p.min, p.max} }
 
 type sized struct {

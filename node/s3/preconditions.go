@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// Headers by which a client says what it finds under a key that it is about to change.
+// The headers that make a write depend on the existing object.
 const (
 	ifMatch         = "If-Match"
 	ifNoneMatch     = "If-None-Match"
@@ -20,7 +20,7 @@ const (
 	ifMatchSize     = "X-Amz-If-Match-Size"
 )
 
-// heeded are the conditions of operations that change an object.
+// heeded lists the conditions that each write operation supports.
 var heeded = map[string][]string{
 	"PutObject":               {ifMatch, ifNoneMatch},
 	"RenameObject":            {ifMatch, ifNoneMatch},
@@ -29,7 +29,7 @@ var heeded = map[string][]string{
 	"DeleteObject":            {ifMatch, ifMatchModified, ifMatchSize},
 }
 
-// replaces reads what must hold of the object that the request replaces.
+// replaces parses the conditions on the object that the request replaces.
 func (c *call) replaces() (metadata.Condition, error) {
 	match, given := c.r.Header[ifMatch]
 	none, forbids := c.r.Header[ifNoneMatch]
@@ -68,7 +68,7 @@ func decidingHeader(conditions object.Conditions, result object.Judgement) strin
 	return byDate
 }
 
-// condition is of one kind for a star, and of another for an entity tag.
+// condition returns one kind of condition for "*", and another for an ETag.
 func condition(values []string, star, tag metadata.ConditionKind) (metadata.Condition, error) {
 	if len(values) == 1 && values[0] == "*" {
 		return metadata.Condition{Kind: star}, nil
@@ -80,7 +80,7 @@ func condition(values []string, star, tag metadata.ConditionKind) (metadata.Cond
 	return metadata.Condition{Kind: tag, ETag: etag}, nil
 }
 
-// meant is by what a client says which object is to be deleted; "" is not given.
+// meant holds the conditions of a conditional delete. An empty field was not given.
 type meant struct{ etag, modified, size string }
 
 func meantBy(h http.Header) meant {

@@ -62,7 +62,7 @@ func TestConditionalComplete(t *testing.T) {
 	s.refuses(complete, 412, "PreconditionFailed")
 	s.must(request{method: "DELETE", target: key}, 204)
 	s.must(complete, 200) // the upload was still there
-	s.must(complete, 200) // a client that has not heard
+	s.must(complete, 200) // a retry after a lost response
 }
 
 func TestConditionalDeleteOfMany(t *testing.T) {
@@ -86,7 +86,7 @@ func TestConditionalDeleteOfMany(t *testing.T) {
 	}
 }
 
-// Of clients that want nothing to be there, at whatever node, one wins.
+// Of concurrent create-only writes, on any nodes, exactly one succeeds.
 func TestALockHasOneOwner(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/conditions"}, 200)

@@ -15,7 +15,7 @@ func (c *call) putObject(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusOK, c.storeObject(ctx))
 }
 
-// storeObject makes the object that a request is about, and says in the answer what it is.
+// storeObject writes the request's object, and describes it in the response headers.
 func (c *call) storeObject(ctx context.Context) error {
 	draft, err := c.draft()
 	if err != nil {
@@ -49,7 +49,7 @@ func (c *call) storeObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.Checksum = *payload.Checksum // it is true, kept or not
+	o.Checksum = *payload.Checksum // verified, even if it is not stored
 	tellChecksum(c.w.Header(), sumOfObject(o))
 	c.tellEncryption(ctx, o.Headers, o.DataKey)
 	c.tellExpiration(o)
@@ -58,7 +58,7 @@ func (c *call) storeObject(ctx context.Context) error {
 	return nil
 }
 
-// draft is what a request wants made under its key.
+// draft describes the object that the request creates.
 func (c *call) draft() (d object.Draft, err error) {
 	d.Bucket, d.Key, d.Owner = c.bucket.Name, c.addr.key, c.caller.WriterTo(c.bucket)
 	d.SSE, d.PublicRead = c.requestedSSE(), c.publishes

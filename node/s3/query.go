@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// maxParams bounds the parameters of one request; no operation knows as many.
+// maxParams limits the parameters of one request. No operation has this many.
 const maxParams = 64
 
 // query is the parameters of a request, decoded.
@@ -47,8 +47,7 @@ func (q query) has(key string) bool {
 	return ok
 }
 
-// number reads a decimal parameter, def if it is absent or empty. Numbers above most
-// are most.
+// number reads a decimal parameter, def if it is absent or empty. The result is capped at most.
 func (q query) number(key string, def, most int) (int, error) {
 	if q[key] == "" {
 		return def, nil

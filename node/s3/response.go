@@ -11,10 +11,10 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// namespace is that of every answer but errors.
+// namespace is the XML namespace of all responses except errors.
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
-// timeForm is how times stand in XML.
+// timeForm is the format of times in XML.
 const timeForm = "2006-01-02T15:04:05.000Z"
 
 // empty answers without a body.
@@ -37,8 +37,7 @@ func (c *call) xml(v any) error {
 
 const xmlType = "application/xml"
 
-// writeXML answers with a document, whose length is given: clients do not read
-// bodies without.
+// writeXML responds with a document. It sets Content-Length, because clients do not read a body without it.
 func writeXML(w http.ResponseWriter, status int, v any) error {
 	text, err := encodeXML(v)
 	if err != nil {

@@ -21,7 +21,7 @@ type route struct {
 	header string                             // a header that must be present; "Name: prefix" asks for the value too
 	action object.Action                      // for ownership, ACLs and QingStor policies
 	names  policy.S3Actions                   // that S3 policies must allow; rights.go adds those that depend on the request
-	serve  func(*call, context.Context) error // nil: not built
+	serve  func(*call, context.Context) error // nil if not implemented
 }
 
 // sets reports whether the operation changes a setting of a bucket. A write to a replica changes objects.
@@ -135,8 +135,7 @@ var subResources = strings.Fields(`abac accelerate acl analytics annotation attr
 	replication-check replication-metrics replication-reset replication-reset-status requestPayment
 	restore retention select select-type session tagging torrent uploadId uploads versioning versions website`)
 
-// dispatch finds the route of a request. What S3 has under another method, or not at
-// all, is refused by its name.
+// dispatch finds the route of a request. It returns errMethodNotAllowed if none matches.
 func dispatch(method string, l level, q query, h http.Header) (*route, error) {
 	for i := range routes {
 		if r := &routes[i]; r.level == l && (r.method == method || r.method == "") && r.matches(method, q, h) {
@@ -148,7 +147,7 @@ func dispatch(method string, l level, q query, h http.Header) (*route, error) {
 
 func (r *route) matches(method string, q query, h http.Header) bool {
 	if method == http.MethodOptions {
-		return r.method == method // a browser asks about whatever it is about to send
+		return r.method == method // a preflight can be for any request
 	}
 	own := strings.Fields(r.params)
 	reads := method == http.MethodGet || method == http.MethodHead

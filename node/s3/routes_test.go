@@ -176,7 +176,7 @@ func TestEveryRoute(t *testing.T) {
 	}
 }
 
-// What is not known by its method, or not built, touches nothing.
+// A request with an unknown method, or for an unimplemented operation, changes nothing.
 func TestNothingFallsThrough(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)

@@ -99,7 +99,7 @@ func (s *server) do(r request) answer {
 	return a
 }
 
-// check holds what every answer owes.
+// check verifies the properties that every response must have.
 func (a answer) check(t testing.TB, r request) {
 	t.Helper()
 	id := a.header.Get("X-Amz-Request-Id")

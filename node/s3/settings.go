@@ -18,22 +18,20 @@ import (
 // maxSettingElements bounds the document of a bucket.
 const maxSettingElements = 10_000
 
-// fixed is the settings that cannot be changed: what each says, as the text in the only
-// element that has one.
+// fixed lists the settings that cannot be changed. Each value is the text of the only element that has any.
 var fixed = map[string]struct{ root, element, text string }{
 	"accelerate":     {"AccelerateConfiguration", "", ""},
 	"requestPayment": {"RequestPaymentConfiguration", "Payer", "BucketOwner"},
 }
 
-// element is one of any name.
+// element is an XML element with any name.
 type element struct {
 	XMLName xml.Name
 	Text    string
 	Inner   []element
 }
 
-// MarshalXML leaves an element in the namespace of the one around it, out of which
-// encoding/xml would take it.
+// MarshalXML keeps an element in its parent's namespace, which encoding/xml would reset.
 func (e element) MarshalXML(to *xml.Encoder, _ xml.StartElement) error {
 	return to.EncodeElement(struct {
 		Text  string `xml:",chardata"`
@@ -55,7 +53,7 @@ func (c *call) getFixed(context.Context) error {
 	return c.xml(answer)
 }
 
-// putFixed takes what is so anyway.
+// putFixed accepts a fixed setting only with the value that it already has.
 func (c *call) putFixed(context.Context) error {
 	text, err := c.text(maxSettingBody)
 	if err != nil {
@@ -103,14 +101,14 @@ func words(document []byte) (string, error) {
 	return b.String(), nil
 }
 
-// documents is the settings that can be changed, or at least ended.
+// documents lists the settings that can be changed or deleted.
 var documents = map[string]metadata.Setting{
 	"cors": metadata.SettingCORS, "encryption": metadata.SettingEncryption, "lifecycle": metadata.SettingLifecycle, "policy": metadata.SettingPolicy, "policyStatus": metadata.SettingPolicy,
 	"publicAccessBlock": metadata.SettingPublicAccess, "tagging": metadata.SettingTags, "ownershipControls": metadata.SettingOwnership,
 	"replication": metadata.SettingReplication, "website": metadata.SettingWebsite,
 }
 
-// unset is how S3 says that a setting is not there.
+// unset holds the S3 error code for each missing setting.
 var unset = map[string]signature.Code{
 	"cors":              "NoSuchCORSConfiguration",
 	"encryption":        "ServerSideEncryptionConfigurationNotFoundError",
@@ -125,7 +123,7 @@ var unset = map[string]signature.Code{
 	"website":           "NoSuchWebsiteConfiguration",
 }
 
-// deleteSetting ends a setting, whichever dialect made it.
+// deleteSetting deletes a setting, whichever API stored it.
 func (c *call) deleteSetting(ctx context.Context) error {
 	return dialect.Empty(c.w, http.StatusNoContent, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: documents[c.route.params]}))
 }
@@ -134,7 +132,7 @@ func (c *call) deleteSetting(ctx context.Context) error {
 // The value is "qingstor" for a setting of that API, or "legacy" for a policy from before cluster version 7.
 const FormatHeader = "X-Partstore-Setting-Format"
 
-// kept is the document of a setting as it is kept.
+// kept returns the stored document of a setting.
 func (c *call) kept(ctx context.Context) ([]byte, error) {
 	document, err := c.Registry.Setting(ctx, c.bucket.Name, documents[c.route.params])
 	if err == nil && len(document) == 0 {
@@ -150,8 +148,8 @@ func (c *call) kept(ctx context.Context) ([]byte, error) {
 	return document, err
 }
 
-// keep replaces a setting, whichever dialect made it. A document begins with the mark of
-// those that are not of the first dialect.
+// keep replaces a setting, whichever API stored it. The document starts with a marker that distinguishes it from
+// QingStor documents.
 func (c *call) keep(ctx context.Context, document []byte, status int) error {
 	if len(document) > metadata.MaxSettingSize {
 		return object.Refuse(errMalformedXML, "The document is larger than %d bytes", metadata.MaxSettingSize)

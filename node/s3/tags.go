@@ -28,7 +28,7 @@ type tagging struct {
 
 type tag struct{ Key, Value string }
 
-// checkTags refuses tags that are too many, too long, or not one for a key.
+// checkTags refuses tags that are too many, too long, or have duplicate keys.
 func checkTags(tags []tag, most int) error {
 	if len(tags) > most {
 		return object.Refuse(errInvalidTag, "At most %d tags are allowed", most)
@@ -50,7 +50,7 @@ func checkTags(tags []tag, most int) error {
 	return nil
 }
 
-// tagText reports whether a text has at most so many characters, all of them those of tags.
+// tagText reports whether a text is within the length limit and has only characters that tags allow.
 func tagText(s string, most int) bool {
 	return utf8.ValidString(s) && utf8.RuneCountInString(s) <= most && !strings.ContainsFunc(s, func(r rune) bool {
 		return !unicode.In(r, unicode.L, unicode.N, unicode.Z) && !strings.ContainsRune("+-=._:/@", r)

@@ -40,7 +40,7 @@ func (c *call) listParts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	after, err := c.query.number("part-number-marker", -1, math.MaxInt32) // of the other dialect there may be a part 0
+	after, err := c.query.number("part-number-marker", -1, math.MaxInt32) // the QingStor API may have written a part 0
 	if err != nil {
 		return err
 	}

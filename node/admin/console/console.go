@@ -13,7 +13,8 @@ import (
 //go:embed index.html console.css console.js
 var files embed.FS
 
-// policy lets the page load its own files, ask its own node, and never take text for markup.
+// policy is the Content-Security-Policy. The page may load only its own files and call its own node, and cannot insert
+// text as markup.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
@@ -31,7 +32,7 @@ func file(name, kind string) http.Handler {
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("Cache-Control", "no-cache") // an upgrade brings another
+		h.Set("Cache-Control", "no-cache") // an upgrade changes the files
 		http.ServeFileFS(w, r, files, name)
 	})
 }

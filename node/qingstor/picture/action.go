@@ -12,14 +12,12 @@ import (
 	"unicode/utf8"
 )
 
-// What is wrong with a request. The texts of errors that wrap one of these are
-// fit for the client.
+// Errors for invalid requests. The texts of errors that wrap them are safe to show to clients.
 var (
 	// ErrAction reports an action that is not well-formed, or cannot be done to
 	// this picture.
 	ErrAction = errors.New("invalid action")
-	// ErrUnreadable reports bytes that are no picture of a known format, or a
-	// damaged one.
+	// ErrUnreadable reports an image that is damaged or has an unknown format.
 	ErrUnreadable = errors.New("unreadable image")
 	// ErrTooLarge reports a picture that would take more than Limits allows.
 	ErrTooLarge = errors.New("image too large")
@@ -33,7 +31,7 @@ const (
 	maxTextSize   = 20000 // twips
 )
 
-// Action is what is to be done to a picture, in order.
+// Action is a sequence of operations on an image.
 type Action struct {
 	steps  []step
 	format Format // of the result; "" is that of the source
@@ -44,7 +42,7 @@ type Action struct {
 // Target is where a result is to be stored.
 type Target struct{ Bucket, Key string }
 
-// SaveTo is where the result is to be stored besides, nil if nowhere.
+// SaveTo returns where to store the result, or nil if it is not stored.
 func (a Action) SaveTo() *Target { return a.save }
 
 // Stamps are the URLs of the pictures that watermark_image puts in, in order.
@@ -57,10 +55,9 @@ func (a Action) Stamps() (urls []string) {
 	return urls
 }
 
-// Parse reads "operation:key_value,key_value|operation". A value that is empty
-// counts as not given, as SDKs send it. info and save end the action: the one
-// has no picture as its result, and after the other another one would be
-// answered than was stored.
+// Parse parses "operation:key_value,key_value|operation". An empty value counts as absent, because SDKs send those.
+// info and save must come last: info produces no image, and an operation after save would make the response differ from
+// the stored image.
 func Parse(text string) (a Action, err error) {
 	operations := strings.Split(text, "|")
 	if len(operations) > maxOperations {
@@ -127,7 +124,7 @@ func (a *Action) add(name string, p *params) error {
 	return nil
 }
 
-// params are the parameters of one operation. The first that is wrong is kept.
+// params are the parameters of one operation. Only the first error is kept.
 type params struct {
 	values map[string]string
 	known  []string
@@ -170,8 +167,7 @@ func (p *params) number(key string, absent, most int) int {
 	return int(n)
 }
 
-// opacity reads p, 0 < p <= 1. More than 1, as the documentation's own example
-// has it, is 1.
+// opacity reads p, 0 < p <= 1. A larger value, as in the documentation's own example, is treated as 1.
 func (p *params) opacity() float64 {
 	text := p.take("p")
 	if text == "" {
@@ -223,7 +219,7 @@ func (p *params) fail(format string, args ...any) {
 	}
 }
 
-// finish says what was wrong, if only that there are parameters nobody took.
+// finish returns the first error, or an error for unknown parameters.
 func (p *params) finish() error {
 	for key := range p.values {
 		if !slices.Contains(p.known, key) {

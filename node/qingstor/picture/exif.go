@@ -31,7 +31,7 @@ const (
 // tags are the values of a TIFF structure that can be read.
 type tags map[int]value
 
-// value is the bytes of one.
+// value holds the bytes of one tag.
 type value struct {
 	kind  uint16
 	bytes []byte
@@ -124,7 +124,7 @@ func (t tags) text(tag int) string {
 	return ""
 }
 
-// turn is how the picture stands.
+// turn returns the image's orientation.
 func (t tags) turn() turn {
 	if n, ok := t.number(tagOrientation); ok && n >= 1 && n <= 8 {
 		return turn(n)

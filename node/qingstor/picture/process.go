@@ -19,21 +19,19 @@ import (
 // 3*Result bytes are in use at a time, besides what it is given.
 type Limits struct {
 	Decoded int64 // bytes that reading the source and the stamps takes
-	Pixels  int   // of what is made of the source
+	Pixels  int   // the size of each image derived from the source
 	Result  int   // bytes
 }
 
-// Result is what came of an action: a picture, or its description.
+// Result is the output of an action: a picture, or its description.
 type Result struct {
 	Type  string // as in Content-Type
 	Bytes []byte
 	Info  *Info // nil: a picture
 }
 
-// Process does an action to a picture. stamps are the bytes of those in
-// a.Stamps. Exif goes lost with the first change, so the picture is first turned
-// upright by it. Errors wrap ErrAction, ErrUnreadable or ErrTooLarge, or are
-// those of ctx.
+// Process applies an action to an image. stamps holds the images of a.Stamps. Any change drops the Exif data, so the
+// Exif orientation is applied first. An error wraps ErrAction, ErrUnreadable or ErrTooLarge, or is the error of ctx.
 func Process(ctx context.Context, picture []byte, a Action, stamps [][]byte, l Limits) (Result, error) {
 	s, err := open(picture)
 	if err != nil {
@@ -122,8 +120,7 @@ func (l Limits) hold(size image.Point) error {
 	return nil
 }
 
-// boundedBuffer takes bytes until they are too many, or until stopped says why
-// not.
+// boundedBuffer accepts writes until it reaches its limit or stopped returns an error.
 type boundedBuffer struct {
 	bytes.Buffer
 	most    int
@@ -140,7 +137,7 @@ func (b *boundedBuffer) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
-// encode writes a picture down.
+// encode encodes an image.
 func encode(ctx context.Context, w *boundedBuffer, m image.Image, f Format, from source) error {
 	switch f {
 	case JPEG:
@@ -160,8 +157,8 @@ func encode(ctx context.Context, w *boundedBuffer, m image.Image, f Format, from
 	}
 }
 
-// samePalette keeps the colors a GIF had. Without any, its frames have their
-// own, and it gets the usual ones and a transparent one.
+// samePalette keeps the global palette of a GIF. If only its frames have palettes, the result gets a standard palette
+// with a transparent color.
 type samePalette color.Palette
 
 func (p samePalette) Quantize(to color.Palette, _ image.Image) color.Palette {

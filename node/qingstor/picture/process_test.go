@@ -240,7 +240,7 @@ func TestScalingKeepsTheMean(t *testing.T) {
 	}
 }
 
-// stood is a JPEG that Exif says stands in some way.
+// stood returns a JPEG with the given Exif orientation.
 func stood(t testing.TB, m image.Image, how turn) []byte {
 	t.Helper()
 	exif := []byte("Exif\x00\x00MM\x00*\x00\x00\x00\x08" +

@@ -7,16 +7,14 @@ import (
 	"math"
 )
 
-// taps are what one row or column of a result is made of: a run of the source's
-// and how much each counts.
+// taps lists the consecutive source rows or columns that contribute to one in the result, with their weights.
 type taps struct {
 	first   int
 	weights []float32
 }
 
-// triangle spreads from rows of a source over to rows of a result. A result row
-// is the mean of the source rows under a triangle around it, two of its own
-// rows wide, or two of the source's if those are larger.
+// triangle computes a triangle filter that resamples the source rows to the result rows. The filter is two result rows
+// wide, or two source rows if those are larger.
 func triangle(from, to int) []taps {
 	rows, ratio := make([]taps, to), float64(from)/float64(to)
 	support := max(1, ratio)

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// Format is a way to write a picture down, by its name on the wire.
+// Format is an image format, named as in the API.
 type Format string
 
 // The formats that can be read.
@@ -106,7 +106,7 @@ func (s source) cost() int64 {
 		// most, into a buffer that doubles.
 		return pixels*pixelBytes(s.config.ColorModel) + 24*s.block()
 	default:
-		return pixels * 12 // lossless: what it is predicted from, and itself
+		return pixels * 12 // lossless: the image and the input of its prediction
 	}
 }
 
@@ -179,7 +179,7 @@ func (s source) decode(ctx context.Context) (image.Image, error) {
 	return canvas, nil
 }
 
-// stoppable is bytes to decode until stopped says why not.
+// stoppable is input for a decoder that fails once stopped returns an error.
 type stoppable struct {
 	*bytes.Reader
 	stopped func() error

@@ -64,7 +64,7 @@ func (c crop) rect(whole image.Point) (image.Rectangle, error) {
 	return image.Rectangle{at, at.Add(keep)}, nil
 }
 
-// place is where a part of a size is within the whole.
+// place returns the position of an area of the given size within the image.
 func (g gravity) place(part, whole image.Point) image.Point {
 	slack := whole.Sub(part)
 	at := slack.Div(2)
@@ -93,11 +93,11 @@ func (c crop) apply(_ context.Context, m image.Image) (image.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A copy, for the encoder of TIFF panics at parts of pictures.
+	// Copy the pixels, because the TIFF encoder panics on sub-images.
 	return copied(m, r.Add(m.Bounds().Min)), nil
 }
 
-// turn is how a picture stands, by the numbers of Exif. Applied, it is upright.
+// turn is an Exif orientation. Applying it makes the image upright.
 type turn int
 
 const (
@@ -147,7 +147,7 @@ func eachRow(ctx context.Context, m image.Image, do func(y int, row []uint8)) er
 	return nil
 }
 
-// place is where the pixel at x, y of a picture of w by h comes to be.
+// place returns the new position of pixel x, y in an image of w by h pixels.
 func (t turn) place(x, y, w, h int) (int, int) {
 	switch t {
 	case 2, upsideDown, 7, turnLeft:
@@ -169,9 +169,9 @@ type resizeMode int
 // wire. The documentation calls them "fixed width and height, thumbnail and
 // fill", "adjusted to width and height" and "thumbnail of proportion 4:4".
 const (
-	resizePad     resizeMode = iota // all of it, the rest of the result empty
-	resizeStretch                   // all of it, out of proportion
-	resizeCover                     // in proportion, what is too much cut off on both sides
+	resizePad     resizeMode = iota // fit the whole image, and pad the rest
+	resizeStretch                   // ignore the aspect ratio
+	resizeCover                     // keep the aspect ratio, and crop both sides
 )
 
 // resize makes a picture larger or smaller. A side that is not given follows

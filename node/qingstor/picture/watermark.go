@@ -84,7 +84,7 @@ func blank(mask image.Image, within image.Rectangle) bool {
 	return true
 }
 
-// stamp puts another picture over one, as large as it is.
+// stamp overlays another image at its original size.
 type stamp struct {
 	url       string
 	left, top int
@@ -109,7 +109,7 @@ func (s stamp) apply(ctx context.Context, m image.Image) (image.Image, error) {
 
 func alphaOf(opacity float64) uint8 { return uint8(math.Round(255 * opacity)) }
 
-// own is a picture that can be drawn on: itself, or a copy.
+// own returns an image that can be drawn on: the original or a copy.
 func own(m image.Image) *image.RGBA {
 	if m, ok := m.(*image.RGBA); ok {
 		return m

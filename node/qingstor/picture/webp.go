@@ -13,10 +13,9 @@ import (
 // maxWebPSide is how wide or high a WebP can be.
 const maxWebPSide = 1 << 14
 
-// encodeWebP writes a lossless WebP, for neither the standard library nor
-// golang.org/x/image does. Each pixel is predicted from its neighbours and what
-// remains is written in prefix codes; there are no references to earlier
-// pixels. The format is that of the WebP Lossless Bitstream Specification.
+// encodeWebP writes a lossless WebP, because neither the standard library nor golang.org/x/image does. Each pixel is
+// predicted from its neighbours and what remains is written in prefix codes; there are no references to earlier pixels.
+// The format is that of the WebP Lossless Bitstream Specification.
 func encodeWebP(ctx context.Context, w *boundedBuffer, m image.Image) error {
 	const (
 		predictor     = 0 // transforms
@@ -142,7 +141,7 @@ func nearer(left, upper, corner [4]uint8) [4]uint8 {
 // bitWriter writes bits, the lowest of each value first.
 type bitWriter struct {
 	to   io.Writer
-	err  error // the first of to
+	err  error // the first write error
 	out  []byte
 	held uint64
 	n    int
@@ -186,7 +185,7 @@ type code struct {
 	length int
 }
 
-// putCode makes a prefix code for symbols that are so frequent, and writes it.
+// putCode builds a prefix code from the symbol frequencies, and writes it.
 func (b *bitWriter) putCode(counts []int, alphabet int) []code {
 	codes := make([]code, len(counts))
 	if used := slices.IndexFunc(counts, func(n int) bool { return n > 0 }); !slices.ContainsFunc(counts[used+1:], func(n int) bool { return n > 0 }) {

@@ -23,24 +23,24 @@ import (
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
-// What a Reader refuses, besides signatures: those are signature.SignatureDoesNotMatch.
+// The errors of a Reader. A wrong signature is reported as signature.SignatureDoesNotMatch.
 var (
 	// ErrMalformed reports a body that is not in the framing, or longer than announced.
 	ErrMalformed = errors.New("malformed chunks")
 	// ErrIncomplete reports a body that ends too early.
 	ErrIncomplete = errors.New("the chunked body is truncated")
-	// ErrTrailer reports a trailer that is missing, or another than announced.
+	// ErrTrailer reports a trailer that is missing, or differs from the announced one.
 	ErrTrailer = errors.New("malformed trailer")
 )
 
 // maxLine bounds the head of a chunk and a line of the trailer.
 const maxLine = 4 << 10
 
-// Reader yields the payload of a body in chunks.
+// Reader decodes the payload of a chunked body.
 //
-// The last bytes of a chunk come once its signature is verified and the next chunk
-// has begun, or the body has ended as it should. So whoever has the announced length
-// has a body that is good, even without asking for io.EOF.
+// It returns the last bytes of a chunk only after the signature is verified, and the next chunk has begun or the body
+// has ended correctly. A caller that has read the announced length therefore has a valid body, even without reading
+// io.EOF.
 type Reader struct {
 	src     *bufio.Reader
 	form    signature.Body
@@ -69,8 +69,8 @@ func NewReader(src io.Reader, form signature.Body, size int64, trailer string) *
 // Trailer returns the value of the trailer, once Read has returned io.EOF.
 func (r *Reader) Trailer() string { return r.value }
 
-// Sums returns the MD5 of all payload that was read. It is known of signed chunks alone,
-// beside whose SHA-256 it is computed.
+// Sums returns the MD5 of all payload that was read. It is available only for signed chunks, where it is computed
+// together with the SHA-256.
 func (r *Reader) Sums() digest.Sums { return digest.Sums{MD5: r.digest.Sums().MD5} }
 
 // Read implements io.Reader. Errors of the source are passed on.
@@ -155,7 +155,7 @@ func cutSize(head []byte) (size uint64, rest []byte, ok bool) {
 	return size, head[i:], i > 0
 }
 
-// takeSignature reads what stands behind the size.
+// takeSignature parses the text after the chunk size.
 func (r *Reader) takeSignature(rest []byte) bool {
 	if r.form.Chain == nil {
 		return len(rest) == 0
@@ -249,7 +249,7 @@ func (r *Reader) trailerLine() (string, error) {
 	return string(bytes.TrimSuffix(line, []byte("\r"))), err
 }
 
-// blank reads an empty line; the error is the given one if it is another.
+// blank reads an empty line. It returns the given error if the line is not empty.
 func (r *Reader) blank(wrong error) error {
 	line, err := r.line()
 	if err == nil && len(line) > 0 {
@@ -258,7 +258,7 @@ func (r *Reader) blank(wrong error) error {
 	return err
 }
 
-// line reads a line without its end; it is gone with the next read.
+// line reads a line without its line break. The result is valid until the next read.
 func (r *Reader) line() ([]byte, error) {
 	text, err := r.feed()
 	line, ok := bytes.CutSuffix(text, []byte("\r"))
@@ -268,7 +268,7 @@ func (r *Reader) line() ([]byte, error) {
 	return line, err
 }
 
-// feed reads up to a line feed, and leaves that away.
+// feed reads up to a line feed, and drops it.
 func (r *Reader) feed() ([]byte, error) {
 	text, err := r.src.ReadSlice('\n')
 	switch {

@@ -117,7 +117,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// A payload arrives whole however it and the stream are cut, with its length said or not.
+// A payload is decoded correctly for any chunk and read sizes, with or without a declared length.
 func TestWhatIsEncodedIsRead(t *testing.T) {
 	random := testrand.New(t)
 	for range 300 {
@@ -139,7 +139,7 @@ func TestWhatIsEncodedIsRead(t *testing.T) {
 	}
 }
 
-// Whoever gets the announced length has a body that is good to its end.
+// Once the announced length has been read, the whole body is verified.
 func TestNothingGoodIsCutOff(t *testing.T) {
 	payload := []byte(strings.Repeat("some text ", 50))
 	for _, k := range kinds {

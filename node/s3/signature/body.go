@@ -8,7 +8,7 @@ import (
 
 const contentHeader = "X-Amz-Content-Sha256"
 
-// What x-amz-content-sha256 says of a body, unless it is the SHA-256 in hex.
+// The values of x-amz-content-sha256 other than a SHA-256 in hex.
 const (
 	UnsignedPayload       = "UNSIGNED-PAYLOAD"
 	SignedChunks          = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"
@@ -21,8 +21,7 @@ const asymmetric = "AWS4-ECDSA-P256-SHA256"
 
 var errAsymmetric = refuse(NotImplemented, "Asymmetric signatures are not supported. Please use AWS4-HMAC-SHA256.")
 
-// Body says in which form a body comes, and what covers it. The zero value is a
-// body as it is, that nothing covers.
+// Body describes how a request body is encoded and signed. The zero value is a plain, unsigned body.
 type Body struct {
 	SHA256  *[sha256.Size]byte // of a whole body, if the client said it
 	Chunked bool               // it comes in the framing aws-chunked
@@ -30,8 +29,8 @@ type Body struct {
 	Chain   *Chain             // signs the chunks; nil if they are not signed
 }
 
-// readBody reads x-amz-content-sha256, which is empty if there is none. The chain
-// begins behind the signature of the request; it is nil if chunks cannot go on from that.
+// readBody parses x-amz-content-sha256, which may be empty. The chain starts from the request's signature, and is nil
+// if that signature cannot be used for chunks.
 func readBody(content string, chain func() *Chain) (Body, error) {
 	switch content {
 	case "", UnsignedPayload:

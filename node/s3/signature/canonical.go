@@ -111,8 +111,7 @@ func appendSqueezed(text []byte, value string) []byte {
 	return text
 }
 
-// parameter returns one of the query that stands for a header, in the spelling of
-// either version.
+// parameter returns a query parameter that stands for a header, in the spelling of either version.
 func (s *signable) parameter(name string) string {
 	if value := s.query.get(name); value != "" {
 		return value
@@ -134,8 +133,8 @@ func (s *signable) checkToken() error {
 	return nil
 }
 
-// unsigned names a header that must be signed and is not. Whoever is given a
-// presigned URL makes the body, and may say what it is.
+// unsigned names a header that must be signed and is not. The holder of a presigned URL supplies the body, and may
+// therefore describe it in unsigned headers.
 func (s *signable) unsigned(presigned bool) string {
 	if !s.signs("host") {
 		return "host"

@@ -19,7 +19,7 @@ type Chain struct {
 	text     []byte
 }
 
-// newChain begins behind the signature of a claim, which must be right.
+// newChain starts a chain from the signature of a claim, which must be valid.
 func newChain(key signingKey, c claim) *Chain {
 	chain := &Chain{mac: hmac.New(sha256.New, key[:]), scope: "\n" + c.time.Format(timeForm) + "\n" + c.scope() + "\n"}
 	copy(chain.previous[:], c.signature)
@@ -29,13 +29,12 @@ func newChain(key signingKey, c claim) *Chain {
 // emptySHA256 is the SHA-256 of nothing in hex.
 const emptySHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-// Chunk signs the next chunk, of whose data it gets the SHA-256.
+// Chunk signs the next chunk, given the SHA-256 of its data.
 func (c *Chain) Chunk(sum [sha256.Size]byte) Hex {
 	return c.next("AWS4-HMAC-SHA256-PAYLOAD", emptySHA256+"\n", sum)
 }
 
-// Trailer signs the trailer, of whose lines it gets the SHA-256: each "name:value"
-// and a line feed.
+// Trailer signs the trailer, given the SHA-256 of its lines. Each line is "name:value" and a line feed.
 func (c *Chain) Trailer(sum [sha256.Size]byte) Hex {
 	return c.next("AWS4-HMAC-SHA256-TRAILER", "", sum)
 }

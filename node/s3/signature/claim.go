@@ -16,7 +16,7 @@ const (
 	// maxNames bounds the headers that are signed and the parameters of a query; no
 	// client has as many.
 	maxNames = 1024
-	// maxRegion bounds the name of a region; any shorter one is right.
+	// maxRegion limits the length of a region name. Any name within the limit is accepted.
 	maxRegion = 64
 )
 
@@ -28,7 +28,7 @@ const (
 	serviceSTS service = "sts"
 )
 
-// claim is who a request of version 4 says it comes from, and the proof.
+// claim is the unverified identity and signature of a version 4 request.
 type claim struct {
 	accessKeyID  string
 	date, region string // of the scope
@@ -39,7 +39,7 @@ type claim struct {
 	presigned    bool
 }
 
-// scope is what the signing key is good for.
+// scope returns the credential scope of the signing key.
 func (c *claim) scope() string {
 	return c.date + "/" + c.region + "/" + string(c.service) + "/aws4_request"
 }

@@ -29,8 +29,8 @@ func (c Code) Error() string { return string(c) }
 type Error struct {
 	Code    Code
 	Message string
-	Details []Detail // what the answer says besides, in this order
-	Clock   bool     // it is as right as the clock of the Verifier
+	Details []Detail // additional elements of the response, in order
+	Clock   bool     // the refusal depends on the Verifier's clock
 }
 
 // Detail is an element of an error's answer, such as StringToSign.
@@ -41,8 +41,8 @@ func (e *Error) Error() string { return fmt.Sprintf("%s: %s", string(e.Code), e.
 // Unwrap returns the code.
 func (e *Error) Unwrap() error { return e.Code }
 
-// ErrExpires refuses a presigned URL for a time that none may have. It is a matter
-// of rights (403), while other errors of the same code are of form (400).
+// ErrExpires reports a presigned URL whose lifetime is out of range. Its status is 403, while other errors with the
+// same code have 400.
 var ErrExpires = &Error{
 	Code:    AuthorizationQueryParametersError,
 	Message: "X-Amz-Expires must be from 1 to 604800 seconds",

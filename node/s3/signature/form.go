@@ -6,10 +6,8 @@ import (
 	"time"
 )
 
-// VerifyForm checks the signature of a POST form's policy, and returns the access
-// key ID of who signed it, empty if nobody did. It reads the fields of the form by
-// their lower-case names. Whether the form is as the policy has it, and when that
-// ends, is not asked here.
+// VerifyForm checks the signature of a POST form's policy, and returns the signer's access key ID, or "" for an
+// unsigned form. It reads the fields by their lower-case names. It does not check the policy's conditions or expiry.
 func (v *Verifier) VerifyForm(field func(name string) string, secret Secret) (accessKeyID string, err error) {
 	policy := field("policy")
 	version4 := field("x-amz-signature") != "" || field("x-amz-credential") != ""

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/test/frugal"
 )
 
-// Of the largest and oddest heads nothing grows out of proportion.
+// Very large or unusual request headers use a proportionate amount of memory.
 func TestLargeRequestsAreFrugal(t *testing.T) {
 	const size = 64 << 10 // no server takes longer heads
 	fill := func(text string) string { return strings.Repeat(text, size/len(text)) }

@@ -35,7 +35,7 @@ type keyCache struct {
 	keys cache.Map[keyOrigin, signingKey]
 }
 
-// keyOrigin is what a signing key follows from, so a changed secret has another.
+// keyOrigin holds the inputs of a signing key, so a changed secret gets a new cache entry.
 type keyOrigin struct {
 	secret, date, region string
 	service              service
@@ -48,7 +48,7 @@ func (c *keyCache) get(secret, date, region string, to service) signingKey {
 		return key
 	}
 	key = newKey(secret, date, region, to)
-	// The region and the date are parts of a request's head, which must not live on.
+	// Copy the region and the date, so that the cache does not keep the request's headers in memory.
 	origin.date, origin.region = strings.Clone(date), strings.Clone(region)
 	c.keys.Put(origin, key, 1, maxKeys)
 	return key

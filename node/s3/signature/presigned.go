@@ -82,7 +82,7 @@ func parsePresigned(q query, to service) (c claim, expires time.Duration, err er
 	return c, time.Duration(seconds) * time.Second, nil
 }
 
-// parseSeconds reads a whole number; one too large for 64 bits is as large as can be.
+// parseSeconds parses an integer, and clamps a value that does not fit in 64 bits.
 func parseSeconds(s string) (int64, bool) {
 	n, err := strconv.ParseInt(s, 10, 64)
 	return n, err == nil || n == math.MaxInt64 || n == math.MinInt64

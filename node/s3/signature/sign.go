@@ -17,9 +17,8 @@ type Signer struct {
 	Region              string // any will do here
 }
 
-// Sign signs a request as it is, with every header it has by now. Content says how
-// its body comes: the SHA-256 in hex, or one of the words. The chain signs the
-// chunks of the body, if there are any.
+// Sign signs a request with all its current headers. Content is the value of x-amz-content-sha256: the body's SHA-256
+// in hex, or one of the constants. The returned chain signs the chunks of a chunked body.
 func (s Signer) Sign(r *http.Request, content string, at time.Time) *Chain {
 	r.Header.Set(contentHeader, content)
 	return s.sign(r, content, at, serviceS3)
@@ -41,8 +40,8 @@ func (s Signer) sign(r *http.Request, content string, at time.Time, to service) 
 	return chain
 }
 
-// Presign makes the URL of a request good for a time, of at most seven days, in
-// whole seconds. Who uses it must send the headers that the request has by now.
+// Presign signs the URL of a request for a lifetime of at most seven days, in whole seconds. Users of the URL must send
+// the request's current headers.
 func (s Signer) Presign(r *http.Request, valid time.Duration, at time.Time) {
 	at = at.UTC()
 	c := s.claim(r, at, serviceS3)
@@ -57,8 +56,8 @@ func (s Signer) Presign(r *http.Request, valid time.Duration, at time.Time) {
 	r.URL.RawQuery += "&X-Amz-Signature=" + c.signature
 }
 
-// SignPolicy signs the policy of a POST form, in base64, and returns the fields that
-// prove it. The policy must allow those but the signature.
+// SignPolicy signs the policy of a POST form, in base64, and returns the fields that prove it. The policy must allow
+// all of them except the signature.
 func (s Signer) SignPolicy(policy string, at time.Time) map[string]string {
 	c := claim{date: at.UTC().Format(dateForm), region: s.Region, service: serviceS3}
 	sum := newKey(s.Secret, c.date, c.region, c.service).sign([]byte(policy))
@@ -71,7 +70,7 @@ func (s Signer) SignPolicy(policy string, at time.Time) map[string]string {
 	}
 }
 
-// claim is what a request will say, but for the signature.
+// claim returns the claim for a request, without the signature.
 func (s Signer) claim(r *http.Request, at time.Time, to service) claim {
 	names := []string{"host"}
 	for name := range maps.Keys(r.Header) {

@@ -13,11 +13,10 @@ import (
 // maxSkew is how far a client's clock may be from ours.
 const maxSkew = 15 * time.Minute
 
-// maxShown bounds the canonical request in a refusal; what is longer nobody reads.
+// maxShown limits the length of the canonical request in an error.
 const maxShown = 16 << 10
 
-// Verifier finds out who signed a request. Its zero value is ready, and many may
-// use it at once.
+// Verifier finds out who signed a request. Its zero value is ready, and it is safe for concurrent use.
 type Verifier struct {
 	// Now is the clock. Default: time.Now.
 	Now func() time.Time
@@ -38,7 +37,7 @@ type Secret func(accessKeyID string) (secret string, ok bool, err error)
 
 // Signed is what is known of a request before its body is read.
 type Signed struct {
-	AccessKeyID string // of who signed it; empty if nobody did
+	AccessKeyID string // the signer; empty for an anonymous request
 	Body        Body
 
 	// Pending is set, and AccessKeyID is empty, if the signature cannot be checked
@@ -111,7 +110,7 @@ func (v *Verifier) checkSkew(signed time.Time) error {
 	return nil
 }
 
-// version4 verifies what a claim says of a request, once its time is right.
+// version4 verifies the claim of a request whose time has been checked.
 func (v *Verifier) version4(c claim, s signable, secret Secret) (Signed, error) {
 	word, err := lookUp(secret, c.accessKeyID)
 	if err != nil {
@@ -183,7 +182,8 @@ func (s *signable) signedBy(key signingKey, c claim) bool {
 	return false
 }
 
-// mismatch says what was signed here, but for keys, and never what its signature is.
+// mismatch returns an error with the text that the server signed. It omits keys, and never includes the expected
+// signature.
 func mismatch(stringToSign string, details ...Detail) *Error {
 	details = append([]Detail{{"StringToSign", stringToSign}}, details...)
 	for i, d := range details {

@@ -182,7 +182,7 @@ func TestRefusalsShowWhatWasSigned(t *testing.T) {
 	}
 }
 
-// A secret that cannot be asked for is nobody's fault who signed.
+// A failed lookup of the secret is not reported as the signer's error.
 func TestErrorsOfTheSecretArePassedOn(t *testing.T) {
 	lost := errors.New("lost")
 	for _, vector := range []int{0, 4} {
@@ -263,7 +263,7 @@ func TestBodies(t *testing.T) {
 				(Signer{AccessKeyID: testKey, Secret: testSecret}).Sign(r, tc.content, testTime)
 				id = testKey
 			} else if tc.want.Chain != nil {
-				want = InvalidRequest // nobody's chunks cannot be signed
+				want = InvalidRequest // an anonymous request cannot have signed chunks
 			}
 			got, err := testVerifier(testTime).Verify(arrive(t, r), "", secretOf)
 			if !errors.Is(err, want) {

@@ -179,8 +179,8 @@ func (s *signable) resources2(extra map[string]bool) (resources string, ok bool)
 	return list.String(), ok
 }
 
-// swallows reports whether another sub-resource seems to follow inside a value:
-// a signature for two parameters would hold for the one.
+// swallows reports whether another sub-resource seems to follow inside a value: a signature for two parameters would
+// also be valid for the merged one.
 func swallows(value string) bool {
 	first := true
 	for text := range strings.SplitSeq(value, "&") {
