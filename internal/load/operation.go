@@ -19,17 +19,16 @@ import (
 )
 
 var (
-	// errGaveUp reports an operation whose outcome is unknown: every try ended in a
-	// 503 or a broken connection.
+	// errGaveUp reports an operation whose outcome is unknown: every attempt ended in a 503 or a broken connection.
 	errGaveUp = errors.New("gave up")
-	// errMoot reports a retry that cannot succeed because an earlier try may have.
+	// errMoot reports a retry that cannot succeed because an earlier attempt may have taken effect.
 	errMoot = errors.New("an earlier try may have taken effect")
-	// errSpent reports a request that would exceed a bound of the run.
+	// errSpent reports a request that would exceed a limit of the run.
 	errSpent = errors.New("--max-bytes or --max-requests is reached")
 )
 
-// refusal is an error that ends the run: a 4xx answer the harness cannot explain, as when
-// its credential is wrong, or a ledger that takes no more.
+// refusal is an error that ends the run: an unexpected 4xx response, for example to wrong credentials, or a failure to
+// write the ledger.
 type refusal struct {
 	op  string
 	err error
@@ -38,7 +37,7 @@ type refusal struct {
 func (r *refusal) Error() string { return fmt.Sprintf("%s refused: %v", r.op, r.err) }
 func (r *refusal) Unwrap() error { return r.err }
 
-// breach is the error of an answer that breaks a promise.
+// breach is the error for a response that violates a guarantee of the store.
 type breach struct{ report.Finding }
 
 func (b *breach) Error() string { return b.Kind + ": " + b.Detail }
@@ -47,18 +46,18 @@ func broken(kind, format string, args ...any) *breach {
 	return &breach{report.Finding{Kind: kind, Detail: fmt.Sprintf(format, args...)}}
 }
 
-// operation is one thing a user does. It may take several requests.
+// operation is one user action. It may take several requests.
 type operation struct {
 	name, key, upload string
-	known             bool             // what it names exists: 404 is a finding
+	known             bool             // the target is known to exist, so a 404 is a finding
 	writes            ledger.Intent    // without key and upload; zero for a read
-	register          *ledger.Register // of the key, if clients share it
+	register          *ledger.Register // the key's history, if clients share the key
 	send              func(ctx context.Context, to store.Store) (bytes int64, err error)
 
 	opened    string // set by send: the upload it opened
-	requestID string // of the last answer
-	doubtful  bool   // an earlier try may still take effect
-	cut       int    // tries whose body broke off
+	requestID string // from the last response
+	doubtful  bool   // an earlier attempt may still take effect
+	cut       int    // the number of attempts with a truncated body
 }
 
 // sample begins to measure an operation.
@@ -67,8 +66,8 @@ func (c *client) sample(name string) report.Sample {
 	return report.Sample{Operation: name, Began: now, Due: cmp.Or(c.due, now)}
 }
 
-// do sends an operation to one endpoint after another until it succeeds,
-// is refused, or breaks a promise. Only success returns nil.
+// do sends an operation to one endpoint after another until it succeeds, is refused, or violates a guarantee. Only
+// success returns nil.
 func (c *client) do(ctx context.Context, o *operation) error {
 	s := c.sample(o.name)
 	s.Writes, c.due = o.writes.Do != "", time.Time{}
@@ -107,7 +106,7 @@ func (c *client) do(ctx context.Context, o *operation) error {
 	return context.Cause(ctx)
 }
 
-// try sends an operation once, and tells ledger and model if it writes.
+// try sends an operation once. It records a write in the ledger and the model.
 func (c *client) try(ctx context.Context, node int, o *operation) (int64, error) {
 	if err := c.spend(o.writes); err != nil {
 		return 0, err
@@ -173,10 +172,10 @@ func (l *Load) spend(i ledger.Intent) error {
 	return errSpent
 }
 
-// cutTries is how many bodies of one read may break off by bad luck.
+// cutTries is the number of truncated bodies that one read tolerates.
 const cutTries = 2
 
-// breach returns the promise that the error of a try breaks, or nil.
+// breach returns the violation that the error of an attempt shows, or nil.
 func (o *operation) breach(err error, last bool) *breach {
 	if codeOf(err) == errCutBody.Error() {
 		if o.cut++; last && o.cut > cutTries {
@@ -190,7 +189,7 @@ func (o *operation) breach(err error, last bool) *breach {
 	return b
 }
 
-// note adds its circumstances to a breach and counts it.
+// note adds the details of the request to a breach, and records it as a finding.
 func (l *Load) note(b *breach, o *operation, node int) error {
 	b.Time, b.Operation, b.Endpoint = time.Now(), o.name, l.cfg.Endpoints[node-1]
 	b.RequestID, b.Key, b.UploadID = o.requestID, o.key, o.upload
@@ -200,7 +199,7 @@ func (l *Load) note(b *breach, o *operation, node int) error {
 	return b
 }
 
-// codeOf names an error for the report.
+// codeOf returns the code under which the report counts an error.
 func codeOf(err error) string {
 	switch e, answered := errors.AsType[*qsclient.Error](err); {
 	case answered && e.Code != "":
@@ -215,12 +214,12 @@ func codeOf(err error) string {
 	return "connection"
 }
 
-// passing reports whether trying again may help.
+// passing reports whether an error is transient, so that a retry may succeed.
 func passing(err error) bool {
 	e, answered := errors.AsType[*qsclient.Error](err)
 	return !answered || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout ||
 		slices.Contains([]string{"RequestTimeout", "request_timeout", "OperationAborted"}, e.Code)
 }
 
-// isStatus reports whether err is an answer with that status.
+// isStatus reports whether err is a response with the given status.
 func isStatus(err error, status int) bool { return qsclient.StatusOf(err) == status }

@@ -37,7 +37,7 @@ type CapacityLimit struct {
 	StrandedBytes int64 `json:"stranded_bytes"`
 }
 
-// strandedShare is the share of all space, 20%, from which on stranded space is a finding.
+// strandedShare is the share of all space, 20%, at which stranded space becomes a finding.
 const strandedShare = 5
 
 // EstimateUsable sets s.Usable for new placement groups of s.Scheme on the drives of the nodes. A node

@@ -10,23 +10,23 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SchemeService knows how parts are cut up, and changes it.
+// SchemeService reports and changes the erasure coding scheme.
 type SchemeService interface {
-	// Scheme says which schemes parts have. It looks at all of them.
+	// Scheme reports the schemes in use. It covers all parts.
 	Scheme(ctx context.Context) (Scheme, error)
 
 	// ChangeScheme sets the erasure coding scheme for new parts and has existing parts re-encoded. A dry run only
 	// returns the plan. If the change is not safe, the error wraps ErrMargin.
 	ChangeScheme(ctx context.Context, c SchemeChange) (SchemePlan, error)
 
-	// PauseScheme has the parts of other schemes stay where they are, or go on.
+	// PauseScheme pauses or resumes the re-encoding of parts that have another scheme.
 	PauseScheme(ctx context.Context, pause bool) error
 }
 
-// Scheme is how parts are cut up.
+// Scheme describes the erasure coding schemes in use.
 type Scheme struct {
 	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
-	Paused bool           `json:"paused"`                 // the others stay where they are for now
+	Paused bool           `json:"paused"`                 // re-encoding is paused
 	Groups []SchemeGroups `json:"groups" nullable:"true"` // by scheme, that of new parts first
 	// SharedHardware says that drives share a disk or nodes share a host, which Groups does not take into account.
 	SharedHardware bool `json:"shared_hardware,omitempty"`
@@ -63,7 +63,7 @@ func (s SchemeSuggestion) String() string {
 type SchemeGroups struct {
 	Scheme   layout.Scheme `json:"scheme"`
 	Groups   int           `json:"groups"`
-	Survives layout.Level  `json:"survives"` // what may be lost as a whole, of the worst group
+	Survives layout.Level  `json:"survives"` // the largest failure domain that the worst group can lose
 	Parts    int64         `json:"parts"`
 	Bytes    int64         `json:"bytes"` // of payload
 }
@@ -71,7 +71,7 @@ type SchemeGroups struct {
 // SchemeChange is a request to change the erasure coding scheme.
 type SchemeChange struct {
 	To     layout.Scheme `query:"to,required"`
-	DryRun bool          `query:"dry_run,required"` // only say what would follow
+	DryRun bool          `query:"dry_run,required"` // only return the plan
 	Force  bool          `query:"force,required"`   // proceed despite lower fault tolerance or too little free space
 	// NoMargin is Force that also allows scheme 1+0, which has no redundancy.
 	NoMargin bool `query:"no_margin"`
@@ -83,17 +83,17 @@ type schemeQuery struct {
 	AllowDataLoss bool `query:"allow_data_loss,omitzero"`
 }
 
-// SchemePlan is what follows from a change of scheme.
+// SchemePlan describes the effects of a scheme change.
 type SchemePlan struct {
 	From     layout.Scheme `json:"from"`
 	To       layout.Scheme `json:"to"`
 	Done     bool          `json:"done"`
-	Groups   int           `json:"groups"`  // to be made for it
+	Groups   int           `json:"groups"`  // the number of groups to create
 	Parts    int64         `json:"parts"`   // the number of parts to re-encode
 	Bytes    int64         `json:"bytes"`   // to be read and written for that
 	Seconds  int64         `json:"seconds"` // that it takes at least, at the current repair bandwidth and client load
 	Room     int64         `json:"room"`    // free space that the re-encoding needs, in bytes
-	Free     int64         `json:"free"`    // that there are
+	Free     int64         `json:"free"`    // available free space, in bytes
 	Before   layout.Level  `json:"survived_before"`
 	Survives layout.Level  `json:"survived_after"`
 	Problem  string        `json:"problem,omitempty"`
@@ -108,12 +108,12 @@ var (
 	pauseScheme  = changes[bool, None]("POST /v1/scheme/pause", metadata.EventLayout, "pause or resume re-encoding", "pause").parameter("pause,required")
 )
 
-// Scheme asks which schemes parts have.
+// Scheme returns the erasure coding schemes in use.
 func (c *Client) Scheme(ctx context.Context) (Scheme, error) {
 	return showScheme.Call(ctx, c, None{})
 }
 
-// ChangeScheme changes the scheme, or says what would follow.
+// ChangeScheme changes the scheme. A dry run only returns the plan.
 func (c *Client) ChangeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
 	x.Force = x.Force || x.NoMargin
 	return changeScheme.Call(ctx, c, schemeQuery{SchemeChange: x})
@@ -128,7 +128,7 @@ func (h *handler) changeScheme(ctx context.Context, q schemeQuery) (SchemePlan, 
 	return h.cfg.Service.ChangeScheme(ctx, x)
 }
 
-// PauseScheme has the parts of other schemes stay where they are, or go on.
+// PauseScheme pauses or resumes the re-encoding of parts that have another scheme.
 func (c *Client) PauseScheme(ctx context.Context, pause bool) error {
 	return pauseScheme.do(ctx, c, pause)
 }

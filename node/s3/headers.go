@@ -24,7 +24,7 @@ const metaPrefix = "X-Amz-Meta-"
 
 const defaultContentType = "binary/octet-stream"
 
-// readAttributes collects what a request wants kept with its object.
+// readAttributes returns the headers and metadata to store with the object.
 func readAttributes(h http.Header) (object.Attributes, error) {
 	kept := object.Attributes{}
 	for _, name := range s3header.Stored {
@@ -47,14 +47,14 @@ func readAttributes(h http.Header) (object.Attributes, error) {
 	return kept, readUserMetadata(kept, h)
 }
 
-// withoutChunks takes away the one coding that is of the request and not of the object.
+// withoutChunks removes the aws-chunked encoding, which applies to the request and not to the object.
 func withoutChunks(encoding string) string {
 	codings := slices.DeleteFunc(strings.Split(encoding, ","), func(coding string) bool { return strings.TrimSpace(coding) == "aws-chunked" })
 	return strings.TrimSpace(strings.Join(codings, ","))
 }
 
-// storageClasses are those that are all kept alike. Whoever asks for another expects
-// prices and waiting times that we do not have.
+// storageClasses are the accepted classes, which are all stored the same way. The others imply prices and retrieval
+// times that do not exist here.
 var storageClasses = []string{"", object.Standard, object.InfrequentAccess, "REDUCED_REDUNDANCY", "ONEZONE_IA", "INTELLIGENT_TIERING"}
 
 // readStorageClass is the class a request asks for, "" if it does not say.
@@ -86,7 +86,7 @@ func readUserMetadata(kept object.Attributes, h http.Header) error {
 	return nil
 }
 
-// writeAttributes puts what was kept with an object into an answer.
+// writeAttributes adds an object's stored headers and metadata to a response.
 func (c *call) writeAttributes(ctx context.Context, o metadata.Object) {
 	h, kept := c.w.Header(), object.Attributes(o.Headers)
 	h.Set("Content-Type", defaultContentType)

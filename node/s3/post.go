@@ -27,8 +27,8 @@ type postResult struct {
 	ETag     string
 }
 
-// postObject takes a file from a browser's form. Who sends it, for which key and with
-// which headers is in the form itself; from there on it is like a PUT.
+// postObject stores a file from a browser form. The form holds the credentials, the key and the headers; the rest works
+// like a PUT.
 func (c *call) postObject(ctx context.Context) error {
 	if c.caller != nil {
 		return object.Refuse(signature.InvalidRequest, "A form upload must be signed in its fields, not in a header or the URL")
@@ -67,7 +67,7 @@ func (c *call) postObject(ctx context.Context) error {
 	if err := c.authorise(ctx); err != nil {
 		return err
 	}
-	ctx = c.share(ctx) // with who sent it; the fields are done with
+	ctx = c.share(ctx) // the caller is now known, and the fields are no longer needed
 	if err := c.checkHeaders(); err != nil {
 		return err
 	}
@@ -92,8 +92,7 @@ func formKey(f *front.Form) (string, error) {
 	return key, checkKey(key)
 }
 
-// authenticateForm finds out who sends a form: whoever signed its policy. A form without
-// one is sent by nobody known.
+// authenticateForm identifies the caller by the signature of the form's policy. A form without one is anonymous.
 func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 	for _, pair := range [][2]string{{"x-amz-credential", "x-amz-signature"}, {"awsaccesskeyid", "signature"}} {
 		if (f.Fields[pair[0]] == "") != (f.Fields[pair[1]] == "") {
@@ -133,7 +132,7 @@ func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 	return nil
 }
 
-// formHeader is the header of a PUT that says of its object what a form does.
+// formHeader converts the fields of a form to the headers of an equivalent PUT.
 func formHeader(of http.Header, f *front.Form) http.Header {
 	h := of.Clone()
 	maps.DeleteFunc(h, func(name string, _ []string) bool {
@@ -189,7 +188,7 @@ func formSHA256(f *front.Form) (*[sha256.Size]byte, error) {
 	return (*[sha256.Size]byte)(hash), nil
 }
 
-// answerForm sends the browser where the form says, or tells it what was made.
+// answerForm sends the redirect that the form requests, or describes the new object.
 func (c *call) answerForm(fields map[string]string, made postResult) error {
 	h := c.w.Header()
 	if to, err := url.Parse(fields["success_action_redirect"]); err == nil && to.Host != "" && (to.Scheme == "http" || to.Scheme == "https") {
