@@ -5,6 +5,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/storage/redundancy"
 	"github.com/partstore/partstore/node/object"
@@ -31,7 +32,11 @@ var _ interface {
 	object.Editor
 	object.ContentCommitter
 	object.QuotaChecker
+	object.Versions
+	capability.Objects
 	replica.Registry
+	capability.ReplicaGuard
+	capability.BucketDefaults
 } = clientRegistry{}
 
 // forClients returns the registry through which client requests must make their changes.

@@ -32,6 +32,7 @@ var _ renameRegistry = (*metadata.Raft)(nil)
 // concurrent use.
 type renames struct {
 	registry Registry
+	objects  renameRegistry // registry, if it is one
 	id       metadata.ConsumerID
 	owner    string
 	siblings atomic.Pointer[siblings]
@@ -79,7 +80,11 @@ func (e awaitsCopy) Error() string { return fmt.Sprintf("%v %q", ErrPostponed, e
 func (awaitsCopy) Unwrap() error   { return ErrPostponed }
 
 func newRenames(r Registry, c metadata.Consumer) *renames {
-	return &renames{registry: r, id: c.ConsumerID, owner: c.Owner, last: metadata.FeedEntry{Seq: c.Cursor}, to: map[string]*move{}, from: map[string][]wait{}}
+	objects, _ := r.(renameRegistry)
+	return &renames{
+		registry: r, objects: objects, id: c.ConsumerID, owner: c.Owner, last: metadata.FeedEntry{Seq: c.Cursor},
+		to: map[string]*move{}, from: map[string][]wait{},
+	}
 }
 
 func (r *renames) locked(do func()) {
@@ -274,7 +279,6 @@ func (r *renames) readPast(ctx context.Context, atLeast uint64, limit int) error
 
 // loadRows takes over what an earlier leader has set aside.
 func (r *renames) loadRows(ctx context.Context) error {
-	objects, _ := r.registry.(renameRegistry)
 	for after, examined := "", 0; ; {
 		rows, err := r.registry.Retries(r.id, after, readPage)
 		if err != nil {
@@ -284,11 +288,11 @@ func (r *renames) loadRows(ctx context.Context) error {
 			if after = row.Key; row.Rename.To != "" || row.Rename.ETag != "" {
 				r.locked(func() { r.add(row.Key, &move{Rename: row.Rename, at: row.Since}, noHold) })
 			}
-			if !row.Rename.Copied || objects == nil || examined == maxRowsExamined {
+			if !row.Rename.Copied || r.objects == nil || examined == maxRowsExamined {
 				continue
 			}
 			examined++
-			if o, err := objects.ObjectVersion(ctx, r.id.Bucket, row.Key, ""); err == nil && !o.DeleteMarker {
+			if o, err := r.objects.ObjectVersion(ctx, r.id.Bucket, row.Key, ""); err == nil && !o.DeleteMarker {
 				e := metadata.FeedEntry{Type: metadata.ChangeCopy, Key: o.Key, Size: o.Size, ETag: o.ETag, Time: o.Modified}
 				r.locked(func() { r.written.add(&e) })
 			}
@@ -324,8 +328,8 @@ func (r *renames) noteRemoval(e *metadata.FeedEntry) error {
 		return nil
 	}
 	deleted := content{e.Size, e.ETag}
-	if objects, ok := r.registry.(renameRegistry); ok && e.Type == metadata.ChangeMarker {
-		hidden, _, err := objects.VersionBefore(r.id.Bucket, e.Key, e.Seq)
+	if r.objects != nil && e.Type == metadata.ChangeMarker {
+		hidden, _, err := r.objects.VersionBefore(r.id.Bucket, e.Key, e.Seq)
 		if err != nil {
 			return err
 		}

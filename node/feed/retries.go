@@ -46,8 +46,8 @@ func (c *consumer) add(next change) {
 	_, removed := w.stale[next.Key]
 	known := w.keys[next.Key] != nil
 	w.add(next)
-	if rows, ok := c.Registry.(rowRegistry); ok && w.replicates && !known && !removed && (w.rotating || !c.rows) {
-		if r, found, _ := rows.RetryOf(c.stored.ConsumerID, next.Key); found { // after an error, the next save fails too
+	if c.rowFinder != nil && w.replicates && !known && !removed && (w.rotating || !c.rows) {
+		if r, found, _ := c.rowFinder.RetryOf(c.stored.ConsumerID, next.Key); found { // after an error, the next save fails too
 			w.addRow(r)
 		}
 	}

@@ -101,26 +101,23 @@ func (m *Migrator) Preview(ctx context.Context, row metadata.Migration, limit in
 
 // End ends a migration that has no stubs. Below cluster version 8, the reason is not recorded.
 func (m *Migrator) End(ctx context.Context, row metadata.Migration, why metadata.Conclusion) error {
-	r, ok := m.Registry.(comparingRegistry)
-	if !ok || r.Knows(metadata.Version8) {
+	if m.comparing == nil || m.comparing.Knows(metadata.Version8) {
 		return m.conclude(ctx, row, why, 0)
 	}
-	_, err := r.FinishMigration(ctx, row)
+	_, err := m.comparing.FinishMigration(ctx, row)
 	return err
 }
 
 func (m *Migrator) conclude(ctx context.Context, row metadata.Migration, c metadata.Conclusion, differences int64) error {
-	r, ok := m.Registry.(comparingRegistry)
-	if !ok {
+	if m.comparing == nil {
 		return metadata.ErrNotYet
 	}
-	_, err := r.ConcludeMigration(ctx, row, c, differences)
+	_, err := m.comparing.ConcludeMigration(ctx, row, c, differences)
 	return err
 }
 
 func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Options) (Comparison, error) {
-	r, ok := m.Registry.(comparingRegistry)
-	if !ok {
+	if m.comparing == nil {
 		return Comparison{}, metadata.ErrNotYet
 	}
 	from, err := m.sourceOf(ctx, row.MigrationRequest)
@@ -130,7 +127,7 @@ func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Option
 	from.Urgent = true // a comparison reads no data
 	// After a migration has ended once, a catch-up names all that Undelete would bring back.
 	doubt := o.Undelete || row.State == metadata.MigrationFinished || o.CatchUp && row.Reopening.Reopened || !o.AccountedBefore.IsZero()
-	c := &comparer{Migrator: m, Options: o, registry: r, row: row, from: from, doubt: doubt}
+	c := &comparer{Migrator: m, Options: o, registry: m.comparing, row: row, from: from, doubt: doubt}
 	err = c.run(ctx)
 	// If the source has as many versions as were indexed, the absent ones were indexed too.
 	if err == nil && c.unknown > 0 && c.indexed != row.Total.Versions+row.Markers-row.Added {

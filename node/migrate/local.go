@@ -55,9 +55,8 @@ func (m *Migrator) CopyAgain(ctx context.Context, q metadata.MigrationRequest, o
 
 // refill attaches the data that CopyAgain has stored.
 func (m *Migrator) refill(ctx context.Context, o metadata.Object, c metadata.Content) error {
-	r, ok := m.Registry.(comparingRegistry)
-	if !ok {
+	if m.comparing == nil {
 		return metadata.ErrNotYet
 	}
-	return r.RefillVersion(ctx, o, c)
+	return m.comparing.RefillVersion(ctx, o, c)
 }

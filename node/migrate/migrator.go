@@ -55,8 +55,7 @@ var _ comparingRegistry = (*metadata.Raft)(nil)
 
 // recordsComparisons reports whether the registry can record a comparison and catch up.
 func (m *Migrator) recordsComparisons() bool {
-	r, ok := m.Registry.(comparingRegistry)
-	return ok && r.Knows(metadata.Version8)
+	return m.comparing != nil && m.comparing.Knows(metadata.Version8)
 }
 
 // Store keeps the copied bytes. It is an *object.Service.
@@ -92,11 +91,12 @@ type Config struct {
 // Migrator is one node's part in all migrations.
 type Migrator struct {
 	Config
-	staging stagingStore // Store, if it is one
-	maxPart int64        // a larger object is copied in ranges
-	hints   chan Hint    // on their way to the leader
-	meter   meter
-	warned  sync.Map // the buckets and keys that noteReplacedKey has reported
+	comparing comparingRegistry // Registry, if it is one
+	staging   stagingStore      // Store, if it is one
+	maxPart   int64             // a larger object is copied in ranges
+	hints     chan Hint         // on their way to the leader
+	meter     meter
+	warned    sync.Map // the buckets and keys that noteReplacedKey has reported
 
 	mu    sync.Mutex
 	jobs  map[string]*job        // by bucket; only on the leader
@@ -105,9 +105,10 @@ type Migrator struct {
 
 // New returns a Migrator. It serves reads at once, and copies while Run is running.
 func New(cfg Config) *Migrator {
+	comparing, _ := cfg.Registry.(comparingRegistry)
 	staging, _ := cfg.Store.(stagingStore)
 	return &Migrator{
-		Config: cfg, staging: staging, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
+		Config: cfg, comparing: comparing, staging: staging, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
 		jobs: map[string]*job{}, slots: map[string]targetSlots{},
 	}
 }

@@ -41,7 +41,8 @@ type Config struct {
 
 // Service stores the notification rules of buckets, sends their messages, and serves listeners.
 type Service struct {
-	cfg Config
+	cfg       Config
+	watchable watchable // cfg.Registry, if it is one
 
 	stopping context.Context // ends with EndStreams
 	stop     context.CancelFunc
@@ -55,6 +56,7 @@ func New(cfg Config) *Service {
 	cfg.Region = cmp.Or(cfg.Region, dialect.Region)
 	cfg.Recheck = cmp.Or(cfg.Recheck, 10*time.Second)
 	s := &Service{cfg: cfg, streams: map[string]int{}}
+	s.watchable, _ = cfg.Registry.(watchable)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }

@@ -76,8 +76,7 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
 		return nil, nil, err
 	}
-	registry, ok := s.cfg.Registry.(watchable)
-	if !ok {
+	if s.watchable == nil {
 		return nil, nil, fmt.Errorf("a registry of type %T cannot serve event streams", s.cfg.Registry)
 	}
 	if s.stopping.Err() != nil {
@@ -93,7 +92,7 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 		cancel()
 		s.count(l.User, -1)
 	})
-	return ctx, &Stream{s, rule, l.Ping, registry.Watch(l.Bucket), release}, nil
+	return ctx, &Stream{s, rule, l.Ping, s.watchable.Watch(l.Bucket), release}, nil
 }
 
 // count changes the number of a user's streams, unless that would exceed the limit.

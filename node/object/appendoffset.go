@@ -24,15 +24,6 @@ var (
 
 var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was copied or changed during the append. Please try again.")
 
-// extendRegistry is the part of the registry that Extend needs. An object is extended "in place" by adding one
-// more part to it. NextPart returns the number for that part. If o cannot be extended in place, NextPart returns
-// metadata.ErrNotAppendable, and Extend rewrites the whole object instead.
-type extendRegistry interface {
-	NextPart(ctx context.Context, o metadata.Object) (layout.PartNumber, error)
-}
-
-var _ extendRegistry = (*metadata.Raft)(nil)
-
 // Extend implements the append operation of the S3 API: it adds the payload p to the object that d names, whose
 // size must equal offset. If the object does not exist and offset is 0, Extend creates it from d. If the object
 // exists, Extend calls authorize to check that the client may append to it.
@@ -40,8 +31,7 @@ var _ extendRegistry = (*metadata.Raft)(nil)
 // Service.Append, which implements the QingStor API, works only on objects that are marked as Appendable. Extend
 // works on ordinary objects, and does not mark them.
 func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
-	registry, ok := s.cfg.Registry.(extendRegistry)
-	if !ok {
+	if s.optional.extender == nil {
 		return metadata.Object{}, metadata.ErrNotAppendable
 	}
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
@@ -60,7 +50,7 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	if err := cmp.Or(authorize(o), checkExtension(o, d, offset, p.Key), s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend)); err != nil {
 		return o, err
 	}
-	switch number, err := registry.NextPart(ctx, o); {
+	switch number, err := s.optional.extender.NextPart(ctx, o); {
 	case errors.Is(err, metadata.ErrNotAppendable):
 		return s.extendByRewrite(ctx, o, d, p)
 	case err != nil:

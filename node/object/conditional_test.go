@@ -52,7 +52,7 @@ func TestConditionalPutLeavesNothing(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newDriveBench(t)
-			b.cfg.Registry = tc.registry
+			b.useRegistry(tc.registry)
 			body := strings.NewReader("payload")
 			draft := Draft{Bucket: "b", Key: "k", Attributes: Attributes{}, If: metadata.Condition{Kind: metadata.IfAbsent}}
 			_, err := b.Put(t.Context(), draft, Payload{Body: body, Size: body.Size()})

@@ -26,16 +26,7 @@ type ContentDraft struct {
 	Checksum metadata.Checksum
 }
 
-// hiddenUploads is the part of the registry that a Service needs for content with several parts.
-type hiddenUploads interface {
-	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
-	FindHiddenUpload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
-	IdleHiddenUploads(ctx context.Context, before time.Time) ([]metadata.UploadRef, error)
-}
-
-var _ hiddenUploads = (*metadata.Raft)(nil)
-
-// ContentCommitter is implemented by a Registry that supports PutContent. adopt is a function that proposes the
+// ContentCommitter is implemented by a Registry that supports PutContent and AppendContent. adopt proposes the
 // command that adopts c. CommitContent calls adopt at most once, and checks before and after the call that the
 // part in c is stored with enough redundancy.
 type ContentCommitter interface {
@@ -55,8 +46,8 @@ const maxContentIdle = 24 * time.Hour
 // If adopt fails with an error that rules out a later commit, the chunks are deleted immediately. After any other
 // error they are left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
-	if _, ok := s.cfg.Registry.(ContentCommitter); !ok {
-		return s.registryLacks("ContentCommitter")
+	if s.optional.committer == nil {
+		return s.registryLacks("CommitContent")
 	}
 	staged, err := s.StageContent(ctx, d, p)
 	if err != nil {
@@ -70,24 +61,22 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 // the command is unknown, because Abort has no effect on an upload that was adopted. A hidden upload that gets no
 // part for 24 hours is aborted automatically.
 func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.Upload, err error) {
-	r, ok := s.cfg.Registry.(hiddenUploads)
-	if !ok {
+	if s.optional.hidden == nil {
 		return u, metadata.ErrNotYet
 	}
 	u.UploadRef, u.Created, u.Checksum = metadata.HiddenUpload(d.Bucket, d.Key, layout.NewUploadID()), s.cfg.Now(), d.Checksum
 	if _, u.DataKey, err = s.keyForWrite(ctx, d.Bucket, u.ID, requestedSSE(d.SSE, d.Encrypt), nil); err != nil {
 		return u, err
 	}
-	return u, r.CreateHiddenUpload(ctx, u)
+	return u, s.optional.hidden.CreateHiddenUpload(ctx, u)
 }
 
 // FindContent returns the hidden upload that BeginContent has started, on this node or another one.
 func (s *Service) FindContent(ctx context.Context, bucket, key string, id layout.UploadID) (metadata.Upload, error) {
-	r, ok := s.cfg.Registry.(hiddenUploads)
-	if !ok {
+	if s.optional.hidden == nil {
 		return metadata.Upload{}, metadata.ErrUploadNotFound
 	}
-	return r.FindHiddenUpload(ctx, metadata.HiddenUpload(bucket, key, id))
+	return s.optional.hidden.FindHiddenUpload(ctx, metadata.HiddenUpload(bucket, key, id))
 }
 
 // PutContentPart stores one part of a hidden upload. It may have any size up to 5 GiB.
@@ -103,11 +92,10 @@ func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number 
 // abortIdleContent aborts the hidden uploads that have been idle for maxContentIdle, for example because a node
 // stopped or a transfer was interrupted.
 func (p *lifecyclePass) abortIdleContent(ctx context.Context) error {
-	r, ok := p.Registry.(hiddenUploads)
-	if !ok {
+	if p.hidden == nil {
 		return nil
 	}
-	idle, err := r.IdleHiddenUploads(ctx, p.now.Add(-maxContentIdle))
+	idle, err := p.hidden.IdleHiddenUploads(ctx, p.now.Add(-maxContentIdle))
 	for _, ref := range idle {
 		if err := p.wait(ctx); err != nil {
 			return err

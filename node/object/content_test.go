@@ -45,7 +45,7 @@ func TestPutContentWorksWithAPlainRegistry(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, body := newDriveBench(t), strings.NewReader("payload")
-	b.cfg.Registry = r
+	b.useRegistry(r)
 	var adopted metadata.Content
 	err = b.PutContent(t.Context(), ContentDraft{Bucket: "b", Key: "k"}, Payload{Body: body, Size: body.Size()}, func(c metadata.Content) error {
 		adopted = c
@@ -53,5 +53,44 @@ func TestPutContentWorksWithAPlainRegistry(t *testing.T) {
 	})
 	if err != nil || adopted.Part.Size != body.Size() {
 		t.Errorf("PutContent = %v, and %d bytes were adopted", err, adopted.Part.Size)
+	}
+}
+
+func (s *Service) useRegistry(r Registry) { s.cfg.Registry, s.optional = r, optionalMethodsOf(r) }
+
+// uncheckedRegistry can number an appended part, but cannot check its redundancy.
+type uncheckedRegistry struct{ contested }
+
+func (uncheckedRegistry) NextPart(context.Context, metadata.Object) (layout.PartNumber, error) {
+	return 7, nil
+}
+
+// refusingRegistry finds that every part has too little redundancy.
+type refusingRegistry struct {
+	uncheckedRegistry
+	checked layout.PartNumber
+}
+
+func (r *refusingRegistry) CommitContent(_ context.Context, c metadata.Content, _ func() error) error {
+	r.checked = c.Part.Number
+	return metadata.ErrUnavailable
+}
+
+func TestAnAppendedPartIsNotAdoptedWithoutARedundancyCheck(t *testing.T) {
+	refusing := &refusingRegistry{}
+	for want, registry := range map[error]Registry{errors.ErrUnsupported: uncheckedRegistry{}, metadata.ErrUnavailable: refusing} {
+		b, body := newDriveBench(t), strings.NewReader("payload")
+		b.useRegistry(registry)
+		o := metadata.Object{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
+		err := b.AppendContent(t.Context(), o, Payload{Body: body, Size: body.Size()}, func(metadata.Content) error {
+			t.Errorf("%T: the part was adopted", registry)
+			return nil
+		})
+		if !errors.Is(err, want) {
+			t.Errorf("%T: AppendContent = %v, want %v", registry, err, want)
+		}
+	}
+	if refusing.checked != 7 {
+		t.Errorf("part %d was checked, want 7", refusing.checked)
 	}
 }

@@ -7,13 +7,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// partCommitter is implemented by a Registry that checks the redundancy of a part that is appended to an existing
-// version. c holds the new part, and adopt is a function that proposes the registry command that attaches the part
-// to the version. CommitAppended calls adopt, and checks that the part is stored with enough redundancy.
-type partCommitter interface {
-	CommitAppended(ctx context.Context, c metadata.Content, adopt func() error) error
-}
-
 // ReuseContent checks whether a new object version, described by d, can share the stored data of the existing
 // version o. Sharing is possible in two cases:
 //
@@ -41,14 +34,16 @@ func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.O
 // rewritten to other drives, adopt is called again. AppendContent returns metadata.ErrNotAppendable if no part can
 // be added to o.
 func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payload, adopt func(metadata.Content) error) error {
-	registry, ok := s.cfg.Registry.(extendRegistry)
-	if !ok {
+	if s.optional.extender == nil {
 		return metadata.ErrNotAppendable
+	}
+	if s.optional.committer == nil {
+		return s.registryLacks("CommitContent")
 	}
 	// NextPart refuses a version that was replicated, so that clients cannot append to it. Clear the replication
 	// state in this local copy of o to bypass that rule.
 	o.ObjectSync = metadata.ObjectSync{}
-	number, err := registry.NextPart(ctx, o)
+	number, err := s.optional.extender.NextPart(ctx, o)
 	if err == nil {
 		p.Key, err = s.openDataKey(ctx, o.ID, o.DataKey)
 	}
@@ -62,9 +57,6 @@ func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payloa
 	return s.record(ctx, part, func(is metadata.Part) error {
 		c := metadata.Content{ID: o.ID, Part: is}
 		c.Part.Number = number
-		if committer, ok := s.cfg.Registry.(partCommitter); ok {
-			return committer.CommitAppended(ctx, c, func() error { return adopt(c) })
-		}
-		return adopt(c)
+		return s.optional.committer.CommitContent(ctx, c, func() error { return adopt(c) })
 	}, sameOwner)
 }

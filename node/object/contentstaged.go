@@ -35,14 +35,15 @@ func (s *Service) StageContent(ctx context.Context, d ContentDraft, p Payload) (
 
 // CommitStaged is the second half of PutContent.
 func (s *Service) CommitStaged(ctx context.Context, d ContentDraft, p Staged, adopt func(metadata.Content) error) error {
-	committer, ok := s.cfg.Registry.(ContentCommitter)
-	if !ok {
-		return s.registryLacks("ContentCommitter")
+	if s.optional.committer == nil {
+		return s.registryLacks("CommitContent")
 	}
 	content := p.Content
 	return s.record(ctx, p.stored(d.Bucket, d.Key, layout.MinPartNumber), func(is metadata.Part) error {
 		content.Part = is
-		return committer.CommitContent(ctx, content, func() error { return adopt(content) })
+		numbered := content
+		numbered.Part.Number = layout.MinPartNumber
+		return s.optional.committer.CommitContent(ctx, numbered, func() error { return adopt(content) })
 	}, func(l *label) error {
 		key, err := s.openDataKey(ctx, content.ID, content.DataKey)
 		if err != nil {

@@ -21,11 +21,7 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	if own.Cover(host) || !Bindable(host) {
 		return "", nil
 	}
-	registry, ok := s.cfg.Registry.(hostRegistry)
-	if !ok {
-		return s.cfg.Registry.DomainBucket(ctx, host)
-	}
-	d, err := registry.RecentDomain(ctx, host)
+	d, err := s.bindingOf(ctx, host)
 	if err != nil || d.Bucket == "" {
 		return "", err
 	}
@@ -35,12 +31,21 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	return d.Bucket, nil
 }
 
+// bindingOf returns the stored binding of a host name. Its Bucket is "" if there is none.
+func (s *Service) bindingOf(ctx context.Context, host string) (metadata.Domain, error) {
+	if s.optional.hosts != nil {
+		return s.optional.hosts.RecentDomain(ctx, host)
+	}
+	bucket, err := s.cfg.Registry.DomainBucket(ctx, host)
+	return metadata.Domain{Name: host, Bucket: bucket}, err
+}
+
 // BindDomain binds the host name d.Name to the bucket d.Bucket. If that binding already exists, it keeps its
 // creation time, because Service.BindingConflict uses that time to decide which of two conflicting uses of a name
 // wins.
 func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
-	if registry, ok := s.cfg.Registry.(hostRegistry); ok {
-		was, err := registry.RecentDomain(ctx, d.Name)
+	if s.optional.hosts != nil {
+		was, err := s.optional.hosts.RecentDomain(ctx, d.Name)
 		if err != nil {
 			return err
 		}

@@ -21,13 +21,6 @@ import (
 // Config.KMS. Copies and moves that share an object's data also share its data key, but each can seal it
 // differently.
 
-// encryptionDefaults is the part of the registry that knows which type of default encryption a bucket has.
-type encryptionDefaults interface {
-	DefaultEncryption(ctx context.Context, bucket string) (sse.Mode, error)
-}
-
-var _ encryptionDefaults = (*metadata.Raft)(nil)
-
 // requestedSSE combines the two fields in which a caller can ask for encryption.
 func requestedSSE(m sse.Mode, encrypt bool) sse.Mode {
 	if encrypt && !m.Encrypts() {
@@ -38,8 +31,8 @@ func requestedSSE(m sse.Mode, encrypt bool) sse.Mode {
 
 // bucketSSE returns the default encryption of a bucket.
 func (s *Service) bucketSSE(ctx context.Context, bucket string) (sse.Mode, error) {
-	if r, ok := s.cfg.Registry.(encryptionDefaults); ok {
-		return r.DefaultEncryption(ctx, bucket)
+	if s.optional.encryption != nil {
+		return s.optional.encryption.DefaultEncryption(ctx, bucket)
 	}
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
 	return requestedSSE(sse.Mode{}, encrypts), err

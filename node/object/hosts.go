@@ -62,16 +62,6 @@ func (h Hosts) Bindable(host string) bool {
 // Hosts returns the host names in the node's settings.
 func (s *Service) Hosts() Hosts { return s.cfg.Hosts }
 
-// hostRegistry looks up the claims on a host name. Both methods read this node's copy of the registry. If that
-// copy may be older than metadata.RightsAge, RecentDomain first waits for it to be brought up to date.
-// LocalBucketRights never waits.
-type hostRegistry interface {
-	RecentDomain(ctx context.Context, name string) (metadata.Domain, error)
-	LocalBucketRights(name string) (*metadata.BucketRights, error)
-}
-
-var _ hostRegistry = (*metadata.Raft)(nil)
-
 // BindingConflict returns why a stored binding has no effect, or "" if it is in effect. A binding has no effect in
 // these cases:
 //
@@ -80,11 +70,13 @@ var _ hostRegistry = (*metadata.Raft)(nil)
 //   - The whole host name is the name of another user's website bucket, and the binding is not older than that
 //     bucket.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
-	registry, ok := s.cfg.Registry.(hostRegistry)
-	if !ok {
+	if s.optional.hosts == nil {
+		if s.cfg.Hosts.Reserved(d.Name) || s.cfg.Hosts.SiteLabel(d.Name) != "" {
+			return "", s.registryLacks("RecentDomain and LocalBucketRights")
+		}
 		return "", nil
 	}
-	bound, err := registry.LocalBucketRights(d.Bucket)
+	bound, err := s.optional.hosts.LocalBucketRights(d.Bucket)
 	if err != nil {
 		return "", unlessNoBucket(err)
 	}
@@ -96,7 +88,7 @@ func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	if !IsBucketName(name) {
 		return "", nil
 	}
-	named, err := registry.LocalBucketRights(name)
+	named, err := s.optional.hosts.LocalBucketRights(name)
 	if err != nil || len(named.Website) == 0 || named.Owner == bound.Owner || label == "" && d.Created.Before(named.Created) {
 		return "", unlessNoBucket(err)
 	}

@@ -96,7 +96,7 @@ func (w *IdleUploads) Run(ctx context.Context) error {
 // Pass checks every open upload once. It must not run concurrently with itself.
 func (w *IdleUploads) Pass(ctx context.Context) (err error) {
 	ctx = metadata.WithOrigin(ctx, metadata.Origin{Cause: metadata.CauseLifecycle})
-	p := &lifecyclePass{Lifecycle: w.Lifecycle}
+	p := w.Lifecycle.newPass(0)
 	if p.now, err = p.Agree(ctx); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/storage/schedule"
 )
 
@@ -138,7 +139,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 			w.Schedule.Skip()
 			continue
 		}
-		p, began := &lifecyclePass{Lifecycle: w, first: rand.Int()}, time.Now()
+		p, began := w.newPass(rand.Int()), time.Now()
 		w.Schedule.Begin()
 		err := p.run(ctx)
 		if err != nil && ctx.Err() == nil {
@@ -168,18 +169,31 @@ func passPeriod(worked time.Duration) time.Duration {
 var errNotLeading = errors.New("this node is no longer the leader")
 
 // Pass applies every rule once. An error in one bucket does not stop the processing of the others.
-func (w *Lifecycle) Pass(ctx context.Context) error { return (&lifecyclePass{Lifecycle: w}).run(ctx) }
+func (w *Lifecycle) Pass(ctx context.Context) error { return w.newPass(0).run(ctx) }
 
 // lifecyclePass is one pass over all buckets.
 type lifecyclePass struct {
 	*Lifecycle
 	first int // index of the first bucket to scan, modulo the number of buckets
 
+	// Each of these is Lifecycle.Registry, or nil if that does not implement the interface.
+	versions VersionedLifecycleRegistry
+	retained retainedDeleter
+	hidden   capability.HiddenUploads
+
 	now    time.Time     // the time that the nodes agreed on at the start
 	paused time.Duration // total time spent in the method wait
 	busy   time.Duration // how long the last batch of deletes took; the next call of wait pauses that long and clears it
 	locked int64
 	failed []error
+}
+
+func (w *Lifecycle) newPass(first int) *lifecyclePass {
+	p := &lifecyclePass{Lifecycle: w, first: first}
+	p.versions, _ = w.Registry.(VersionedLifecycleRegistry)
+	p.retained, _ = w.Registry.(retainedDeleter)
+	p.hidden, _ = w.Registry.(capability.HiddenUploads)
+	return p
 }
 
 func (p *lifecyclePass) run(ctx context.Context) (err error) {

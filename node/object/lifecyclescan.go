@@ -84,14 +84,14 @@ func (s *bucketScan) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r, ok := s.Registry.(VersionedLifecycleRegistry); ok && r.Knows(metadata.Version7) {
+	if r := s.versions; r != nil && r.Knows(metadata.Version7) {
 		b, err := r.BucketRights(ctx, s.bucket)
 		if err != nil {
 			return err
 		}
 		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
 		if b.Replica && r.Knows(metadata.Version8) {
-			s.replica, _ = r.(retainedDeleter) // nil if the registry lacks DeleteRetained; s.check then ends the scan
+			s.replica = s.retained // nil if the registry lacks DeleteRetained; s.check then ends the scan
 		}
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })

@@ -307,7 +307,7 @@ func TestLargeBucketDoesNotDelayTheOthers(t *testing.T) {
 		t.Errorf("%d versions are left in the large bucket", left)
 	}
 	s.listed = nil
-	if s.must((&lifecyclePass{Lifecycle: s.worker, first: 5}).run(t.Context())); s.listed[0] != "c/" || !slices.Contains(s.listed, "b/") {
+	if s.must(s.worker.newPass(5).run(t.Context())); s.listed[0] != "c/" || !slices.Contains(s.listed, "b/") {
 		t.Errorf("pages of a pass that begins elsewhere: %q", s.listed)
 	}
 }
@@ -345,7 +345,7 @@ func TestPassPeriod(t *testing.T) {
 func TestOnlyCurrentVersionsHaveAnExpiration(t *testing.T) {
 	s := newAgingStore(t, metadata.Known)
 	s.create(metadata.Bucket{Name: "b"}, LifecycleRule{ID: "r", ExpireDays: 1})
-	service := &Service{cfg: Config{Registry: s, Settings: s.rules}}
+	service := New(Config{Registry: s, Settings: s.rules})
 	for _, step := range []string{"1", "on 2", "x"} {
 		s.play(step)
 		for _, v := range s.versions("b") {

@@ -38,13 +38,6 @@ type Source interface {
 	Queue(stub metadata.Object)
 }
 
-// stubRegistry is the registry method that stores the result of Source.Describe.
-type stubRegistry interface {
-	DescribeStub(ctx context.Context, stub metadata.Object, d metadata.Description) (metadata.Object, error)
-}
-
-var _ stubRegistry = (*metadata.Raft)(nil)
-
 // SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
 func (s *Service) SetSource(source Source) { s.source.Store(&source) }
 
@@ -104,11 +97,10 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 			return stub, metadata.ErrStubGone
 		}
 	}
-	r, ok := s.cfg.Registry.(stubRegistry)
-	if err != nil || !ok {
+	if err != nil || s.optional.stubs == nil {
 		return stub, cmp.Or(err, metadata.ErrStub)
 	}
-	now, err := r.DescribeStub(ctx, stub, d)
+	now, err := s.optional.stubs.DescribeStub(ctx, stub, d)
 	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the registry refused the metadata, such as too many tags
 		err = s.sourceError(ctx, &stub, err)
 	}

@@ -16,14 +16,13 @@ type QuotaChecker interface {
 // the quota again at commit, so checkQuota only avoids storing data that would be refused. A body of unknown
 // length counts as empty.
 func (s *Service) checkQuota(ctx context.Context, w metadata.PlannedWrite) error {
-	checker, ok := s.cfg.Registry.(QuotaChecker)
-	if !ok {
+	if s.optional.quotas == nil {
 		b, err := s.cfg.Registry.Bucket(ctx, w.Bucket)
 		if err == nil && b.Quota != (metadata.Quota{}) {
-			err = s.registryLacks("QuotaChecker")
+			err = s.registryLacks("CheckQuota")
 		}
 		return err
 	}
 	w.Size = max(w.Size, 0)
-	return checker.CheckQuota(ctx, w)
+	return s.optional.quotas.CheckQuota(ctx, w)
 }

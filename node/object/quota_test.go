@@ -41,7 +41,7 @@ func TestAWriteOverQuotaLeavesNothing(t *testing.T) {
 	} {
 		for _, early := range []error{nil, &metadata.QuotaError{}} {
 			b := newDriveBench(t)
-			b.cfg.Registry = overQuota{early: early}
+			b.useRegistry(overQuota{early: early})
 			body := strings.NewReader("payload")
 			if err := write(b.Service, Payload{Body: body, Size: body.Size()}); !errors.Is(err, metadata.ErrQuotaExceeded) || (body.Len() == 0) != (early == nil) {
 				t.Errorf("%s, refused early %t: %v, with %d bytes unread", name, early != nil, err, body.Len())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 )
 
 // Registry is the part of the registry, the cluster's metadata store, that every Service needs. *metadata.Raft
@@ -62,22 +63,54 @@ type Versions interface {
 
 var _ Versions = (*metadata.Raft)(nil)
 
-// registryLacks returns the error for a write that needs the optional interface with the given name, which
-// Config.Registry does not implement.
-func (s *Service) registryLacks(name string) error {
-	return fmt.Errorf("%w: the registry %T does not implement object.%s", errors.ErrUnsupported, s.cfg.Registry, name)
+// optionalMethods holds Config.Registry as each of the other interfaces that a Service uses. A field is nil if the
+// registry does not implement it, except that versions then holds an emulation.
+//
+// Add a new interface to capability.Objects too, so that the compiler checks that a node's registry implements it.
+type optionalMethods struct {
+	editor     Editor
+	versions   Versions
+	committer  ContentCommitter
+	quotas     QuotaChecker
+	extender   capability.Extender
+	hidden     capability.HiddenUploads
+	encryption capability.EncryptionDefaults
+	hosts      capability.Hosts
+	stubs      capability.Stubs
+	partRows   capability.PartRows
+	restorer   capability.PartRestorer
+	putter     capability.PartsPutter
+	mentions   capability.Mentions
 }
 
-func (s *Service) editor() Editor { return s.cfg.Registry.(Editor) }
-
-func (s *Service) versions() Versions { return versionsOf(s.cfg.Registry) }
-
-func versionsOf(r Registry) Versions {
-	if v, ok := r.(Versions); ok {
-		return v
+func optionalMethodsOf(r Registry) (m optionalMethods) {
+	m.editor, _ = r.(Editor)
+	m.versions, _ = r.(Versions)
+	m.committer, _ = r.(ContentCommitter)
+	m.quotas, _ = r.(QuotaChecker)
+	m.extender, _ = r.(capability.Extender)
+	m.hidden, _ = r.(capability.HiddenUploads)
+	m.encryption, _ = r.(capability.EncryptionDefaults)
+	m.hosts, _ = r.(capability.Hosts)
+	m.stubs, _ = r.(capability.Stubs)
+	m.partRows, _ = r.(capability.PartRows)
+	m.restorer, _ = r.(capability.PartRestorer)
+	m.putter, _ = r.(capability.PartsPutter)
+	m.mentions, _ = r.(capability.Mentions)
+	if m.versions == nil {
+		m.versions = unversioned{r, m.editor}
 	}
-	return unversioned{r}
+	return m
 }
+
+// registryLacks returns the error for an operation that needs optional methods which Config.Registry does not have.
+func (s *Service) registryLacks(methods string) error {
+	return fmt.Errorf("%w: the registry %T does not implement %s", errors.ErrUnsupported, s.cfg.Registry, methods)
+}
+
+func (s *Service) editor() Editor { return s.optional.editor }
+
+func (s *Service) versions() Versions { return s.optional.versions }
 
 // hasVersions reports whether the cluster version is high enough for the registry commands that operate on object
 // versions.
@@ -87,7 +120,7 @@ func (s *Service) hasVersions() bool { return s.cfg.Registry.Require(metadata.Ve
 // low for versioning, it returns an emulation that uses older registry commands.
 func (s *Service) versionWriter() Versions {
 	if !s.hasVersions() {
-		return unversioned{s.cfg.Registry}
+		return unversioned{s.cfg.Registry, s.editor()}
 	}
 	return s.versions()
 }

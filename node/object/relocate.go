@@ -14,23 +14,13 @@ import (
 // continue from the new location. A layout is the field of a part record that says where the chunks are. A piece
 // is a byte range within one part.
 
-// partRows reads part records from this node's copy of the registry, without a linearizable read. That is normally
-// recent enough. Old chunks are deleted only a grace period after their part record has changed, so by the time a
-// read finds them missing, the change has usually reached the local copy.
-type partRows interface {
-	PartRows(upload layout.UploadID, after, limit int) ([]metadata.Part, error)
-}
-
-var _ partRows = (*metadata.Raft)(nil)
-
 // currentLayout returns the current layout of the part p. If the part has been deleted or replaced, or cannot be
 // looked up, it returns p.Layout.
 func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.Layout {
-	registry, ok := s.cfg.Registry.(partRows)
-	if !ok {
+	if s.optional.partRows == nil {
 		return p.Layout
 	}
-	rows, err := registry.PartRows(upload, int(p.Number)-1, 1)
+	rows, err := s.optional.partRows.PartRows(upload, int(p.Number)-1, 1)
 	if err != nil || len(rows) == 0 {
 		return p.Layout
 	}

@@ -8,21 +8,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-type partRestorer interface {
-	RestorePart(context.Context, metadata.RestoredPart) error
-}
-
-var _ partRestorer = (*metadata.Raft)(nil)
-
 // RestorePart stores the data of an existing part again, as an upload would. body has the stored bytes from a backup,
 // which are still encrypted if the part is, and chunkLabel is the label that they had.
 //
 // needed is called once the data has been checked and is durable. If it returns false, or the record has changed, the
 // error is metadata.ErrPartChanged. The error wraps ErrBadDigest if the data is that of another part.
 func (s *Service) RestorePart(ctx context.Context, p metadata.OwnedPart, chunkLabel []byte, body io.Reader, needed func() bool) error {
-	registry, ok := s.cfg.Registry.(partRestorer)
-	if !ok {
-		return s.registryLacks("partRestorer")
+	if s.optional.restorer == nil {
+		return s.registryLacks("RestorePart")
 	}
 	l, err := decodeLabel(chunkLabel)
 	if err != nil {
@@ -46,6 +39,6 @@ func (s *Service) RestorePart(ctx context.Context, p metadata.OwnedPart, chunkLa
 		if !needed() {
 			return metadata.ErrPartChanged
 		}
-		return registry.RestorePart(ctx, metadata.RestoredPart{PartRef: old, ID: p.BackupRef(p.Upload).ID, Layout: is.Layout})
+		return s.optional.restorer.RestorePart(ctx, metadata.RestoredPart{PartRef: old, ID: p.BackupRef(p.Upload).ID, Layout: is.Layout})
 	}, sameOwner)
 }

@@ -17,6 +17,7 @@ import (
 // Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.
 type Service struct {
 	cfg        Config
+	optional   optionalMethods
 	uploads    uploadCounts // cached numbers of open uploads, for Limits.OpenUploads
 	policies   policyCache[Policy]
 	cors       policyCache[CORS]
@@ -29,7 +30,7 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg} }
+func New(cfg Config) *Service { return &Service{cfg: cfg, optional: optionalMethodsOf(cfg.Registry)} }
 
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }

@@ -16,14 +16,6 @@ import (
 // then referenced, so they cannot be deleted as orphans, however long the remaining parts take. At the end, one
 // registry command creates the object, with the ETag and the checksum of the whole payload.
 
-// partsPutter holds the registry methods that putSplit needs.
-type partsPutter interface {
-	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
-	PutParts(ctx context.Context, p metadata.PutParts) (metadata.Object, error)
-}
-
-var _ partsPutter = (*metadata.Raft)(nil)
-
 func (s *Service) splitSize() int64 { return cmp.Or(s.cfg.SplitSize, metadata.MaxPartSize) }
 
 // maySplit reports whether a payload may need several parts. size is -1 if it is unknown.
@@ -33,9 +25,8 @@ func (s *Service) maySplit(d Draft, size int64) bool {
 
 // putSplit completes Put for a payload that may need several parts.
 func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payload) (metadata.Object, error) {
-	registry, ok := s.cfg.Registry.(partsPutter)
-	if !ok {
-		return metadata.Object{}, s.registryLacks("partsPutter")
+	if s.optional.putter == nil {
+		return metadata.Object{}, s.registryLacks("CreateHiddenUpload and PutParts")
 	}
 	if p.Size >= 0 { // splitting is certain, so check the cluster version before reading the body
 		if err := s.cfg.Registry.Require(metadata.Version9); err != nil {
@@ -63,11 +54,11 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 		return metadata.Object{}, err
 	}
 	var o metadata.Object
-	if err = registry.CreateHiddenUpload(ctx, u); err != nil {
+	if err = s.optional.putter.CreateHiddenUpload(ctx, u); err != nil {
 		s.drop(ctx, first)
 	} else if err = s.storeRest(ctx, put, u.UploadRef, first, body); err == nil {
 		put.Checksum, put.DataKey = body.checksum(), nil
-		o, err = registry.PutParts(ctx, metadata.PutParts{
+		o, err = s.optional.putter.PutParts(ctx, metadata.PutParts{
 			UploadRef: metadata.UploadRef{Bucket: put.Bucket, Key: put.Key, ID: put.ID}, Parts: body.parts, ETag: body.whole.hash.Sums().MD5,
 			Modified: s.cfg.Now(), Headers: put.Headers, Optional: put.Optional, If: put.If,
 		})

@@ -62,11 +62,10 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 	if ofBucket.TestsTags(b.Name, key, tags) || who.Identity != nil && who.Identity.Session.TestsTags(b.Name, key, tags) {
 		return true, nil
 	}
-	registry, ok := j.registry.(mentionRegistry)
-	if !ok { // a registry without Mentions has no identity policies or key scopes
+	if j.service == nil || j.service.optional.mentions == nil { // a registry without Mentions has no identity policies or key scopes
 		return false, nil
 	}
-	found, err := registry.Mentions(j.ctx, policy.ExistingTagWord)
+	found, err := j.service.optional.mentions.Mentions(j.ctx, policy.ExistingTagWord)
 	if err != nil {
 		return false, err
 	}
@@ -99,13 +98,6 @@ func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRight
 			return err != nil || p.MayAllowOn(b.Name, key) // parsing fails for a built-in policy, which has no document and applies to every bucket
 		})
 }
-
-// mentionRegistry finds the identity policies and key scopes whose text contains a word.
-type mentionRegistry interface {
-	Mentions(ctx context.Context, word string) (*metadata.Mentions, error)
-}
-
-var _ mentionRegistry = (*metadata.Raft)(nil)
 
 // guardTags returns a context for an append to o. The context adds a check that runs just before the append
 // commits (see WithCommitCheck). If the object's tags have changed by then, the check calls authorize with the

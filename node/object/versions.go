@@ -76,8 +76,8 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 // stale. If that copy accepts writes, the write goes ahead, because the registry checks again at commit. If it
 // does not, checkWritable confirms the refusal with a linearizable read.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
-	if editor, ok := s.cfg.Registry.(Editor); ok {
-		if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
+	if s.optional.editor != nil {
+		if cached, err := s.optional.editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
 			return err
 		}
 	}

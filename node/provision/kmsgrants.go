@@ -37,8 +37,8 @@ func (r review) grantState(state map[metadata.ProvisionID]metadata.Provisioned) 
 	for _, p := range state {
 		planned = append(planned, p.Item)
 	}
-	if registry, ok := r.registry.(kmsgrants.Registry); ok {
-		return kmsgrants.Load(registry, planned...)
+	if r.grants != nil {
+		return kmsgrants.Load(r.grants, planned...)
 	}
 	return kmsgrants.Planned(planned...), nil
 }

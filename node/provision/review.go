@@ -6,13 +6,15 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
 )
 
 // review checks policies and keys against the cluster version, and collects their likely mistakes.
 type review struct {
-	registry Registry // nil while the document is compiled
+	registry Registry           // nil while the document is compiled
+	grants   kmsgrants.Registry // registry, if it is one
 	warnings *[]string
 }
 

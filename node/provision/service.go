@@ -11,6 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/capability"
+	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 )
 
 // Registry is the part of the registry that provisioning uses.
@@ -19,11 +21,6 @@ type Registry interface {
 	Providers(ctx context.Context) ([]metadata.Provider, error)
 	Provisioned(ctx context.Context, ids ...metadata.ProvisionID) (map[metadata.ProvisionID]metadata.Provisioned, error)
 	Provision(ctx context.Context, was metadata.Provisioned, revision uint64, item metadata.ProvisionItem) error
-}
-
-// nameChecker is a Registry that returns admin.ErrRefused if a new bucket cannot have its name.
-type nameChecker interface {
-	CheckBucketName(context.Context, metadata.Bucket) error
 }
 
 // Service applies plans. It is safe for concurrent use, also on several nodes.
@@ -83,6 +80,8 @@ const skipped = "skipped"
 // run is one pass over a plan.
 type run struct {
 	Service
+	names     capability.NameChecker // Registry, if it is one
+	review    review
 	mode      mode
 	state     map[metadata.ProvisionID]metadata.Provisioned // includes what a preview would write
 	conflicts map[metadata.ProvisionID]bool
@@ -96,6 +95,9 @@ type run struct {
 
 func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 	r := &run{Service: s, mode: m, conflicts: map[metadata.ProvisionID]bool{}}
+	r.names, _ = s.Registry.(capability.NameChecker)
+	r.review = review{registry: s.Registry, warnings: &r.result.Warnings}
+	r.review.grants, _ = s.Registry.(kmsgrants.Registry)
 	r.result = admin.Provisioned{Revision: p.Revision, Applied: m != preview, Items: []admin.ProvisionedItem{}}
 	if err := r.load(ctx, p); err != nil {
 		return r, err
@@ -111,7 +113,7 @@ func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 	if m == byRevision { // Converge returns no warnings
 		return r, nil
 	}
-	return r, review{r.Registry, &r.result.Warnings}.missingGrants(p.items, r.state, r.KMS, r.Now())
+	return r, r.review.missingGrants(p.items, r.state, r.KMS, r.Now())
 }
 
 // load reads the items of the plan, those they refer to, and the providers whose issuers are taken.
@@ -137,9 +139,8 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 	for {
 		was := r.state[it.id]
 		row, outcome := r.decide(it)
-		names, checks := r.Registry.(nameChecker)
-		if b, ok := row.(*metadata.BucketSettings); ok && was.Item == nil && checks {
-			if err := names.CheckBucketName(ctx, b.Bucket); errors.Is(err, admin.ErrRefused) {
+		if b, ok := row.(*metadata.BucketSettings); ok && was.Item == nil && r.names != nil {
+			if err := r.names.CheckBucketName(ctx, b.Bucket); errors.Is(err, admin.ErrRefused) {
 				return conflict(it, err), nil
 			} else if err != nil {
 				return outcome, err
@@ -186,7 +187,7 @@ var refusals = []error{
 
 // decide returns the row to write, or nil, and the outcome that writing it has.
 func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
-	was, e := r.state[it.id], edit{state: r.state, id: it.id, line: it.Line, now: r.Now(), kms: r.KMS, review: review{r.Registry, &r.result.Warnings}}
+	was, e := r.state[it.id], edit{state: r.state, id: it.id, line: it.Line, now: r.Now(), kms: r.KMS, review: r.review}
 	due := was.Revision < r.result.Revision
 	outcome := admin.ProvisionedItem{Kind: it.kind, Name: it.Name}
 	if was.Item == nil && !due && r.mode == byRevision {

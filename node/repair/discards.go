@@ -57,7 +57,8 @@ var _ discardIndex = (*metadata.Raft)(nil)
 // goroutine at a time.
 type DiscardFilter struct {
 	records GarbageLister
-	queue   Discards // nil until the queue has been read
+	index   discardIndex // records, if it is one
+	queue   Discards     // nil until the queue has been read
 }
 
 // NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. The order matters if the
@@ -66,6 +67,7 @@ type DiscardFilter struct {
 // live.
 func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 	d := &DiscardFilter{records: records}
+	d.index, _ = records.(discardIndex)
 	_, _ = d.Live(nil) // reads the queue if necessary; after an error, the next call tries again
 	return d
 }
@@ -74,8 +76,8 @@ func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 func (d *DiscardFilter) Live(parts []metadata.OwnedPart) (live []metadata.OwnedPart, err error) {
 	var discarded []bool
 	var known bool
-	if index, ok := d.records.(discardIndex); ok {
-		if discarded, known, err = index.DiscardedParts(parts); err != nil {
+	if d.index != nil {
+		if discarded, known, err = d.index.DiscardedParts(parts); err != nil {
 			return nil, err
 		}
 	}

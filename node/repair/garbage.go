@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 )
 
 // This file implements the Collector, which deletes the chunks of the entries in the registry's garbage queue. One
@@ -75,6 +76,9 @@ type Collector struct {
 	cfg  CollectorConfig
 	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
 
+	index   capability.IndexedQueue // cfg.Queue, if it is one
+	counter capability.CountedQueue // likewise
+
 	// gone maps the attempt ID of a part that is still in the queue to a bit mask of its deleted chunks. A part
 	// stays in the queue while one of its drives is unreachable. The mask keeps later sweeps from repeating the
 	// deletes on the part's other drives. Guarded by `turn`.
@@ -93,7 +97,10 @@ type Collector struct {
 
 // NewCollector returns a Collector. It does nothing until Run or Sweep is called.
 func NewCollector(cfg CollectorConfig) *Collector {
-	return &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
+	c := &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
+	c.index, _ = cfg.Queue.(capability.IndexedQueue)
+	c.counter, _ = cfg.Queue.(capability.CountedQueue)
+	return c
 }
 
 // Limits on what a sweep holds in memory or does concurrently.
@@ -239,7 +246,7 @@ type garbagePart struct {
 // free deletes the chunks of the given entries in batches, and removes the entries from the queue. It first has
 // the registry confirm that no record references them (safety rule 3: a referenced chunk is never deleted).
 func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
-	named, err := s.checked.stillNamed(ctx, s.cfg.Queue, entries)
+	named, err := s.stillNamed(ctx, entries)
 	if err != nil {
 		return err
 	}

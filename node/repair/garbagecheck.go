@@ -21,14 +21,6 @@ import (
 // unreferenced entry stays unreferenced. The cost is one scan of the objects per grace period. If more than
 // checkEntries entries arrive in that time, it is one scan per checkEntries entries.
 
-// indexedQueue is a Queue that may have an index.
-type indexedQueue interface {
-	Queue
-	IndexStatus() (metadata.IndexStatus, error)
-}
-
-var _ indexedQueue = (*metadata.Raft)(nil)
-
 // checkEntries is the maximum number of queue entries that are checked by one scan of the objects.
 const checkEntries = 1 << 17
 
@@ -55,16 +47,16 @@ type checked struct {
 //
 // stillNamed calls Queue.StillNamed even if all results are cached. That call fails while the registry forbids all
 // freeing, for example after a restore from a backup, and its error is what stops the caller from deleting chunks.
-func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
-	if q, ok := q.(indexedQueue); ok {
-		if index, err := q.IndexStatus(); err != nil {
+func (c *Collector) stillNamed(ctx context.Context, page []metadata.Garbage) ([]bool, error) {
+	if c.index != nil {
+		if index, err := c.index.IndexStatus(); err != nil {
 			return nil, err
 		} else if index.Complete {
-			*c = checked{}
-			return q.StillNamed(ctx, page)
+			c.checked = checked{}
+			return c.cfg.Queue.StillNamed(ctx, page)
 		}
 	}
-	return c.checkAhead(ctx, q, page)
+	return c.checked.checkAhead(ctx, c.cfg.Queue, page)
 }
 
 // checkAhead implements stillNamed without an index. It asks the registry about the entries of the page that have

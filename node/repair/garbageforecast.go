@@ -33,8 +33,8 @@ func (c *Collector) Forecast(blocked bool) (Forecast, error) {
 	if err != nil {
 		return Forecast{}, err
 	}
-	if queue, counted := c.cfg.Queue.(countedQueue); counted && !blocked && v.Entries < len(page) {
-		entries, err := queue.GarbageCount()
+	if c.counter != nil && !blocked && v.Entries < len(page) {
+		entries, err := c.counter.GarbageCount()
 		if err != nil {
 			return Forecast{}, err
 		}

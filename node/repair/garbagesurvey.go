@@ -80,17 +80,9 @@ const (
 	sampleParts   = 32_768
 )
 
-// countedQueue is a Queue that knows its length.
-type countedQueue interface {
-	GarbageCount() (int64, error)
-}
-
-var _ countedQueue = (*metadata.Raft)(nil)
-
 // estimate surveys the oldest entries, and assumes that the others are like them.
 func (c *Collector) estimate() (Survey, error) {
-	queue, ok := c.cfg.Queue.(countedQueue)
-	if !ok {
+	if c.counter == nil {
 		return c.Survey(context.Background())
 	}
 	v := Survey{Stores: map[layout.StoreID]*Amount{}}
@@ -107,7 +99,7 @@ func (c *Collector) estimate() (Survey, error) {
 	if v.Entries == len(page) {
 		return v, nil
 	}
-	entries, err := queue.GarbageCount()
+	entries, err := c.counter.GarbageCount()
 	v.scale(max(int(entries), len(page)), due > v.Entries)
 	return v, err
 }

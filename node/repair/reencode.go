@@ -51,7 +51,8 @@ type ReencoderState struct {
 // any point, because the next pass derives what is left from the records. It is safe for concurrent use.
 type Reencoder struct {
 	cfg       ReencoderConfig
-	turn      sync.Mutex // held during a pass, so that only one runs at a time
+	tallied   talliedRecords // the Healer's Records, if they implement it
+	turn      sync.Mutex     // held during a pass, so that only one runs at a time
 	rewriters chan *rewriter
 
 	mu  sync.Mutex
@@ -62,6 +63,7 @@ type Reencoder struct {
 func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	h := cfg.Healer
 	r := &Reencoder{cfg: cfg, now: from, rewriters: make(chan *rewriter, h.cfg.AtOnce*largeChunkWeight)}
+	r.tallied, _ = h.cfg.Records.(talliedRecords)
 	for range cap(r.rewriters) {
 		r.rewriters <- &rewriter{Healer: h, swap: h.cfg.Records.Reencode}
 	}
@@ -115,14 +117,13 @@ var _ talliedRecords = (*metadata.Raft)(nil)
 // order. If the index wrongly shows a group as empty, Run skips a pass, but no data is lost: the leader reads the
 // part records themselves before it ends a group.
 func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool {
-	records, ok := r.cfg.Healer.cfg.Records.(talliedRecords)
-	if !ok {
+	if r.tallied == nil {
 		return false
 	}
-	if index, err := records.IndexStatus(); err != nil || !index.Complete {
+	if index, err := r.tallied.IndexStatus(); err != nil || !index.Complete {
 		return false
 	}
-	tallies, err := records.PartTallies(ctx)
+	tallies, err := r.tallied.PartTallies(ctx)
 	empty, all := err == nil, r.cfg.Healer.cfg.View().Groups
 	for _, t := range tallies {
 		t.Current(all, func(g layout.Group, _ layout.Tally) {

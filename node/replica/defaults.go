@@ -7,20 +7,13 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 )
-
-// defaultsRegistry is what a Sender needs to report its bucket's default retention and encryption.
-type defaultsRegistry interface {
-	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
-	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
-}
-
-var _ defaultsRegistry = (*metadata.Raft)(nil)
 
 // newDefaults returns the defaults of a consumer's bucket, if the replica takes them and has others.
 // Replication does not depend on them, so after an error they are left to the next report.
 func (s *Sender) newDefaults(ctx context.Context, c metadata.Consumer, status Status) (none metadata.SourceDefaults) {
-	registry, ok := s.Registry.(defaultsRegistry)
+	registry, ok := s.Registry.(capability.BucketDefaults)
 	if !ok || !status.TakesDefaults || !c.Deleted.IsZero() {
 		return none
 	}

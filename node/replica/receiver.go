@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -23,17 +24,6 @@ type Registry interface {
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
 	WriteReplica(ctx context.Context, w metadata.ReplicaWrite) error
 }
-
-// guardRegistry is a Registry that knows the state of a replica. With any other, the Receiver does not
-// take reports, and the registry refuses writes once it has had one.
-type guardRegistry interface {
-	Knows(metadata.Version) bool
-	ReplicaState(ctx context.Context, bucket string) (metadata.Bucket, metadata.ReplicaState, error)
-	ReportToReplica(ctx context.Context, r metadata.ReplicaReport) error
-	MarkVersionDamaged(ctx context.Context, o *metadata.Object) error
-}
-
-var _ guardRegistry = (*metadata.Raft)(nil)
 
 // Receiver is the replica's end of the protocol.
 type Receiver struct {
@@ -69,7 +59,7 @@ type exchange struct {
 	key    string
 	source metadata.FeedID
 	bucket metadata.Bucket
-	guard  guardRegistry // nil below cluster version 8
+	guard  capability.ReplicaGuard // nil below cluster version 8
 	keys   map[sse.VersionID]keyState
 }
 
@@ -84,7 +74,7 @@ var operations = map[[2]string]func(*exchange, context.Context) error{
 // Serve answers a request. Its errors are those of the object service, for the caller to report.
 func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request) error {
 	x := &exchange{Receiver: r, Request: req, w: w, key: req.Query[KeyParameter], keys: map[sse.VersionID]keyState{}}
-	if guard, ok := r.Registry.(guardRegistry); ok && guard.Knows(metadata.Version8) {
+	if guard, ok := r.Registry.(capability.ReplicaGuard); ok && guard.Knows(metadata.Version8) {
 		x.guard = guard
 	}
 	if err := x.tellStatus(ctx); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -86,7 +87,8 @@ type Config struct {
 // handler serves every operation of the dialect.
 type handler struct {
 	Config
-	bases    front.Domains // BaseDomains
+	bases    front.Domains    // BaseDomains
+	replicas replica.Registry // Registry, if it is one
 	verifier signature.Verifier
 }
 
@@ -113,8 +115,9 @@ func newHandler(cfg Config) *handler {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	replicas, _ := cfg.Registry.(replica.Registry)
 	return &handler{
-		Config: cfg, bases: front.NewDomains(cfg.BaseDomains),
+		Config: cfg, bases: front.NewDomains(cfg.BaseDomains), replicas: replicas,
 		verifier: signature.Verifier{Now: cfg.Now, RefuseVersion2: cfg.RefuseSignatureV2, AllowSessionToken: true},
 	}
 }

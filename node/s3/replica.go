@@ -12,8 +12,7 @@ import (
 
 // serveReplica serves the requests with which another cluster writes to a bucket in replica mode.
 func (c *call) serveReplica(ctx context.Context) error {
-	registry, ok := c.Registry.(replica.Registry)
-	if !ok {
+	if c.replicas == nil {
 		return signature.NotImplemented
 	}
 	key := c.query[replica.KeyParameter]
@@ -21,7 +20,7 @@ func (c *call) serveReplica(ctx context.Context) error {
 		return object.ErrDenied
 	}
 	payload := func() (object.Payload, error) { return c.payload(metadata.MaxPartSize) }
-	return replica.Receiver{Registry: registry, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
+	return replica.Receiver{Registry: c.replicas, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
 		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: payload,
 		Bypass:     c.check(c, object.BypassNeed, c.bucket, key) == nil,
 		MayDestroy: func() error { return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key) },

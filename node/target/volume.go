@@ -47,11 +47,18 @@ func checkVolume(t *metadata.Target, c *credentials) error {
 	return nil
 }
 
+// versionRegistry is a Registry that knows the cluster version. With any other, newer kinds of target are refused.
+type versionRegistry interface {
+	Knows(metadata.Version) bool
+}
+
 // clusterRegistry is what admitVolume needs of the registry besides Registry.
 type clusterRegistry interface {
-	Knows(metadata.Version) bool
+	versionRegistry
 	Members(context.Context) (metadata.Members, error)
 }
+
+var _ clusterRegistry = (*metadata.Raft)(nil)
 
 // admitVolume returns an error if t is a volume that this cluster cannot use. Any node may have to read
 // a migration's source, and the same path on another machine could hold another volume.

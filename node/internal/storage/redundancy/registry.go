@@ -82,12 +82,6 @@ func (r *Registry) commit(ctx context.Context, upload layout.UploadID, p metadat
 
 // CommitContent implements object.ContentCommitter.
 func (r *Registry) CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error {
-	c.Part.Number = layout.MinPartNumber
-	return r.commit(ctx, c.ID, c.Part, adopt)
-}
-
-// CommitAppended is CommitContent for a part that keeps its number.
-func (r *Registry) CommitAppended(ctx context.Context, c metadata.Content, adopt func() error) error {
 	return r.commit(ctx, c.ID, c.Part, adopt)
 }
 
