@@ -182,10 +182,11 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.carriers = c.newCarriers()
 	c.migrator = c.newMigrator(c.objects)
 	c.carrier = c.newCarrier()
+	restore := holds.Restore{Own: c.holds, Registry: c.registry, View: c.view, Calls: c.calls}
 	c.lifecycle = &object.Lifecycle{
 		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
 		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
-		Held: func(ctx context.Context) bool { return c.status.RestoreHeld(ctx) },
+		Held: restore.Held,
 	}
 	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)
 	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})

@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
@@ -11,7 +10,6 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/storage/holds"
 )
 
 // Of returns the Report of the node with the given ID. A Report is a node's description of its own state. Of calls
@@ -73,25 +71,4 @@ func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 		}
 	}
 	return others
-}
-
-// RestoreHeld reports whether deletions are suspended because the registry was restored from a backup, and an
-// operator has not released the holds yet (see package holds). It checks the version hold, which is stored in the
-// registry. It also checks the restore hold, which each node stores separately, on every node that responds.
-//
-// Checking only this node would not be enough. A node that joined after the restore has no hold of its own, but it
-// can become the leader, and would then start deletions for the whole cluster.
-func (cl *Cluster) RestoreHeld(ctx context.Context) bool {
-	if cl.cfg.Dir.Identity().RestoreHold || holds.VersionsHeld(cl.open.Registry) {
-		return true
-	}
-	return slices.Contains(fanout.Map(cl.open.View.Nodes(), func(node admin.NodeRef) bool {
-		if node.ID == cl.cfg.Self {
-			return false
-		}
-		ctx, cancel := context.WithTimeout(ctx, holds.Timeout)
-		defer cancel()
-		s, err := cl.Of(ctx, node.ID)
-		return err == nil && s.RestoreHold
-	}), true)
 }
