@@ -34,31 +34,64 @@ func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	if err != nil {
 		return c, nil, err
 	}
-	set := c.secrets()
-	set.Seeds = c.Seeds
-	if next, ok := c.newSecrets(saved); ok && !datadir.HasCluster(c.DataDir) {
-		if next = next.Without(set); !reflect.DeepEqual(next, saved) {
-			saved, unsaved = next, &next
-		}
+	unsaved = c.secretsToSave(saved)
+	if unsaved != nil {
+		saved = *unsaved
 	}
-	if c.Invitation != nil || len(set.Seeds) == 0 && len(saved.Seeds) > 0 {
-		// the node has or had a join token, so it must join the cluster that issued the token instead of
-		// bootstrapping a new one
-		c.BootstrapExpect = 0
+	c = c.withJoinSettings(saved)
+	c = c.withSavedSecrets(saved)
+	return c.withRestoredTokens(), unsaved, nil
+}
+
+// secretsToSave returns the new content of secrets.json, or nil if the file stays as it is. Configured values are
+// left out.
+func (c Config) secretsToSave(saved datadir.Secrets) *datadir.Secrets {
+	next, ok := c.newSecrets(saved)
+	if !ok || datadir.HasCluster(c.DataDir) {
+		return nil
 	}
-	if len(saved.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
-		c.PeerTLS = "on" // saved seeds come from a join token, and only clusters that use peer TLS issue such tokens
+	next = next.Without(c.secretsAndSeeds())
+	if reflect.DeepEqual(next, saved) {
+		return nil
+	}
+	return &next
+}
+
+// withJoinSettings returns a copy of c with the settings that follow from a join token, which is where saved seeds
+// come from. c.Seeds must still hold only the configured seeds.
+func (c Config) withJoinSettings(saved datadir.Secrets) Config {
+	hadToken := len(saved.Seeds) > 0
+	usesSavedSeeds := hadToken && len(c.Seeds) == 0
+	if c.Invitation != nil || usesSavedSeeds {
+		c.BootstrapExpect = 0 // join the cluster that issued the token, instead of bootstrapping a new one
+	}
+	if hadToken && (c.PeerTLS == "" || c.PeerTLS == "auto") {
+		c.PeerTLS = "on" // only clusters that use peer TLS issue join tokens
 	}
 	if c.Advertise == "" && isOwnAddress(saved.Host) {
 		c.Advertise = saved.Host
 	}
-	all := set.Or(saved)
-	c.AccessKeyID, c.SecretAccessKey = all.AccessKeyID, all.SecretAccessKey
-	c.ClusterSecret, c.SealingKeys, c.Seeds = all.ClusterSecret, all.SealingKeys, all.Seeds
+	return c
+}
+
+// withSavedSecrets returns a copy of c whose unset secrets and seeds are taken from `saved`.
+func (c Config) withSavedSecrets(saved datadir.Secrets) Config {
+	merged := c.secretsAndSeeds().Or(saved)
+	c.AccessKeyID = merged.AccessKeyID
+	c.SecretAccessKey = merged.SecretAccessKey
+	c.ClusterSecret = merged.ClusterSecret
+	c.Seeds = merged.Seeds
+	c.SealingKeys = merged.SealingKeys
 	if c.usesSavedKeys() {
 		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, saved.SealingKeys)
 	}
-	return c.withRestoredTokens(), unsaved, nil
+	return c
+}
+
+func (c Config) secretsAndSeeds() datadir.Secrets {
+	s := c.secrets()
+	s.Seeds = c.Seeds
+	return s
 }
 
 // usesSavedKeys reports whether the node decrypts with the key-encryption keys in secrets.json even if SealingKeys

@@ -95,29 +95,58 @@ func (c cluster) try(s Scheme) trial {
 //     kind.
 //   - A domain that has at least n slots of every group must have the capacity for n*x (see leastShares).
 func (c cluster) fillable(t trial) float64 {
-	width, low, high := float64(t.scheme.Total()), 0.0, 0.0
+	width := float64(t.scheme.Total())
+	zones := newPicker(c.drives).zones
+	shares := c.leastShares(t)
+	var low, high float64
 	for _, d := range c.drives {
 		high += weight(d) / width
 	}
-	zones, shares := newPicker(c.drives).zones, c.leastShares(t)
 	for range 20 {
 		x := (low + high) / 2
-		ofDrive := func(d Candidate) float64 { return min(x, weight(d)) }
-		lacks := func(slots, taken float64) bool { return taken < slots*x*(1-1e-9) }
-		taken := sumUpTo(width*x, zones, func(z zoneStores) float64 {
-			return sumUpTo(float64(t.most[zoneDomain])*x, z.racks, func(r rackStores) float64 {
-				return sumUpTo(float64(t.most[rackDomain])*x, r.nodes, func(n nodeStores) float64 {
-					return sumUpTo(float64(t.most[nodeDomain])*x, n.stores, ofDrive)
-				})
-			})
-		})
-		if lacks(width, taken) || slices.ContainsFunc(shares, func(s share) bool { return lacks(s.slots, sumUpTo(width*x, s.drives, ofDrive)) }) {
-			high = x
-		} else {
+		if t.fits(x, zones, shares) {
 			low = x
+		} else {
+			high = x
 		}
 	}
 	return width * low
+}
+
+// fits reports whether x meets the constraints of fillable.
+func (t trial) fits(x float64, zones []zoneStores, shares []share) bool {
+	const rounding = 1 - 1e-9 // allows for floating-point error
+	for _, s := range shares {
+		if drivesHold(s.drives, x) < s.slots*x*rounding {
+			return false
+		}
+	}
+	var total float64
+	for _, zone := range zones {
+		total += t.zoneHolds(zone, x)
+	}
+	return total >= float64(t.scheme.Total())*x*rounding
+}
+
+// zoneHolds returns how much data a zone can hold if a slot holds x, given the limits on its nodes, its racks and itself.
+func (t trial) zoneHolds(zone zoneStores, x float64) float64 {
+	var inZone float64
+	for _, rack := range zone.racks {
+		var inRack float64
+		for _, node := range rack.nodes {
+			inRack += min(drivesHold(node.stores, x), float64(t.most[nodeDomain])*x)
+		}
+		inZone += min(inRack, float64(t.most[rackDomain])*x)
+	}
+	return min(inZone, float64(t.most[zoneDomain])*x)
+}
+
+// drivesHold returns how much data the drives can hold together if each holds at most x.
+func drivesHold(drives []Candidate, x float64) (sum float64) {
+	for _, d := range drives {
+		sum += min(x, weight(d))
+	}
+	return sum
 }
 
 // share is a constraint for fillable: the drives of one domain must together hold at least `slots` slots of every
@@ -149,13 +178,6 @@ func (c cluster) leastShares(t trial) (shares []share) {
 		}
 	}
 	return shares
-}
-
-func sumUpTo[T any](limit float64, items []T, of func(T) float64) (sum float64) {
-	for _, item := range items {
-		sum += of(item)
-	}
-	return min(sum, limit)
 }
 
 // toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. In addition, if base

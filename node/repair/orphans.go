@@ -121,11 +121,13 @@ func (o *Orphans) Last() (last Pass, passes int) {
 // skips the extra passes.
 func (o *Orphans) Run(ctx context.Context) error {
 	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
-	soon, isNew := firstRetry, o.now.Cluster != o.cfg.Cluster
-	if isNew {
+	newCluster := o.now.Cluster != o.cfg.Cluster
+	if newCluster {
 		pause = 0
 	}
-	for urgent := isNew; ; urgent = pause < o.cfg.Interval {
+	urgent := newCluster
+	retry := firstRetry
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -135,22 +137,33 @@ func (o *Orphans) Run(ctx context.Context) error {
 		}
 		o.cfg.Schedule.Begin()
 		pass, err := o.sweep(ctx, urgent)
-		isNew = isNew && (err != nil || pass.Chunks > 0)
-		if pause = o.cfg.Interval; isNew || err != nil || pass.Needed > 0 {
-			pause, soon = min(pause, soon), min(2*soon, pause)
-		} else {
-			soon = firstRetry
+		if err == nil && pass.Chunks == 0 {
+			newCluster = false // an empty drive has nothing to recover
 		}
+		repeatSoon := newCluster || err != nil || pass.Needed > 0
+		if repeatSoon {
+			pause = min(retry, o.cfg.Interval)
+			retry = 2 * pause
+		} else {
+			pause = o.cfg.Interval
+			retry = firstRetry
+		}
+		urgent = pause < o.cfg.Interval // an early pass does not wait for the Walker's rate limit
 		if err == nil {
 			o.cfg.Schedule.Finish(pause)
 		}
-		switch {
-		case ctx.Err() != nil:
-		case err != nil:
-			o.cfg.Logger.Log(ctx, levelOf(err), "orphan scan failed; will retry", "err", err)
-		case pass.Freed > 0:
-			o.cfg.Logger.Info("orphan scan finished", "chunks", pass.Chunks, "unnamed", pass.Unnamed, "freed", pass.Freed)
-		}
+		o.logPass(ctx, pass, err)
+	}
+}
+
+// logPass logs a pass that failed or deleted chunks, unless the node is stopping.
+func (o *Orphans) logPass(ctx context.Context, pass Pass, err error) {
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		o.cfg.Logger.Log(ctx, levelOf(err), "orphan scan failed; will retry", "err", err)
+	case pass.Freed > 0:
+		o.cfg.Logger.Info("orphan scan finished", "chunks", pass.Chunks, "unnamed", pass.Unnamed, "freed", pass.Freed)
 	}
 }
 

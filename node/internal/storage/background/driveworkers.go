@@ -27,41 +27,113 @@ import (
 // with the part records in the registry. Until the drive has had its first comparison, its healer reports the
 // drive as unchecked.
 func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
-	var workers drives.Workers
-	recordEvent := func(kind, reason string) { w.cfg.Events.Record(kind, d.ID(), reason) }
-	orphansFile, scrubFile := w.stateFile("orphans", d.ID()), w.stateFile("scrub", d.ID())
-	reencodeFile := w.stateFile("reencode", d.ID())
-	workers.Healer = repair.NewHealer(repair.HealerConfig{
-		Records: w.cfg.Registry, Engine: w.cfg.Engine, Self: d.ID(), Store: d, View: w.cfg.View.Current, Changed: w.cfg.Registry.TopologyChanged,
-		Stores: w.cfg.View.Holders, Prefer: w.cfg.View.Holders.Prefer, Topology: w.cfg.Registry.Topology, Now: w.cfg.Registry.RunningTime,
-		Grace: w.cfg.GCGrace, KeepsChunks: w.cfg.Holds.KeepsChunks,
-		Attempt: w.cfg.Attempts.Next, Relabel: object.Relabel, Clients: w.cfg.Load.Clients, Lost: w.cfg.Registry.MarkDamaged, Unhealed: w.lostParts.Check,
-		Interval: w.cfg.HealInterval, Bandwidth: int64(w.cfg.HealBandwidth), Pacer: &w.Pacer, Tell: recordEvent, Logger: w.cfg.Logger,
-		Budget: w.cfg.Memory.Spare(), MaxMemory: w.cfg.healMemory(), Prefetch: w.prefetch,
+	healer := w.newHealer(d)
+	orphans := w.newOrphans(d, healer)
+	w.walker.Add(healer, orphans, func() int { return d.Usage().Chunks })
+	return &drives.Workers{Healer: healer, Orphans: orphans, Reencoder: w.newReencoder(d, healer), Scrub: w.newScrub(d, healer)}
+}
+
+func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
+	return repair.NewHealer(repair.HealerConfig{
+		Self:  d.ID(),
+		Store: d,
+
+		// These keep the healer from deleting chunks that may still be needed.
+		KeepsChunks: w.cfg.Holds.KeepsChunks,
 		RestoreHold: w.cfg.Member.RestoreHold,
+		Grace:       w.cfg.GCGrace,
+		Now:         w.cfg.Registry.RunningTime,
+
+		// Where chunks belong.
+		Records:  w.cfg.Registry,
+		Topology: w.cfg.Registry.Topology,
+		Changed:  w.cfg.Registry.TopologyChanged,
+		View:     w.cfg.View.Current,
+
+		// How chunks are read and rebuilt.
+		Stores:   w.cfg.View.Holders,
+		Prefer:   w.cfg.View.Holders.Prefer,
+		Prefetch: w.prefetch,
+		Engine:   w.cfg.Engine,
+		Attempt:  w.cfg.Attempts.Next,
+		Relabel:  object.Relabel,
+
+		// Limits on speed and memory.
+		Interval:  w.cfg.HealInterval,
+		Bandwidth: int64(w.cfg.HealBandwidth),
+		Pacer:     &w.Pacer,
+		Clients:   w.cfg.Load.Clients,
+		Budget:    w.cfg.Memory.Spare(),
+		MaxMemory: w.cfg.healMemory(),
+
+		// Where results are reported.
+		Lost:     w.cfg.Registry.MarkDamaged,
+		Unhealed: w.lostParts.Check,
+		Tell:     w.eventRecorder(d),
+		Logger:   w.cfg.Logger,
 	})
-	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: workers.Healer, PartOf: object.PartOf, Reach: w.cfg.View.Store})
-	workers.Orphans = repair.NewOrphans(repair.OrphansConfig{
-		Cluster: w.cfg.Dir.Identity().Cluster, Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged}, Store: d, Freed: d.Freed.Add, Interval: w.cfg.OrphanInterval, Logger: w.cfg.Logger,
+}
+
+func (w *Work) newOrphans(d *drives.Drive, healer *repair.Healer) *repair.Orphans {
+	file := w.stateFile("orphans", d.ID())
+	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: healer, PartOf: object.PartOf, Reach: w.cfg.View.Store})
+	return repair.NewOrphans(repair.OrphansConfig{
+		Cluster: w.cfg.Dir.Identity().Cluster,
+		Store:   d,
+		Owner:   object.Owner,
+
+		// No orphan is deleted while the metadata has diverged, during a hold, or if a part can be recovered from it.
+		Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged},
+		Needs:   w.keepDuringHold(salvage.Needs),
+
+		Interval: w.cfg.OrphanInterval,
 		Schedule: w.orphanTask(d),
-		Needs:    w.keepDuringHold(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return statefile.Save(orphansFile, state) },
-	}, statefile.Load[repair.OrphansState](w.cfg.Logger, orphansFile))
-	w.walker.Add(workers.Healer, workers.Orphans, func() int { return d.Usage().Chunks })
-	workers.Reencoder = repair.NewReencoder(repair.ReencoderConfig{
-		Healer: workers.Healer, Paused: w.SchemePaused, Roomy: func() bool { return w.hasSpaceToReencode(d) }, Logger: w.cfg.Logger,
-		Save: func(state repair.ReencoderState) error { return statefile.Save(reencodeFile, state) },
-	}, statefile.Load[repair.ReencoderState](w.cfg.Logger, reencodeFile))
-	workers.Scrub = repair.NewScrub(repair.ScrubConfig{
-		Store: d, Owner: object.Owner, Healer: workers.Healer, Period: w.cfg.ScrubPeriod, Pick: rand.IntN, Tell: recordEvent, Logger: w.cfg.Logger,
-		Now: w.cfg.Now, Sort: d.SortByPosition, Load: w.cfg.Load.Load, Finished: func() { w.cfg.Registry.VerifyMirror(d.MirrorDir()) },
-		Capacity: func() int64 {
-			t, _ := w.cfg.Registry.LocalTopology()
-			registered, _ := t.Store(d.ID())
-			return registered.CapacityBytes
-		},
-		Save: func(state repair.ScrubState) error { return statefile.Save(scrubFile, state) },
-	}, statefile.Load[repair.ScrubState](w.cfg.Logger, scrubFile))
-	return &workers
+		Freed:    d.Freed.Add,
+		Save:     func(state repair.OrphansState) error { return statefile.Save(file, state) },
+		Logger:   w.cfg.Logger,
+	}, statefile.Load[repair.OrphansState](w.cfg.Logger, file))
+}
+
+func (w *Work) newReencoder(d *drives.Drive, healer *repair.Healer) *repair.Reencoder {
+	file := w.stateFile("reencode", d.ID())
+	return repair.NewReencoder(repair.ReencoderConfig{
+		Healer: healer,
+		Paused: w.SchemePaused,
+		Roomy:  func() bool { return w.hasSpaceToReencode(d) },
+		Save:   func(state repair.ReencoderState) error { return statefile.Save(file, state) },
+		Logger: w.cfg.Logger,
+	}, statefile.Load[repair.ReencoderState](w.cfg.Logger, file))
+}
+
+func (w *Work) newScrub(d *drives.Drive, healer *repair.Healer) *repair.Scrub {
+	file := w.stateFile("scrub", d.ID())
+	return repair.NewScrub(repair.ScrubConfig{
+		Store:    d,
+		Owner:    object.Owner,
+		Healer:   healer,
+		Period:   w.cfg.ScrubPeriod,
+		Now:      w.cfg.Now,
+		Pick:     rand.IntN,
+		Sort:     d.SortByPosition,
+		Load:     w.cfg.Load.Load,
+		Capacity: func() int64 { return w.registeredCapacity(d) },
+		Finished: func() { w.cfg.Registry.VerifyMirror(d.MirrorDir()) },
+		Save:     func(state repair.ScrubState) error { return statefile.Save(file, state) },
+		Tell:     w.eventRecorder(d),
+		Logger:   w.cfg.Logger,
+	}, statefile.Load[repair.ScrubState](w.cfg.Logger, file))
+}
+
+// eventRecorder returns a function that records an event about a drive.
+func (w *Work) eventRecorder(d *drives.Drive) func(kind, reason string) {
+	return func(kind, reason string) { w.cfg.Events.Record(kind, d.ID(), reason) }
+}
+
+// registeredCapacity returns the size of a drive in the registry, in bytes, or 0 if it is not registered yet.
+func (w *Work) registeredCapacity(d *drives.Drive) int64 {
+	t, _ := w.cfg.Registry.LocalTopology()
+	registered, _ := t.Store(d.ID())
+	return registered.CapacityBytes
 }
 
 // Forget implements drives.WorkerFactory. It is called for a drive that has been closed. It removes the drive from
