@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -59,6 +60,23 @@ func (f *fakeRecords) Collectable(_ context.Context, attempts []layout.AttemptID
 	return free, nil
 }
 
+// fakeParts lists the records of a fakeRecords as parts that have one chunk, in slot 0 of group 0.
+type fakeParts struct {
+	*healBench // for the other methods of PartRecords
+	records    *fakeRecords
+}
+
+func (f fakeParts) AllParts(after *metadata.OwnedPart, limit int) (parts []metadata.OwnedPart, _ error) {
+	for ref := range f.records.parts {
+		if after == nil || ref.Number > after.Number {
+			l := layout.Layout{Attempt: ref.Attempt, Slots: []uint8{0}}
+			parts = append(parts, metadata.OwnedPart{Part: metadata.Part{Number: ref.Number, Layout: l}})
+		}
+	}
+	slices.SortFunc(parts, func(a, b metadata.OwnedPart) int { return int(a.Number) - int(b.Number) })
+	return parts[:min(limit, len(parts))], nil
+}
+
 // watchedStore fails the test if a chunk is deleted that Collectable has not approved.
 type watchedStore struct {
 	chunkstore.Store
@@ -77,14 +95,15 @@ type orphanBench struct {
 	*fakeRecords
 	*Orphans
 	t     *testing.T
-	store chunkstore.Store
+	store *chunkstore.Memory
+	walks bool // the scan uses a Walker
 	freed int64
 	read  int // number of labels read
 	saved OrphansState
 }
 
-func newOrphanBench(t *testing.T) *orphanBench {
-	b := &orphanBench{fakeRecords: newFakeRecords(), t: t, store: chunkstore.NewMemory()}
+func newOrphanBench(t *testing.T, walks bool) *orphanBench {
+	b := &orphanBench{fakeRecords: newFakeRecords(), t: t, walks: walks, store: chunkstore.NewMemory()}
 	b.restart()
 	return b
 }
@@ -105,6 +124,13 @@ func (b *orphanBench) restart() {
 		Save:   func(s OrphansState) error { b.saved = s; return nil },
 		Logger: slog.New(slog.DiscardHandler),
 	}, b.saved)
+	if b.walks {
+		view := &layout.View{Groups: []layout.Group{{Slots: []layout.StoreID{storeID(0)}}}}
+		records := fakeParts{&healBench{view: view}, b.fakeRecords}
+		addWalker(NewHealer(HealerConfig{
+			Records: records, Self: storeID(0), Store: b.store, View: records.seen, Now: func() layout.RegistryTime { return 0 },
+		}), b.Orphans)
+	}
 }
 
 // put stores chunk 0 of an attempt with a label for part n, or without a label if n is negative.
@@ -131,7 +157,11 @@ func (b *orphanBench) has(a layout.AttemptID) bool {
 func attempt(n int) layout.AttemptID { return layout.NewAttemptID(1, 0, uint64(n)) }
 
 func TestOrphansAreFreedPastTheirFence(t *testing.T) {
-	b := newOrphanBench(t)
+	forBothScans(t, testOrphansAreFreedPastTheirFence)
+}
+
+func testOrphansAreFreedPastTheirFence(t *testing.T, walks bool) {
+	b := newOrphanBench(t, walks)
 	const named, mislabelled, unknownHere, underWay, orphan, blank = 1, 2, 3, 4, 5, 6
 	for a := named; a <= orphan; a++ {
 		b.put(attempt(a), a)
@@ -144,12 +174,12 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 	b.late[attempt(unknownHere)] = true
 
 	b.silent = true
-	if _, err := b.Sweep(t.Context()); !errors.Is(err, metadata.ErrUnavailable) {
+	if _, err := sweepOrphans(t, b.Orphans); !errors.Is(err, metadata.ErrUnavailable) {
 		t.Errorf("Sweep = %v with a registry that cannot be asked", err)
 	}
 	b.silent = false
 	for range 2 {
-		if _, err := b.Sweep(t.Context()); err != nil {
+		if _, err := sweepOrphans(t, b.Orphans); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -158,7 +188,11 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 			t.Errorf("attempt %d is there: %t, want %t", a, !want, want)
 		}
 	}
-	if last, passes := b.Last(); b.freed != 10 || last != (Pass{Chunks: 4, Unnamed: 3}) || passes != 2 {
+	want := Pass{Chunks: 4, Unnamed: 3}
+	if walks {
+		want.Unnamed-- // a wrong label does not mislead a walk
+	}
+	if last, passes := b.Last(); b.freed != 10 || last != want || passes != 2 {
 		t.Errorf("freed %d bytes, last pass %+v of %d", b.freed, last, passes)
 	}
 }
@@ -166,11 +200,15 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 // Passes over many pages delete all orphans and nothing else, while the registry is sometimes unavailable and more
 // attempts become fenced.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
+	forBothScans(t, testAllOrphansGoAndNothingElse)
+}
+
+func testAllOrphansGoAndNothingElse(t *testing.T, walks bool) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
 	r := testrand.New(t)
-	b := newOrphanBench(t)
+	b := newOrphanBench(t, walks)
 	for a := range 3000 {
 		b.put(attempt(a), a)
 		b.fenced[attempt(a)] = r.IntN(2) == 0
@@ -180,7 +218,7 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 	}
 	for range 20 {
 		b.silent = r.IntN(3) == 0
-		if _, err := b.Sweep(t.Context()); err != nil && !errors.Is(err, metadata.ErrUnavailable) {
+		if _, err := sweepOrphans(t, b.Orphans); err != nil && !errors.Is(err, metadata.ErrUnavailable) {
 			t.Fatal(err)
 		}
 		for range 100 {
@@ -188,8 +226,8 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 		}
 	}
 	b.silent = false
-	for range 2 { // the first call may only finish an interrupted pass
-		if _, err := b.Sweep(t.Context()); err != nil {
+	for range 2 { // the first call may only finish an interrupted pass, or miss an orphan; see marks
+		if _, err := sweepOrphans(t, b.Orphans); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -202,10 +240,14 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 }
 
 // After a restart, a pass does not read the labels of finished pages again, and does not skip a possible orphan
-// that the registry had not confirmed yet.
+// that the registry had not confirmed yet. With a Walker, the pass starts again, but parses no labels.
 func TestAnOrphanScanResumesAfterARestart(t *testing.T) {
+	forBothScans(t, testAnOrphanScanResumesAfterARestart)
+}
+
+func testAnOrphanScanResumesAfterARestart(t *testing.T, walks bool) {
 	const chunks, orphan = 3 * listPage, 2*listPage + 7
-	b := newOrphanBench(t)
+	b := newOrphanBench(t, walks)
 	for a := range chunks {
 		b.put(attempt(a), a)
 		b.fenced[attempt(a)] = true
@@ -213,30 +255,39 @@ func TestAnOrphanScanResumesAfterARestart(t *testing.T) {
 	}
 	delete(b.parts, metadata.PartRef{Number: orphan, Attempt: attempt(orphan)})
 	b.silent = true
-	if _, err := b.Sweep(t.Context()); !errors.Is(err, metadata.ErrUnavailable) {
+	if _, err := sweepOrphans(t, b.Orphans); !errors.Is(err, metadata.ErrUnavailable) {
 		t.Fatalf("Sweep = %v with a registry that cannot be asked", err)
+	}
+	restLabels, allLabels := listPage, chunks-1
+	if walks {
+		restLabels, allLabels = 0, 0
 	}
 	b.silent, b.read = false, 0
 	b.restart()
-	pass, err := b.Sweep(t.Context())
-	if want := (Pass{Chunks: chunks, Unnamed: 1, Freed: 1}); err != nil || pass != want || b.has(attempt(orphan)) || b.read != listPage {
-		t.Errorf("the rest of the pass: %+v, %v, with %d labels read; want %+v with %d", pass, err, b.read, want, listPage)
+	pass, err := sweepOrphans(t, b.Orphans)
+	if want := (Pass{Chunks: chunks, Unnamed: 1, Freed: 1}); err != nil || pass != want || b.has(attempt(orphan)) || b.read != restLabels {
+		t.Errorf("the rest of the pass: %+v, %v, with %d labels read; want %+v with %d", pass, err, b.read, want, restLabels)
 	}
 	b.read = 0
-	if pass, err := b.Sweep(t.Context()); err != nil || pass != (Pass{Chunks: chunks - 1}) || b.read != chunks-1 {
+	if pass, err := sweepOrphans(t, b.Orphans); err != nil || pass != (Pass{Chunks: chunks - 1}) || b.read != allLabels {
 		t.Errorf("the next pass: %+v, %v, with %d labels read", pass, err, b.read)
 	}
 }
 
 // A drive that joins a cluster is scanned again soon only if it already has chunks.
 func TestANewStoreWaitsForTheInterval(t *testing.T) {
+	forBothScans(t, testANewStoreWaitsForTheInterval)
+}
+
+func testANewStoreWaitsForTheInterval(t *testing.T, walks bool) {
 	for _, brings := range []bool{false, true} {
 		testbubble.Run(t, func(t *testing.T) {
-			b := newOrphanBench(t)
+			b := newOrphanBench(t, walks)
 			b.cfg.Cluster, b.cfg.Interval = layout.ClusterID{1}, time.Hour
 			if brings {
 				b.put(layout.AttemptID{1}, 1)
 			}
+			t.Cleanup(startWalker(t, b.Orphans))
 			go func() { _ = b.Run(t.Context()) }() // ends with the test
 			time.Sleep(time.Minute)
 			if _, passes := b.Last(); passes == 0 || (passes > 1) != brings {

@@ -24,12 +24,13 @@ type restoredBench struct {
 	orphans  []*Orphans                              // one per drive
 	fence    layout.AttemptID                        // the last attempt that can no longer be committed
 	paused   bool                                    // re-encoding is paused
+	walks    bool                                    // the orphan scans use a Walker
 }
 
 // newRestoredBench returns a bench with the given number of parts. Each has all chunks of its re-encoded attempt,
 // but only left of the chunks that the registry references.
-func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBench {
-	b := &restoredBench{healBench: newRewriteBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
+func newRestoredBench(t *testing.T, walks bool, r *rand.Rand, parts, left int) *restoredBench {
+	b := &restoredBench{healBench: newRewriteBench(t), walks: walks, attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	for range parts {
 		b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, layout.SmallPartSize+1000)
 	}
@@ -63,8 +64,9 @@ func (b *healBench) drop(l layout.Layout, from int) {
 func (b *restoredBench) restart() {
 	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.rewrites.attempts))
 	for i, store := range b.stores {
+		h := b.healer(i)
 		s := NewSalvage(SalvageConfig{
-			Healer: b.healer(i), PartOf: b.partOf,
+			Healer: h, PartOf: b.partOf,
 			Reach: func(id layout.StoreID) (chunkstore.Store, error) {
 				return b.stores[slices.Index(b.view.Groups[0].Slots, id)], nil
 			},
@@ -73,6 +75,9 @@ func (b *restoredBench) restart() {
 			Records: b, Store: store, Needs: s.Needs, Freed: func(int64) {}, Save: func(OrphansState) error { return nil },
 			Owner: func([]byte) (id layout.UploadID, n layout.PartNumber, err error) { return id, 0, nil }, Logger: slog.New(slog.DiscardHandler),
 		}, OrphansState{}))
+		if b.walks {
+			addWalker(h, b.orphans[i])
+		}
 	}
 }
 
@@ -118,7 +123,7 @@ func (b *restoredBench) Collectable(_ context.Context, attempts []layout.Attempt
 // pass runs one orphan scan on drive i.
 func (b *restoredBench) pass(i int) Pass {
 	b.t.Helper()
-	pass, err := b.orphans[i].Sweep(b.t.Context())
+	pass, err := sweepOrphans(b.t, b.orphans[i])
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -156,14 +161,18 @@ func (b *restoredBench) left() (n int) {
 // No part that was re-encoded after the backup is lost, and no unneeded chunk remains. This holds however many of
 // the recorded chunks are left, and with all drives scanning for orphans at once.
 func TestPartsSurviveARestoreFromBeforeTheirReencoding(t *testing.T) {
+	forBothScans(t, testPartsSurviveARestoreFromBeforeTheirReencoding)
+}
+
+func testPartsSurviveARestoreFromBeforeTheirReencoding(t *testing.T, walks bool) {
 	for left := range 5 {
 		t.Run(fmt.Sprint(left, " of 4 chunks are left"), func(t *testing.T) {
 			r := testrand.New(t)
-			b := newRestoredBench(t, r, 6, left)
+			b := newRestoredBench(t, walks, r, 6, left)
 			var passes sync.WaitGroup
 			for _, o := range b.orphans {
 				passes.Go(func() {
-					if _, err := o.Sweep(t.Context()); err != nil {
+					if _, err := sweepOrphans(t, o); err != nil {
 						t.Error(err)
 					}
 				})
@@ -181,6 +190,10 @@ func TestPartsSurviveARestoreFromBeforeTheirReencoding(t *testing.T) {
 // Orphans are deleted as usual if their data does not match the part, or if the part is garbage. Needed orphans
 // are kept while they cannot be used yet, for example because the cluster version is too low or healing is paused.
 func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
+	forBothScans(t, testOnlyWhatAPartNeedsIsKept)
+}
+
+func testOnlyWhatAPartNeedsIsKept(t *testing.T, walks bool) {
 	for _, tc := range []struct {
 		name       string
 		change     func(b *restoredBench)
@@ -197,7 +210,7 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 		{"two are missing", func(b *restoredBench) { b.loseOrphans(2) }, 0, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			b := newRestoredBench(t, testrand.New(t), 1, 0)
+			b := newRestoredBench(t, walks, testrand.New(t), 1, 0)
 			before := len(b.rewrites.proposed)
 			tc.change(b)
 			for range 8 { // a round may free only one chunk of an attempt
@@ -226,13 +239,17 @@ func (b *restoredBench) loseOrphans(n int) {
 
 // A node may be killed after any call, and later passes finish the work.
 func TestARescueEndsAnywhere(t *testing.T) {
+	forBothScans(t, testARescueEndsAnywhere)
+}
+
+func testARescueEndsAnywhere(t *testing.T, walks bool) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
-		b := newRestoredBench(t, r, 1, 1)
+		b := newRestoredBench(t, walks, r, 1, 1)
 		f := &crashCountdown{}
 		f.left.Store(calls)
 		b.setCountdown(f)
-		_, _ = b.orphans[b.rewrites.proposed[0].Layout.Slots[0]].Sweep(t.Context())
+		_, _ = sweepOrphans(t, b.orphans[b.rewrites.proposed[0].Layout.Slots[0]])
 		killed = f.left.Load() < 0
 		b.setCountdown(nil)
 		b.settle()

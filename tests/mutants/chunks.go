@@ -79,6 +79,11 @@ var chunkMutants = []mutant{
 		new:   "if !free[s.ID.Attempt] && false {",
 		tests: "TestOrphansAreFreedPastTheirFence", in: repair,
 	}, {
+		name: "a walk reports an orphan before its attempt is fenced", file: "node/repair/walk.go",
+		old:   "if free[id.Attempt] {",
+		new:   "if free[id.Attempt] || true {",
+		tests: "TestOrphansAreFreedPastTheirFence", in: repair,
+	}, {
 		name: "an orphan that a restore needs is deleted", file: "node/repair/orphans.go",
 		old:   "		pass.Needed++\n		return nil\n",
 		new:   "		pass.Needed++\n",
