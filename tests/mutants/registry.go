@@ -258,6 +258,16 @@ var registryMutants = []mutant{
 		new:   "",
 		tests: model, in: catalog,
 	}, {
+		name: "an added drive does not get the zone of its node", file: "metadata/internal/catalog/topology/adddrive.go",
+		old:   "s.Zone = member.Zone",
+		new:   "_ = member",
+		tests: model, in: catalog,
+	}, {
+		name: "an obsolete resize changes a drive", file: "metadata/internal/catalog/topology/resizedrive.go",
+		old:   "if s.CapacityBytes != x.From {",
+		new:   "if false {",
+		tests: model, in: catalog,
+	}, {
 		name: "open uploads do not count against a quota", file: "metadata/internal/catalog/objects/quota.go",
 		old:   "u.Bytes + u.NoncurrentBytes + u.UploadBytes",
 		new:   "u.Bytes + u.NoncurrentBytes",

@@ -24,6 +24,7 @@ var mustReach = []string{
 	"only registry time keeps a lock", "a version is deleted after its compliance retention",
 	"a bucket quota is exceeded", "a user quota is exceeded", "a duplicate repeats a quota refusal",
 	"a restore changes a key", "an exact restore ends", "an inexact restore ends",
+	"a drive is added", "a drive of another node is refused", "a drive is resized", "an obsolete resize is ignored",
 	"a feed overflows", "an obsolete advance is refused",
 	"the index is complete", "the index ends at a row g", "the index ends at a row p",
 }

@@ -105,7 +105,7 @@ func (s *slotsModel) spread(holders []layout.StoreID, scheme layout.Scheme) layo
 		if holder.IsZero() {
 			return layout.LevelNone
 		}
-		if nodes[s.stores[holder]]++; nodes[s.stores[holder]] > int(scheme.Parity) {
+		if nodes[s.stores[holder].Node]++; nodes[s.stores[holder].Node] > int(scheme.Parity) {
 			level = layout.LevelDrive
 		}
 	}

@@ -21,7 +21,8 @@ import (
 type slotsModel struct {
 	now         layout.RegistryTime // the registry time of the current command
 	knows       txn.Version
-	stores      map[layout.StoreID]layout.NodeID
+	stores      map[layout.StoreID]topology.Store
+	zones       map[layout.NodeID]string // the zone of each member
 	holder      map[modelSlot]layout.StoreID
 	moves       map[modelSlot]layout.Move      // the last move of each slot
 	past        map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
@@ -41,15 +42,14 @@ type modelSlot struct {
 // newSlotsModel returns a model of the current state of a bench. No slot of the bench may have moved yet.
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
-		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
+		stores: maps.Clone(b.Stores), zones: map[layout.NodeID]string{},
+		holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
 		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
 	}
 	s.until = map[layout.NodeID]time.Time{}
-	for id := range b.Members {
+	for id, member := range b.Members {
+		s.zones[id] = member.Zone
 		s.until[id] = time.Time{}
-	}
-	for id, store := range b.Stores {
-		s.stores[id] = store.Node
 	}
 	for _, g := range b.Groups {
 		s.epoch[g.ID] = g.Epoch
@@ -83,6 +83,10 @@ func (m *model) applySlots(cmd txn.Command) error {
 	s := m.slots
 	s.knows = m.version
 	switch x := cmd.(type) {
+	case *topology.AddStore:
+		return m.addDrive(x.Store)
+	case *topology.ResizeStore:
+		return m.resizeDrive(x)
 	case *topology.SetDuty:
 		return m.once(x.Request, func() error { return s.setDriveState(x.Duty) })
 	case *topology.SetMaintenance:
@@ -136,7 +140,7 @@ func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
 }
 
 func (s *slotsModel) setDriveState(d topology.Duty) error {
-	node, known := s.stores[d.Store]
+	store, known := s.stores[d.Store]
 	switch {
 	case !known:
 		return txn.ErrInvalid
@@ -146,7 +150,7 @@ func (s *slotsModel) setDriveState(d topology.Duty) error {
 	d.Version++
 	d.Since = s.now
 	s.driveStates[d.Store] = d
-	s.note(topology.Event{Kind: topology.EventDuty, Node: node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
+	s.note(topology.Event{Kind: topology.EventDuty, Node: store.Node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
 
@@ -299,6 +303,9 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 			t.Fatalf("maintenance of %s until %v, want %v", id, got, until)
 		}
 	}
+	if !maps.Equal(fresh.Stores, s.stores) {
+		t.Fatalf("drives %+v, want %+v", fresh.Stores, s.stores)
+	}
 	if !maps.Equal(fresh.Duties, s.driveStates) {
 		t.Fatalf("drive states %+v, want %+v", fresh.Duties, s.driveStates)
 	}
@@ -320,7 +327,7 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 // slotChange returns a random command on slots, drive states or the repair policy.
 func (g *generator) slotChange(id uint64) txn.Command {
 	request := testRequest(id)
-	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist
+	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist until driveChange adds it
 	group := g.groups[g.IntN(len(g.groups))]
 	slot := uint8(g.IntN(group.Scheme.Total()))
 	late := uint32(max(0, g.IntN(6)-4))

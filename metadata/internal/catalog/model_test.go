@@ -744,8 +744,10 @@ func TestStateMachineFollowsTheModel(t *testing.T) {
 // at cluster version 6 and is upgraded during the run. It returns the number of commands.
 func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done int) {
 	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: txn.Version6}
-	one.must(&RaiseVersion{To: g.version})
-	two.must(&RaiseVersion{To: g.version})
+	for _, b := range []*bench{one, two} {
+		b.addEmptyNode()
+		b.must(&RaiseVersion{To: g.version})
+	}
 	m := newModel(one)
 	m.version, m.reached = g.version, reached
 	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
@@ -765,6 +767,9 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		}
 		for range 1 + r.IntN(largest) {
 			commands = append(commands, g.command())
+		}
+		if g.version >= txn.Version9 && r.IntN(2) == 0 {
+			commands = append(commands, g.driveChange(one.Stores))
 		}
 		commands = feeds.mix(t, one, g, index.mix(one, commands))
 		p, clocks := txn.CommandBatch{Time: g.now}, make([]time.Time, len(commands))
