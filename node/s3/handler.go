@@ -32,8 +32,8 @@ type Config struct {
 	// Notifications stores notification rules and serves the listen API. Default: both return 501.
 	Notifications *notify.Service
 
-	// BaseDomains are the names under which clients reach the service, without port.
-	// What stands before one names a bucket. Default: none.
+	// BaseDomains are the names under which clients reach the service, without port. A subdomain of one names a bucket.
+	// Default: none.
 	BaseDomains []string
 
 	// CORSOrigins may list buckets, and use those that have no CORS rules, from a browser. See
@@ -61,30 +61,29 @@ type Config struct {
 	// MaxPutSize is the largest object, in bytes, that one PUT, form or copy may write. Default: DefaultMaxPutSize.
 	MaxPutSize int64
 
-	// TrustedProxies are believed about where a request comes from, and whether by TLS.
-	// Default: none.
+	// TrustedProxies may report a request's source address and whether it used TLS. Default: none.
 	TrustedProxies front.Proxies
 
-	// Memory is what all requests have, in bytes, for what clients send beside the
-	// payload; for the payload Objects takes it from there. Default 128 MiB.
+	// Memory is the budget, in bytes, that all requests share for data other than payloads. Objects reserves the memory for
+	// payloads from the same budget. Default: 128 MiB.
 	Memory *shares.Pool
 
 	// Now is the clock that signatures and stored times are read from.
 	// Default time.Now.
 	Now func() time.Time
 
-	// ClockUsable returns nil unless that clock is known to be wrong: then it is not
-	// the client's that is. Optional.
+	// ClockUsable returns an error if that clock is known to be wrong, so that clients are not blamed for the skew.
+	// Optional.
 	ClockUsable func() error
 
-	// Observer hears of every request when it is over. Optional.
+	// Observer is notified when each request ends. Optional.
 	Observer func(*dialect.Access)
 
-	// Logger receives what clients are not told. Default: discard.
+	// Logger receives the error details that are hidden from clients. Default: discard.
 	Logger *slog.Logger
 }
 
-// handler serves every operation of the dialect.
+// handler serves every operation of the S3 API.
 type handler struct {
 	Config
 	bases    front.Domains    // BaseDomains
@@ -92,8 +91,8 @@ type handler struct {
 	verifier signature.Verifier
 }
 
-// NewHandler returns the dialect as an http.Handler. It must not stand behind
-// an http.ServeMux, which cleans paths and redirects.
+// NewHandler returns the S3 API as an http.Handler. Do not put it behind an http.ServeMux, which cleans paths and
+// redirects.
 func NewHandler(cfg Config) http.Handler { return newHandler(cfg) }
 
 func newHandler(cfg Config) *handler {
@@ -124,8 +123,8 @@ func newHandler(cfg Config) *handler {
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
-		// net/http asks only for a body that has bytes. botocore waits for this answer
-		// whatever it sends, and without it misreads the next one on the connection.
+		// net/http sends 100 Continue only for a non-empty body. botocore always waits for it, and otherwise misreads the next
+		// response on the connection.
 		w.WriteHeader(http.StatusContinue)
 	}
 	c := h.newCall(w, r)
@@ -133,7 +132,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.exchange().Serve(c)
 }
 
-// introduce sets what every answer has.
+// introduce sets the headers that every response has.
 func introduce(header http.Header, id string) {
 	header.Set("Server", "Partstore")
 	header.Set("X-Amz-Request-Id", id)
@@ -156,7 +155,7 @@ func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 	}
 }
 
-// exchange is the request for what all dialects do alike.
+// exchange returns the request in the form that the code shared by both APIs uses.
 func (c *call) exchange() *dialect.Exchange {
 	return &dialect.Exchange{ID: c.id, Request: c.r, Answer: c.w, Body: c.body.Body, Observer: c.Observer, Logger: c.Logger}
 }
@@ -167,7 +166,7 @@ func ServeStarting(w http.ResponseWriter, r *http.Request) {
 	turnAway(w, r, http.StatusServiceUnavailable, unavailable, "The node is starting.")
 }
 
-// ServeUnencrypted answers a plain request that should have come by TLS.
+// ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.
 func ServeUnencrypted(w http.ResponseWriter, r *http.Request) {
 	turnAway(w, r, http.StatusBadRequest, signature.InvalidRequest, front.TLSRequired)
 }
