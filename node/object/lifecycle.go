@@ -130,7 +130,8 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 func (w *Lifecycle) Run(ctx context.Context) error {
 	passed, pause := w.Schedule.Resume(lifecycleInterval, day)
 	w.note(func(s *LifecycleStatus) { s.Passed = passed.Truncate(time.Second) })
-	for retry := schedule.StartDelay; ; {
+	backoff := tick.Backoff{First: schedule.StartDelay, Max: lifecycleInterval}
+	for retry := backoff.First; ; {
 		w.note(func(s *LifecycleStatus) { s.Next = w.Now().Add(pause).Truncate(time.Second) })
 		if tick.Sleep(ctx, pause) != nil {
 			return nil
@@ -148,7 +149,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 		switch took := time.Since(began); {
 		case errors.Is(err, errNotLeading):
 		case err != nil && len(p.failed) == 0: // the pass could not start, for example because other nodes are still starting
-			pause, retry = retry, min(2*retry, lifecycleInterval)
+			pause, retry = retry, backoff.Next(retry)
 		default:
 			pause, retry = max(0, passPeriod(took-p.paused)-took), schedule.StartDelay
 		}

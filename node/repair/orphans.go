@@ -126,7 +126,7 @@ func (o *Orphans) Run(ctx context.Context) error {
 		pause = 0
 	}
 	urgent := newCluster
-	retry := firstRetry
+	retries := 0
 	for {
 		select {
 		case <-ctx.Done():
@@ -142,11 +142,11 @@ func (o *Orphans) Run(ctx context.Context) error {
 		}
 		repeatSoon := newCluster || err != nil || pass.Needed > 0
 		if repeatSoon {
-			pause = min(retry, o.cfg.Interval)
-			retry = 2 * pause
+			pause = tick.Backoff{First: firstRetry, Max: o.cfg.Interval}.Pause(retries)
+			retries++
 		} else {
 			pause = o.cfg.Interval
-			retry = firstRetry
+			retries = 0
 		}
 		urgent = pause < o.cfg.Interval // an early pass does not wait for the Walker's rate limit
 		if err == nil {

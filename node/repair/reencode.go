@@ -83,7 +83,8 @@ func (r *Reencoder) State() ReencoderState {
 func (r *Reencoder) Run(ctx context.Context) error {
 	var last []layout.GroupID
 	var due time.Time
-	for pause := policyPoll; tick.Sleep(ctx, tick.Left(policyPoll)) == nil; {
+	backoff := tick.Backoff{First: policyPoll, Max: r.cfg.Healer.cfg.Interval}
+	for pause := backoff.First; tick.Sleep(ctx, tick.Left(policyPoll)) == nil; {
 		if old := r.oldGroups(); !slices.Equal(old, last) {
 			last, due, pause = old, time.Time{}, policyPoll
 			r.awaitBalance(ctx)
@@ -92,14 +93,14 @@ func (r *Reencoder) Run(ctx context.Context) error {
 			continue
 		}
 		if !due.IsZero() && r.areEmpty(ctx, last) { // `due` is zero for the first pass, which always runs in case areEmpty is wrong
-			due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
+			due, pause = time.Now().Add(pause), backoff.Next(pause)
 			continue
 		}
 		if _, err := r.Sweep(ctx); err != nil && ctx.Err() == nil {
 			r.cfg.Logger.Log(ctx, levelOf(err), "re-encoding was interrupted; will retry", "err", err)
 			pause = min(pause, time.Minute)
 		}
-		due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
+		due, pause = time.Now().Add(pause), backoff.Next(pause)
 	}
 	return nil
 }
