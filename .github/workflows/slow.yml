@@ -1,0 +1,47 @@
+name: slow
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      sections: ${{ steps.list.outputs.sections }}
+    steps:
+      - uses: actions/checkout@v4.2.2
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          sections=$(scripts/slow --list | jq --compact-output --null-input --raw-input '[inputs]')
+          echo "sections=$sections" >>"$GITHUB_OUTPUT"
+
+  # Each section is a job, because together they exceed the time limit of one.
+  section:
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      max-parallel: 8
+      matrix:
+        section: ${{ fromJSON(needs.list.outputs.sections) }}
+    steps:
+      - uses: actions/checkout@v4.2.2
+        with:
+          fetch-depth: 0 # the compatibility tests build earlier releases
+          persist-credentials: false
+      - uses: actions/setup-go@v5.5.0
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: .github/as-root scripts/slow "$SECTION"
+        env:
+          SECTION: ${{ matrix.section }}
