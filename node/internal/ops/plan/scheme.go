@@ -129,6 +129,9 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	}
 	plan, err := p.planScheme(ctx, t, c.To, groups, fleet)
 	plan.SharedHardware = admin.SharingOf(nodes) != nil
+	if names := withUnknownSpace(nodes); plan.Problem != "" && len(names) > 0 {
+		plan.Problem += "; the free space of " + strings.Join(names, ", ") + " is unknown and counts as zero, so try again"
+	}
 	if c.To == layout.SingleCopy && !c.NoMargin {
 		plan.Problem = singleCopyProblem
 	}
@@ -151,6 +154,18 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	}
 	plan.Done = true
 	return plan, nil
+}
+
+// withUnknownSpace returns the names of the nodes whose drives are online, but that did not report their free space in time.
+func withUnknownSpace(nodes []admin.Node) (names []string) {
+	for _, node := range nodes {
+		responded := node.AppliedIndex != nil
+		unknown := func(s admin.Store) bool { return s.State == admin.StoreUp && (!responded || s.FreeBytes < 0) }
+		if slices.ContainsFunc(node.Stores, unknown) {
+			names = append(names, node.Name)
+		}
+	}
+	return names
 }
 
 // checkReturn refuses a return to the old groups of a scheme while too few drives are left for
