@@ -110,16 +110,36 @@ func read(ctx context.Context, client *qsclient.Client, key, byteRange string) (
 
 // uploadWhole is upload until no chunk of the object is missing. A PUT is
 // acknowledged by a write quorum: a chunk that comes too late is healed some time
-// later, so the object survives the loss of any two nodes only then.
+// later, so the object survives the loss of any two nodes only then. Uploads avoid the late drive
+// for a moment and get a narrower scheme, so those are repeated too.
 func uploadWhole(t *testing.T, c *testcluster.Cluster, nodes []int, key string, seed uint64, sizes ...int) (body []byte) {
 	t.Helper()
 	c.Await(key+" is whole", func() error {
 		var err error
 		body, err = upload(t.Context(), c, nodes, key, seed, sizes...)
 		c.Must(err, key)
+		if err := fullWidth(c, nodes[0], key); err != nil {
+			return err
+		}
 		return whole(c, nodes[0], key)
 	})
 	return body
+}
+
+// fullWidth returns an error if a part of an object has a narrower scheme, although all drives are online.
+func fullWidth(c *testcluster.Cluster, through int, key string) error {
+	status, err := c.Status(through)
+	if err != nil || status.Stores.Down > 0 {
+		return err
+	}
+	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
+	group := layout.Purpose{Scheme: status.Scheme, BySize: true}
+	for _, p := range report.Parts {
+		if p.Size > 0 && !group.IsFull(p.Scheme, p.Size) {
+			return fmt.Errorf("%s has a part with the scheme %s, but the cluster has %s", key, p.Scheme, status.Scheme)
+		}
+	}
+	return err
 }
 
 // whole returns nil if every chunk of an object is there and verified.

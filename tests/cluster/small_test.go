@@ -55,6 +55,14 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 			cfg.SmallPartLimit = layout.SmallPartSize
 		}
 	})
+	// A node applies its limit within a second after the cluster version has risen.
+	c.Await("node 2 applies its limit", func() error {
+		uploadWhole(t, c, []int{2}, "first", 1, 64<<10)
+		if p := onlyPart(c, "first"); p.Scheme != scheme {
+			return fmt.Errorf("64 KiB have the scheme %s", p.Scheme)
+		}
+		return nil
+	})
 	copies := layout.Scheme{Data: 1, Parity: 2}
 	objects, attempts := map[string][]byte{}, map[string]layout.AttemptID{}
 	for _, tc := range []struct {
@@ -86,8 +94,7 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 	}
 
 	next := layout.Scheme{Data: 3, Parity: 3}
-	_, err := c.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: next})
-	c.Must(err)
+	setScheme(c, 1, next)
 	for key := range objects {
 		c.Await(key+" is re-encoded", func() error {
 			p := onlyPart(c, key)
