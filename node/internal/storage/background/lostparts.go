@@ -20,7 +20,7 @@ func (w *Work) openLostParts() *lost.Parts {
 	return lost.New(lost.Config{
 		Registry: w.cfg.Registry, Engine: w.cfg.Engine, Holders: w.cfg.View.Holders, Interval: w.cfg.HealInterval, Heal: w.cfg.Suspects.read.Add, Logger: w.cfg.Logger,
 		Corrupt: w.cfg.Suspects.corrupt.Add, Resolved: w.retryHealing,
-		Save: func(parts []lost.Part) error { return statefile.Save(file, parts) },
+		Save: func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
 	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
 }
 

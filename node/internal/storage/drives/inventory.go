@@ -60,7 +60,7 @@ func (ds *Set) recordLabel(opened datadir.Store) {
 	maps.Copy(labels, ds.labels.all())
 	labels[opened.ID] = label
 	ds.labels.current.Store(&labels)
-	if err := statefile.Save(filepath.Join(ds.cfg.DataDir, labelsFile), labels); err != nil {
+	if err := statefile.SaveDurably(filepath.Join(ds.cfg.DataDir, labelsFile), labels); err != nil {
 		ds.cfg.Logger.Warn("cannot save a drive's serial number; the next start tries again", "store", opened.ID, "err", err)
 	}
 }

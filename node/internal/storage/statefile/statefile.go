@@ -29,7 +29,20 @@ func Load[S any](log *slog.Logger, file string) S {
 	return s
 }
 
-// Save writes s to file as JSON. Once it has returned, the state survives a power loss.
+// Save writes s to file as JSON, without an fsync. After a power loss, the file may be outdated or invalid, and
+// the task then repeats some of its work. Each drive's scrub saves after every page, and those syncs would delay the Raft log.
 func Save(file string, s any) error {
+	b, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(file+".new", b, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(file+".new", file)
+}
+
+// SaveDurably is like Save, but syncs the file and its directory, so that the state survives a power loss.
+func SaveDurably(file string, s any) error {
 	return vfs.ReplaceFileFunc(vfs.OS{}, file, file+".new", func(w io.Writer) error { return json.NewEncoder(w).Encode(s) })
 }
