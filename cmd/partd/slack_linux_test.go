@@ -46,10 +46,14 @@ func TestEveryThreadHasTheTimerSlack(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if n := strings.Count(string(out), "slack "); n < 2 || strings.Count(string(out), fmt.Sprintf("slack %d\n", timerSlack)) != n {
+	threads := strings.Count(string(out), "slack ")
+	if strings.Count(string(out), fmt.Sprintf("slack %d\n", timerSlack)) != threads {
 		t.Errorf("threads have\n%s", out)
 	}
 	if !strings.Contains(string(out), "name partd, <nil>\n") {
 		t.Errorf("the process is not called partd:\n%s", out)
+	}
+	if threads < 2 {
+		t.Skip("SKIPPED: reading the slack of another thread needs CAP_SYS_NICE")
 	}
 }

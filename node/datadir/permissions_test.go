@@ -16,7 +16,7 @@ func TestNoAdviceChangesTheOwnerOfASharedDirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := os.Chown(dir, 65534, 65534); err != nil {
+		if err := os.Chown(dir, os.Geteuid()+1, -1); err != nil {
 			t.Skip("SKIPPED: needs root:", err)
 		}
 		if got := explainPermission(dir, fs.ErrPermission).Error(); strings.Contains(got, "chown") == shared {
