@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -51,6 +52,7 @@ func compactionConfig(fsys vfs.FS) chunkstore.DiskConfig {
 // growing segment early and may write the spare file (see spare.go). Finally the workload deletes a chunk that has
 // been moved.
 func TestPowerLossDuringCompaction(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
@@ -110,6 +112,7 @@ func TestPowerLossDuringCompaction(t *testing.T) {
 // Tombstones mark deleted chunks. Those of a removed segment may be dropped only once a power loss can no longer
 // bring the segment back.
 func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -146,6 +147,7 @@ func (h history) check(t *testing.T, fsys vfs.FS) {
 }
 
 func TestPowerLossAnywhere(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
@@ -181,6 +183,7 @@ func TestPowerLossAnywhere(t *testing.T) {
 // TestVisibleIsDurable simulates a process crash, which keeps unsynced data, at every point of the workload. Every
 // chunk that the restarted store lists must then survive a power loss.
 func TestVisibleIsDurable(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -134,6 +135,7 @@ func overwrite(t *testing.T, fsys vfs.FS, name string, content []byte) {
 // must return either the exact content or an error that reports the damage. A deleted chunk must stay deleted, and
 // the store must still accept writes.
 func TestDamageIsNeverServed(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

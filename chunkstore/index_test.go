@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -191,6 +192,7 @@ var scale = flag.Int("scale", 20_000, "chunks of TestScale")
 // TestScale opens a store with many chunks in three ways: from its index file, from the footers of its segments,
 // and by scanning the segments. It then lists all chunks. It checks the number of chunks, and only logs the times.
 func TestScale(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	dir := t.TempDir()
 	cfg := DiskConfig{Dir: dir, Cluster: layout.NewClusterID(), SegmentBytes: 64 << 20}
 	d, err := OpenDisk(cfg)

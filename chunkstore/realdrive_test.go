@@ -20,6 +20,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -131,6 +132,7 @@ func (w workerLog) check(t *testing.T, dir string) {
 // TestKilledAtAnySystemCall uses strace to kill a worker as it enters a randomly chosen system call that changes
 // files, and then checks the store.
 func TestKilledAtAnySystemCall(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -317,6 +318,7 @@ func concurrentWorkload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 }
 
 func TestPowerLossOnASpinningDrive(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	rng := testrand.New(t)
 	step := 1

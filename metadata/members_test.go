@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -317,6 +318,7 @@ func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 // either partitioned and reconnected, or crashed and restarted. The two changes tested include promotion and
 // demotion steps.
 func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	type verb struct {
 		name   string
 		change func(c *cluster, spare *testNode) MembersChange

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
@@ -62,6 +63,7 @@ type scaleFigures struct {
 // A registry with -scale parts returns correct results, in one process with limited memory. With -scale=10000000
 // -v, the test prints the figures for docs/reference/benchmarks.md.
 func TestScale(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: mostly work of one goroutine")
 	}

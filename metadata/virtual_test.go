@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/history"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -32,6 +33,7 @@ var mustHit = []string{
 // the cluster must recover automatically: it has one leader, every node reads and writes, and all copies are
 // equal. No goroutine may be left after Close.
 func TestRegistryInVirtualTime(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	least := 2 // the minimum number of simulation runs
 	if testing.Short() {
 		least = 1

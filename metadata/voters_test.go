@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -82,6 +83,7 @@ func describe(servers []serverState) string {
 // during a change. The steps must terminate, and the responsive voters must be a majority after each step. An even
 // number of voters may remain only if one more demotion would lose that majority.
 func TestEveryStepKeepsAMajorityAndLeadsToAnOddNumber(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

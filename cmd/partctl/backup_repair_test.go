@@ -22,6 +22,7 @@ import (
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -172,6 +173,7 @@ func missingKeys(r repairReport) string {
 }
 
 func TestBackupRepairOfOneNode(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	const large = 1<<20 + 1 // has a chunk on every drive
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
@@ -229,6 +231,7 @@ func (s *repairSite) attempts() map[string]layout.AttemptID {
 }
 
 func TestBackupRepairOfThreeNodes(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	s := startRepairSite(t, 3, 2, layout.Scheme{Data: 2, Parity: 1})
 	for i := range 40 {
@@ -300,6 +303,7 @@ func TestBackupRepairOfCorruption(t *testing.T) {
 }
 
 func TestBackupRepairAfterGrowth(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	s := startRepairSite(t, 1, 1, layout.Scheme{})
 	s.put("/plain/old", 1000)
@@ -341,6 +345,7 @@ func (s *repairSite) fillAndLose(objects int) {
 }
 
 func TestBackupRepairContinues(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
 	s.fillAndLose(900)

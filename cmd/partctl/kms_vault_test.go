@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -17,6 +18,7 @@ import (
 )
 
 func TestMovingAKeyToVault(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	vault := transittest.New(t)
 	vault.CreateKey("one")

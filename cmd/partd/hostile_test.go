@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -53,6 +54,7 @@ func TestConfigCheckObeysNobody(t *testing.T) {
 
 // A cluster gets hostile texts wherever clients put text; then everything it says is read.
 func TestNothingThatAClusterSaysObeysAClient(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: starts a cluster")
 	}

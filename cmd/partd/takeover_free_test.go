@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -63,6 +64,7 @@ func TestDiscardingOneObjectRepairsAnother(t *testing.T) {
 }
 
 func TestAnAgreementCoversOnlyWhatWasReported(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	w := volumetest.New(t, volumetest.Options{})
 	w.Bucket("photos", volumetest.Settings{})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/support"
 )
@@ -114,6 +115,7 @@ func TestRootSignsInWithoutSealingKeys(t *testing.T) {
 }
 
 func TestSessionWorksOnEveryNodeUntilQuorumIsLost(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	f := start(t, 3, func(cfg *node.Config) { cfg.RegistryTimeout = 3 * time.Second })
 	var root user
 	f.Eventually("sign-in", func() bool {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -158,6 +159,7 @@ func (r *request) setBody(body string) {
 // Every operation answers or refuses its largest and oddest requests, signed and
 // not, and they cost little. See TestStepsOfLargestRequests too.
 func TestLargestRequests(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -200,6 +201,7 @@ func testOrphansAreFreedPastTheirFence(t *testing.T, walks bool) {
 // Passes over many pages delete all orphans and nothing else, while the registry is sometimes unavailable and more
 // attempts become fenced.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	forBothScans(t, testAllOrphansGoAndNothingElse)
 }
 

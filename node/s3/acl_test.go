@@ -4,9 +4,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testlong"
 )
 
 func TestPublicReadOnlyWhereAlreadyPublic(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	s := newBucket(t)
 	s.must(setting("policy", `{"Statement":[
 		{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::mybucket/user/public*"},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3"
@@ -96,6 +97,7 @@ func inBothDialects(s server, op operation, bucket string) {
 
 // Changes through one API are visible through the other, on other nodes.
 func TestEveryOperationInBothDialects(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	s := newServer(t)
 	for i, op := range operations {
 		t.Run(op.names, func(t *testing.T) {

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestHealthWarnsOfAnUntrustedProxy(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	const ourNetwork, forwarded = `"IpAddress":{"aws:SourceIp":"127.0.0.0/8"}`, "X-Forwarded-For: 203.0.113.9, injected"
 	for name, tc := range map[string]struct {
 		trusted []string

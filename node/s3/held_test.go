@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testhold"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -151,6 +152,7 @@ func onOneNodeAndThree(t *testing.T, test func(*testing.T, *permissionLab)) {
 func batches() func(func([]permissionRow) bool) { return slices.Chunk(heldRows(), 40) }
 
 func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	onOneNodeAndThree(t, func(t *testing.T, l *permissionLab) {
 		count := 0
 		for rows := range batches() {
@@ -200,6 +202,7 @@ func (l *permissionLab) makeReplicaFor(row permissionRow) {
 }
 
 func TestHeldRequestsEndWithTheirKey(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	onOneNodeAndThree(t, func(t *testing.T, l *permissionLab) {
 		count := 0
 		for rows := range batches() {
@@ -252,6 +255,7 @@ func (l *permissionLab) holdSTS(by signature.Signer) (all []*testhold.Request) {
 }
 
 func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: opens thousands of connections")
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -100,6 +101,7 @@ const (
 // TestEveryRouteHasAPermissionRow makes sure that this covers the route tables of both APIs. The
 // keys belong to the bucket's owner, and the bucket is as public as it can be.
 func TestScopedKeysOnEveryRoute(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	l := newPermissionLab(t)
 	elsewhere := l.bucketKey("first", "", admin.ReadWrite)
 	var readOnly, writeOnly, prefixed identity
@@ -142,6 +144,7 @@ func TestScopedKeysOnEveryRoute(t *testing.T) {
 // A restricted user's scoped key succeeds if its policy and its scope have exactly the actions
 // of a route. A Deny of any of them stops the owner.
 func TestIdentityPoliciesOnEveryRoute(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	l := newPermissionLab(t)
 	user := l.restrictedUser("exact", identityPolicy("first", rule("Allow", "", "ListBucket", "")))
 	for _, target := range []string{"copies", "unused"} {

@@ -3,6 +3,8 @@ package s3_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testlong"
 )
 
 // apiPair is one operation in both APIs.
@@ -104,6 +106,7 @@ func pairPolicies(user string) map[string][]string {
 
 // The owner undoes each change, so that both requests of a pair find the same objects.
 func TestBothAPIsDecideAlike(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	l := newPermissionLab(t)
 	l.newBucket()
 	restore := map[string]func(){

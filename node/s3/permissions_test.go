@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node/s3"
 )
 
@@ -28,6 +29,7 @@ func TestEveryRouteHasAPermissionRow(t *testing.T) {
 // A request succeeds if exactly its actions are allowed. It fails, and changes nothing, if one
 // of them is denied or not allowed.
 func TestEveryRouteNeedsItsActions(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	l := newPermissionLab(t)
 	dirty := true
 	for _, row := range permissionRows {

@@ -4,6 +4,7 @@ package lint
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 // sectionScripts returns the scripts that decide which tests run, without their comments.
 func sectionScripts(t *testing.T) string {
 	t.Helper()
-	scripts := textFiles(t, `^(\.ci/run|scripts/(test|slow|lib-sections|smoke|clients))$`)
+	scripts := textFiles(t, `^(\.ci/run|scripts/(test|lint|slow|lib-sections|smoke|clients))$`)
 	return regexp.MustCompile(`(?m)(^|\s)#.*$`).ReplaceAllString(strings.Join(slices.Collect(maps.Values(scripts)), "\n"), "")
 }
 
@@ -32,6 +33,17 @@ func TestSectionsNameTestsThatExist(t *testing.T) {
 	for _, name := range regexp.MustCompile(`\bTest[A-Z]\w*`).FindAllString(sectionScripts(t), -1) {
 		if !slices.ContainsFunc(tests, func(text string) bool { return strings.Contains(text, "\nfunc "+name+"(") }) {
 			t.Errorf("a section names %s, which does not exist", name)
+		}
+	}
+}
+
+// Without the tag, a suite would become part of "go test ./...".
+func TestSystemSuitesHaveTheirBuildTag(t *testing.T) {
+	modules := textFiles(t, `^tests/[^/]+/go\.mod$`)
+	for name, text := range textFiles(t, `^tests/[^/]+/[^/]+_test\.go$`) {
+		_, ownModule := modules[path.Dir(name)+"/go.mod"]
+		if !ownModule && !strings.HasPrefix(text, "//go:build system\n") {
+			t.Errorf(`%s must start with "//go:build system"`, name)
 		}
 	}
 }

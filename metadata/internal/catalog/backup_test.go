@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -120,6 +121,7 @@ func TestBackupOfAnEarlierFormatIsVerified(t *testing.T) {
 
 // Verification must reject a backup with any flipped bit, a truncated backup, and a backup with extra bytes.
 func TestDamagedBackupIsRefused(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	r := testrand.New(t)
 	whole := backupOf(t, newVariedBench(t))
 	for i := range whole {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -49,6 +50,7 @@ func (x *try) command() txn.Command {
 // has restarted; parts are replaced; uploads end; registry time passes; snapshots are installed; and chunks are
 // checked for collection.
 func TestNoRecordReferencesCollectedChunks(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -290,6 +291,7 @@ func TestReferenceCheckReadsTheRecords(t *testing.T) {
 // Commands and garbage collection are interleaved at random, with duplicates of both. Every upload and object must
 // keep its parts, and no other parts may remain at the end.
 func TestFreeingGarbageKeepsReferencedParts(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -260,6 +261,7 @@ func liveOffsets(t testing.TB, path string) (at []int64) {
 // everything must still read back as it was written, or the journal must report damage before it returns a wrong
 // entry. It must never panic.
 func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 )
 
 var (
@@ -62,6 +63,7 @@ func run(t *testing.T, in Input) Result {
 }
 
 func TestYearsOfRandomFleets(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	results := make([]Result, *seeds)
 	t.Run("seed", func(t *testing.T) {
 		for i := range results {
