@@ -158,10 +158,16 @@ func TestTheForecastHoldsForVeryUnequalSlots(t *testing.T) { simulate(t, randomF
 
 // A quarter of this fleet's free space becomes usable only when slots move off full drives. The forecast is then
 // right only if it chooses between equally loaded drives as the controller does.
-func TestTheForecastHoldsForALongSeriesOfRescues(t *testing.T) { simulate(t, randomFleet(584)) }
+func TestTheForecastHoldsForALongSeriesOfRescues(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
+	simulate(t, randomFleet(584))
+}
 
 // This fleet has a wide scheme, and balances slots between nodes that both hold slots of the group.
-func TestAMovingSlotIsLostOnlyOnce(t *testing.T) { simulate(t, randomFleet(308)) }
+func TestAMovingSlotIsLostOnlyOnce(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
+	simulate(t, randomFleet(308))
+}
 
 func TestASeedGivesTheSameResult(t *testing.T) {
 	if a, b := simulate(t, randomFleet(2)), simulate(t, randomFleet(2)); !reflect.DeepEqual(a, b) {
