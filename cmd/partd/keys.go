@@ -27,14 +27,19 @@ Use the same settings as for "partd serve". The node can be running or stopped.
 Without a data directory or a key in the settings, the command uses the data
 directory of the node that is running on this machine.
 
-To set the variables in sh, bash or zsh, pass the output of --export to eval.`,
+To set the variables in sh, bash or zsh, pass the output of --export to eval.
+--export-all also sets AWS_DEFAULT_REGION and AWS_ENDPOINT_URL. The endpoint comes
+from the settings, not from the running node: it is s3_url, or else the address of
+s3_listen on this machine. Old versions of the AWS CLI ignore it, and send their
+requests to AWS; see docs/guides/clients.md#aws-cli.`,
 		Example: `  partd config keys
   eval "$(partd config keys --export)"
-  eval "$(partd config keys --export --data-dir data)"
+  eval "$(partd config keys --export-all --data-dir data)"
   eval "$(docker exec partstore partd config keys --export)"`,
 		Args: noArgs,
 	}
 	export := cmd.Flags().Bool("export", false, "print export commands for a shell's eval")
+	exportAll := cmd.Flags().Bool("export-all", false, "like --export, and also export the S3 endpoint and the region")
 	addSettingFlags(cmd.Flags())
 	return withServiceSettings(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		c, err := readSettings(cmd.Flags(), environ)
@@ -49,22 +54,36 @@ To set the variables in sh, bash or zsh, pass the output of --export to eval.`,
 			return c.explainMinIOKey(err, environ)
 		}
 		text := fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", shellValue(keys.AccessKeyID), shellValue(keys.SecretAccessKey))
-		if *export {
-			text = exportKeys(keys, terminal.IsTerminal(os.Stdout))
+		toTerminal := terminal.IsTerminal(os.Stdout)
+		if *export || *exportAll {
+			text = exportKeys(keys, toTerminal)
+		}
+		if *exportAll {
+			endpoint, err := s3Endpoint(c.node)
+			if err != nil {
+				return err
+			}
+			text += exportLine("AWS_DEFAULT_REGION", c.node.S3Region, toTerminal)
+			text += exportLine("AWS_ENDPOINT_URL", endpoint, toTerminal)
 		}
 		_, err = io.WriteString(cmd.OutOrStdout(), text)
 		return err
 	})
 }
 
-// exportKeys returns the commands that set the AWS variables in a POSIX shell. A terminal, such as
-// that of "docker exec -t", adds a carriage return to each line. A comment keeps it out of the value.
+// exportKeys returns the commands that set the variables of an access key in a POSIX shell.
 func exportKeys(keys datadir.Secrets, toTerminal bool) string {
-	end := "\n"
+	id := exportLine("AWS_ACCESS_KEY_ID", keys.AccessKeyID, toTerminal)
+	return id + exportLine("AWS_SECRET_ACCESS_KEY", keys.SecretAccessKey, toTerminal)
+}
+
+// exportLine returns exportCommand with the end of its line. A terminal, such as that of
+// "docker exec -t", adds a carriage return to each line. A comment keeps it out of the value.
+func exportLine(name, value string, toTerminal bool) string {
 	if toTerminal {
-		end = " #\n"
+		return exportCommand(name, value) + " #\n"
 	}
-	return exportCommand("AWS_ACCESS_KEY_ID", keys.AccessKeyID) + end + exportCommand("AWS_SECRET_ACCESS_KEY", keys.SecretAccessKey) + end
+	return exportCommand(name, value) + "\n"
 }
 
 // exportCommand returns one line without control characters that exports a variable.

@@ -4,7 +4,9 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -32,6 +34,37 @@ func TestConfigKeysExport(t *testing.T) {
 	environ := []string{"PARTSTORE_ACCESS_KEY_ID=ID", "PARTSTORE_SECRET_ACCESS_KEY=it's #1 & more!"}
 	if status, out, stderr := partd(t, environ, "config", "keys", "--export"); status != exitDone || out != want {
 		t.Errorf("%d, %q, %q; want %q", status, out, stderr, want)
+	}
+}
+
+func TestConfigKeysExportAll(t *testing.T) {
+	environ := []string{"PARTSTORE_ACCESS_KEY_ID=ID", "PARTSTORE_SECRET_ACCESS_KEY=SECRET"}
+	cert, key := testcert.New(t, time.Hour).Write(t, t.TempDir())
+	for _, tc := range []struct {
+		flags            []string
+		region, endpoint string
+	}{
+		{nil, "us-east-1", "http://127.0.0.1:9000"},
+		{[]string{"--export", "--s3-listen", "0.0.0.0:9100", "--s3-region", "eu-1"}, "eu-1", "http://127.0.0.1:9100"},
+		{[]string{"--s3-listen", "[::1]:9100"}, "us-east-1", "http://[::1]:9100"},
+		{[]string{"--s3-url", "https://s3.example.com"}, "us-east-1", "https://s3.example.com"},
+		{[]string{"--s3-url", "http://a'b", "--s3-region", "c'; d"}, `c'\''; d`, `http://a'\''b`},
+		{[]string{"--client-tls-cert", cert, "--client-tls-key", key}, "us-east-1", "https://127.0.0.1:9000"},
+		{[]string{"--client-tls-cert", cert, "--client-tls-key", key, "--s3-listen", "[::1]:9100"}, "us-east-1", "https://localhost:9100"},
+	} {
+		want := "export AWS_ACCESS_KEY_ID='ID'\nexport AWS_SECRET_ACCESS_KEY='SECRET'\n" +
+			"export AWS_DEFAULT_REGION='" + tc.region + "'\nexport AWS_ENDPOINT_URL='" + tc.endpoint + "'\n"
+		status, out, stderr := partd(t, environ, append([]string{"config", "keys", "--export-all"}, tc.flags...)...)
+		if status != exitDone || out != want {
+			t.Errorf("with %q: %d, %q, %q; want %q", tc.flags, status, out, stderr, want)
+		}
+	}
+	// A client that got only the key would send its requests to AWS.
+	for _, listen := range []string{"off", "no-port"} {
+		status, out, stderr := partd(t, environ, "config", "keys", "--export-all", "--s3-listen", listen)
+		if status != exitError || out != "" || !strings.Contains(stderr, "s3_listen") {
+			t.Errorf("with s3_listen %s: %d, %q, %q; want only an error", listen, status, out, stderr)
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func addressCautions(v value, before []value) (warnings []string) {
 	}
 	if slices.ContainsFunc(before, func(old value) bool {
 		if old.text == "auto" { // the node has probably taken the usual port
-			old.text = map[string]string{"s3_listen": ":9000", "console_listen": ":9001"}[old.key]
+			old.text = map[string]string{"s3_listen": defaultS3Listen, "console_listen": ":9001"}[old.key]
 		}
 		return strings.HasSuffix(old.key, "_listen") && strings.HasSuffix(old.text, ":"+port)
 	}) {

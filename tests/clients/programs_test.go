@@ -28,8 +28,11 @@ type program struct {
 	work   string
 }
 
+// recentAWSCLI fails for a version before 1.29 or 2.13, which ignores AWS_ENDPOINT_URL and sends its requests to AWS.
+const recentAWSCLI = `aws --version | awk -F '[/.]' '{ print; ok = $2 > 2 || $3 >= ($2 == 1 ? 29 : 13) } END { exit !ok }'`
+
 var programs = []program{
-	{name: "aws-cli", guide: "guides/clients.md#aws-cli", needs: []string{"aws", "--version"}, work: `
+	{name: "aws-cli", guide: "guides/clients.md#aws-cli", needs: []string{"sh", "-c", recentAWSCLI}, work: `
 		aws s3 cp --no-progress --recursive $TREE s3://$NAME/tree
 		aws s3 sync --no-progress s3://$NAME/tree s3://$NAME/copy
 		aws s3 sync --no-progress s3://$NAME/copy back

@@ -22,7 +22,7 @@ const signedAsRoot = `--aws-sigv4 aws:amz:us-east-1:s3 --user "$AWS_ACCESS_KEY_I
 func withoutClient(t *testing.T) *machine {
 	t.Helper()
 	m := cluster(t, 1, 0)[0]
-	m.run("unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_DEFAULT_REGION; unalias aws")
+	m.run("unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_DEFAULT_REGION AWS_ENDPOINT_URL")
 	return m
 }
 

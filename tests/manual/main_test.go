@@ -56,7 +56,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// machine is a host with a root shell. Variables, functions, aliases and the working directory
+// machine is a host with a root shell. Variables, functions and the working directory
 // of the shell last from one command to the next.
 type machine struct {
 	t     *testing.T
@@ -115,7 +115,7 @@ func cluster(t *testing.T, nodes, spare int, settings ...string) []*machine {
 	keys := all[0].run("partd config keys")
 	for _, m := range all {
 		m.run("export AWS_DEFAULT_REGION=us-east-1 " + strings.Join(strings.Fields(keys), " "))
-		m.run("alias aws='aws --endpoint-url http://127.0.0.1:9000'")
+		m.run("export AWS_ENDPOINT_URL=http://127.0.0.1:9000")
 	}
 	return all
 }
@@ -138,11 +138,19 @@ func (m *machine) find(pattern *regexp.Regexp, text string) string {
 	return match[1]
 }
 
-// need skips the test if a program is not installed.
+// recentAWSCLI fails for a version before 1.29 or 2.13, which ignores AWS_ENDPOINT_URL and sends its requests to AWS.
+const recentAWSCLI = `aws --version | awk -F '[/.]' '{ print; ok = $2 > 2 || $3 >= ($2 == 1 ? 29 : 13) } END { exit !ok }'`
+
+// need skips the test if a program is not installed, or is too old.
 func need(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skip("SKIPPED:", err)
+	}
+	if program == "aws" {
+		if out, err := exec.Command("sh", "-c", recentAWSCLI).CombinedOutput(); err != nil {
+			t.Skipf("SKIPPED: the AWS CLI is too old: %s", out)
+		}
 	}
 }
 
@@ -150,7 +158,7 @@ func need(t *testing.T, program string) {
 func (m *machine) try(script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), testwait.Timeout)
 	defer cancel()
-	const shell = `shopt -s expand_aliases; cd && source /run/shell && set -a; trap '{ export -p; declare -f; alias; printf "cd %q\n" "$PWD"; } >/run/shell' EXIT` + "\n"
+	const shell = `cd && source /run/shell && set -a; trap '{ export -p; declare -f; printf "cd %q\n" "$PWD"; } >/run/shell' EXIT` + "\n"
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(m.init), "--net", "--mount", "--pid", "--uts", "bash", "-ec", shell+script)
 	cmd.Env = []string{
 		"PATH=" + filepath.Join(programs, "bin") + ":" + programs + ":" + os.Getenv("PATH"), "PROGRAMS=" + programs,
