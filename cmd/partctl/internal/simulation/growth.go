@@ -105,7 +105,10 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 		f.groups = layout.Split(f.groups)
 	}
 	p := f.plan(nil)
-	moved := len(p.Schedule(true).Steps)
+	moved, err := untilCancelled(ctx, func() int { return len(p.Schedule(true).Steps) })
+	if err != nil {
+		return s, err
+	}
 	f.groups, s.Slots = p.Groups, f.spread(p, nil)
 	for _, g := range f.groups {
 		if !g.Old {
@@ -118,6 +121,19 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 		s.NecessaryBytes = stored * float64(len(stores)-before) / float64(len(stores))
 	}
 	return s, ctx.Err()
+}
+
+// untilCancelled returns the result of compute, or abandons it when ctx ends. A schedule for thousands of new drives
+// takes minutes and cannot be interrupted, and partctl exits after a cancelled simulation.
+func untilCancelled(ctx context.Context, compute func() int) (int, error) {
+	result := make(chan int, 1)
+	go func() { result <- compute() }()
+	select {
+	case n := <-result:
+		return n, nil
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
 }
 
 // fillEmptySlots assigns drives to the slots that a cluster of one drive left empty, and returns how many.

@@ -46,6 +46,18 @@ func TestGrowthCanBeCancelled(t *testing.T) {
 	}
 }
 
+func TestCancellingDoesNotWaitForTheSchedule(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	endless := func() int {
+		cancel()
+		<-t.Context().Done()
+		return 0
+	}
+	if _, err := untilCancelled(ctx, endless); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
 // With fewer nodes than slots, the controller skips some moves that would spread a group further.
 func TestGrowthFollowsTheScheduleOfTheController(t *testing.T) {
 	f := &fleet{
