@@ -114,13 +114,20 @@ func read(ctx context.Context, client *qsclient.Client, key, byteRange string) (
 // for a moment and get a narrower scheme, so those are repeated too.
 func uploadWhole(t *testing.T, c *testcluster.Cluster, nodes []int, key string, seed uint64, sizes ...int) (body []byte) {
 	t.Helper()
+	c.Await(key+" has the full scheme", func() error {
+		body = uploadAnyWidth(t, c, nodes, key, seed, sizes...)
+		return fullWidth(c, nodes[0], key)
+	})
+	return body
+}
+
+// uploadAnyWidth is like uploadWhole, but accepts a narrower scheme.
+func uploadAnyWidth(t *testing.T, c *testcluster.Cluster, nodes []int, key string, seed uint64, sizes ...int) (body []byte) {
+	t.Helper()
 	c.Await(key+" is whole", func() error {
 		var err error
 		body, err = upload(t.Context(), c, nodes, key, seed, sizes...)
 		c.Must(err, key)
-		if err := fullWidth(c, nodes[0], key); err != nil {
-			return err
-		}
 		return whole(c, nodes[0], key)
 	})
 	return body

@@ -153,7 +153,7 @@ func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 		undoI, undoJ := remove(t, c, i), remove(t, c, j)
 		checkAll(t, c, rnd, other, objects)
 		key := fmt.Sprintf("uploaded without %d and %d", i, j)
-		body := uploadWhole(t, c, others(6), key, rnd.Uint64(), 4<<20, 70_000)
+		body := uploadAnyWidth(t, c, others(6), key, rnd.Uint64(), 4<<20, 70_000)
 		checkExact(t, c, rnd, other, key, body)
 		undoI() // which takes what the two got meanwhile
 		undoJ()

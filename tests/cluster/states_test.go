@@ -109,6 +109,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 	body := payload(7, 300_000)
 	s.Must(s.put(1, "kept", body))
 	s.Must(s.put(2, "deleted", body))
+	waitUntilWhole(s.Cluster, 1, map[string][]byte{"kept": body, "deleted": body})
 
 	t.Log("drives fill up")
 	s.taken[2].Store(85)
@@ -119,7 +120,9 @@ func TestStatesSayWhatIs(t *testing.T) {
 	s.is(3, admin.HealthOK, admin.ReasonDrivesFilling)
 	s.taken[4].Store(100)
 	s.is(3, admin.HealthDegraded, admin.ReasonDrivesFull, admin.ReasonDrivesFilling)
-	s.Must(s.put(1, "elsewhere", body))
+	// A full drive cannot heal, so no chunk may be missing. Only node 3 is known to have heard of node 4's drive.
+	s.Must(s.put(3, "elsewhere", body))
+	waitUntilWhole(s.Cluster, 3, map[string][]byte{"elsewhere": body})
 	for i := range s.taken {
 		s.taken[i].Store(100)
 	}
