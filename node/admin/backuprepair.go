@@ -87,7 +87,8 @@ var (
 	ListNeededParts = reveals[NeededPartQuery, NeededPartList]("GET /v1/backup/repair/parts").withToken().
 			withLimit("limit", MaxNeededLimit, 1, MaxNeededLimit)
 
-	StoreParts     = changes[None, PartResults]("POST /v1/backup/repair/parts", noEvent, "store parts from a backup").withToken()
+	StoreParts = UploadEndpoint[None, PartResults](
+		changes[None, PartResults]("POST /v1/backup/repair/parts", noEvent, "store parts from a backup").withToken())
 	ListPartOwners = reveals[PartOwnerQuery, LostList]("POST /v1/backup/repair/objects").withToken()
 
 	BeginBackupRepair = changes[BackupRepairRequest, BackupRepairPlan](

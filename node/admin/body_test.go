@@ -73,7 +73,7 @@ func TestBodyReachesTheNextNode(t *testing.T) {
 	h := &handler{}
 	echo, mux := sampleEndpoint("POST /echo"), http.NewServeMux()
 	mux.Handle("/", h.answer(noRoute))
-	mux.Handle(echo.pattern, h.answer(echo.Handle(func(_ context.Context, b sampleBody) (sampleBody, error) { return b, nil }).answer))
+	mux.Handle(echo.route.pattern, h.answer(echo.Handle(func(_ context.Context, b sampleBody) (sampleBody, error) { return b, nil }).answer))
 	up := httptest.NewServer(mux)
 	defer up.Close()
 	down := httptest.NewServer(nil)

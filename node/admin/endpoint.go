@@ -19,7 +19,9 @@ type None struct{}
 // Endpoint declares a route with request Q and response R, for both the client and the server.
 // Q is sent in the query string if it has parameters (see parametersOf), and otherwise as JSON.
 type Endpoint[Q, R any] struct {
-	*route
+	// Each package that uses an endpoint compiles all its methods again, also promoted ones. So route is not
+	// embedded, and has the code that does not depend on Q and R.
+	route    *route
 	defaults Q
 }
 
@@ -34,84 +36,93 @@ func shows[Q, R any](pattern string) Endpoint[Q, R] {
 // reveals declares an endpoint that changes nothing, but is too sensitive or expensive for the role read.
 func reveals[Q, R any](pattern string) Endpoint[Q, R] {
 	e := shows[Q, R](pattern)
-	e.needs = RightAdmin
+	e.route.needs = RightAdmin
 	return e
 }
 
 // changes declares an endpoint that leaves an audit record with the given text and query parameters.
 func changes[Q, R any](pattern, event, what string, recorded ...string) Endpoint[Q, R] {
 	e := reveals[Q, R](pattern)
-	e.audit = auditRule{event, what, recorded}
+	e.route.audit = auditRule{event, what, recorded}
 	return e
 }
 
 // parameter makes Q itself the only query parameter. The argument has the syntax of a query tag.
 func (e Endpoint[Q, R]) parameter(tag string) Endpoint[Q, R] {
-	e.parameters = []parameter{parseTag(tag, nil)}
+	e.route.parameters = []parameter{parseTag(tag, nil)}
 	return e
 }
 
 // withLimit gives an integer parameter its default and its range.
 func (e Endpoint[Q, R]) withLimit(name string, initial, least, most int64) Endpoint[Q, R] {
-	p := &e.parameters[slices.IndexFunc(e.parameters, func(p parameter) bool { return p.name == name })]
-	p.in(reflect.ValueOf(&e.defaults).Elem()).SetInt(initial)
-	p.least, p.most = least, most
+	e.route.setLimit(&e.defaults, name, initial, least, most)
 	return e
+}
+
+func (ro *route) setLimit(defaults any, name string, initial, least, most int64) {
+	p := &ro.parameters[slices.IndexFunc(ro.parameters, func(p parameter) bool { return p.name == name })]
+	p.in(reflect.ValueOf(defaults).Elem()).SetInt(initial)
+	p.least, p.most = least, most
 }
 
 // withHint adds advice to the error for an unknown parameter.
 func (e Endpoint[Q, R]) withHint(hint string) Endpoint[Q, R] {
-	e.hint = "; " + hint
+	e.route.hint = "; " + hint
 	return e
 }
 
 // inConsole offers the endpoint to console users who have any of the actions.
 func (e Endpoint[Q, R]) inConsole(actions policy.AdminActions) Endpoint[Q, R] {
-	e.console = actions
+	e.route.console = actions
 	return e
 }
 
 // beforeStart lets a node serve the endpoint while it is starting.
 func (e Endpoint[Q, R]) beforeStart() Endpoint[Q, R] {
-	e.early = true
+	e.route.early = true
 	return e
 }
 
 // withToken makes the endpoint need a token, even on a node that lets local users make changes without one.
 func (e Endpoint[Q, R]) withToken() Endpoint[Q, R] {
-	e.token = true
+	e.route.token = true
 	return e
 }
 
 // Call sends a request and returns the response.
 func (e Endpoint[Q, R]) Call(ctx context.Context, c *Client, q Q) (response R, err error) {
-	resp, err := e.send(ctx, c, q)
-	if err != nil {
-		return response, err
-	}
-	defer resp.Body.Close()
-	return e.receive(ctx, resp.Body)
-}
-
-func (e Endpoint[Q, R]) receive(ctx context.Context, body io.Reader) (response R, _ error) {
-	if _, empty := any(response).(None); empty {
-		return response, nil
-	}
-	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(&response); err != nil {
-		return response, fmt.Errorf("response from %s: %w", e.pattern, unreachable(ctx, err))
-	}
-	return response, nil
+	err = e.route.call(ctx, c, q, &response)
+	return response, err
 }
 
 // do is Call without the response.
 func (e Endpoint[Q, R]) do(ctx context.Context, c *Client, q Q) error {
-	_, err := e.Call(ctx, c, q)
-	return err
+	return e.route.call(ctx, c, q, new(R))
 }
 
-func (e Endpoint[Q, R]) send(ctx context.Context, c *Client, q Q) (*http.Response, error) {
-	if !e.takesJSON() {
-		return c.send(ctx, e.pattern, e.encodeQuery(reflect.ValueOf(q)), nil)
+func (ro *route) call(ctx context.Context, c *Client, q, response any) error {
+	resp, err := ro.send(ctx, c, q)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	return ro.receive(ctx, resp.Body, response)
+}
+
+// receive decodes body into the value that response points to.
+func (ro *route) receive(ctx context.Context, body io.Reader, response any) error {
+	if _, empty := response.(*None); empty {
+		return nil
+	}
+	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(response); err != nil {
+		return fmt.Errorf("response from %s: %w", ro.pattern, unreachable(ctx, err))
+	}
+	return nil
+}
+
+func (ro *route) send(ctx context.Context, c *Client, q any) (*http.Response, error) {
+	if !ro.takesJSON() {
+		return c.send(ctx, ro.pattern, ro.encodeQuery(reflect.ValueOf(q)), nil)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -120,7 +131,7 @@ func (e Endpoint[Q, R]) send(ctx context.Context, c *Client, q Q) (*http.Respons
 	if len(body) > maxBody {
 		return nil, fmt.Errorf("%w: the request is larger than %d MiB", ErrInvalid, maxBody>>20)
 	}
-	return c.send(ctx, e.pattern, nil, body)
+	return c.send(ctx, ro.pattern, nil, body)
 }
 
 // Binding is an endpoint with the function that serves it.
@@ -136,17 +147,28 @@ func (e Endpoint[Q, R]) Handle(f func(context.Context, Q) (R, error)) Binding {
 	if f == nil {
 		return Binding{route: e.route, answer: noRoute}
 	}
-	return Binding{route: e.route, answer: func(r *http.Request) (any, error) {
-		q := e.defaults
-		if err := e.decode(r, &q); err != nil {
+	return e.route.bind(&e.defaults, func(ctx context.Context, q any) (any, error) {
+		response, err := f(ctx, *q.(*Q))
+		return &response, err
+	})
+}
+
+// bind is Handle without types. The defaults, and the request and response of f, are pointers.
+func (ro *route) bind(defaults any, f func(context.Context, any) (any, error)) Binding {
+	initial := reflect.ValueOf(defaults).Elem()
+	return Binding{route: ro, answer: func(r *http.Request) (any, error) {
+		q := reflect.New(initial.Type())
+		q.Elem().Set(initial)
+		if err := ro.decode(r, q.Interface()); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-		response, err := f(r.Context(), q)
-		if _, empty := any(response).(None); empty || err != nil {
+		response, err := f(r.Context(), q.Interface())
+		if _, empty := response.(*None); empty || err != nil {
 			return nil, err
 		}
-		fillLists(reflect.ValueOf(&response).Elem())
-		return response, nil
+		value := reflect.ValueOf(response).Elem()
+		fillLists(value)
+		return value.Interface(), nil
 	}}
 }
 

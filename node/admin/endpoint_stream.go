@@ -17,12 +17,15 @@ const streamStall = 5 * time.Minute
 // download is an answer that writes a binary response.
 type download func(io.Writer) error
 
-// HandleDownload is like Handle for an endpoint with a binary response. An error of f after its first write cuts the
+// DownloadEndpoint declares a route with request Q and a binary response.
+type DownloadEndpoint[Q any] Endpoint[Q, None]
+
+// HandleDownload is like Endpoint.Handle. An error of f after its first write cuts the
 // connection, so that the response lacks its end.
-func (e Endpoint[Q, R]) HandleDownload(f func(context.Context, Q, io.Writer) error) Binding {
+func (e DownloadEndpoint[Q]) HandleDownload(f func(context.Context, Q, io.Writer) error) Binding {
 	return Binding{route: e.route, answer: func(r *http.Request) (any, error) {
 		q := e.defaults
-		if err := e.decode(r, &q); err != nil {
+		if err := e.route.decode(r, &q); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 		return download(func(w io.Writer) error { return f(r.Context(), q, w) }), nil
@@ -30,8 +33,8 @@ func (e Endpoint[Q, R]) HandleDownload(f func(context.Context, Q, io.Writer) err
 }
 
 // Download sends a request, and returns its binary response, which the caller must close.
-func (e Endpoint[Q, R]) Download(ctx context.Context, c *Client, q Q) (io.ReadCloser, error) {
-	resp, err := e.send(ctx, c, q)
+func (e DownloadEndpoint[Q]) Download(ctx context.Context, c *Client, q Q) (io.ReadCloser, error) {
+	resp, err := e.route.send(ctx, c, q)
 	if err != nil {
 		return nil, err
 	}
@@ -45,23 +48,27 @@ func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, write do
 	})
 }
 
-// HandleUpload is like Handle for an endpoint with a binary request body. Q must be None or have query parameters.
-func (e Endpoint[Q, R]) HandleUpload(f func(context.Context, Q, io.Reader) (R, error)) Binding {
+// UploadEndpoint declares a route with a binary request body and response R. Q must be None or have query parameters.
+type UploadEndpoint[Q, R any] Endpoint[Q, R]
+
+// HandleUpload is like Endpoint.Handle, and also passes the body to f.
+func (e UploadEndpoint[Q, R]) HandleUpload(f func(context.Context, Q, io.Reader) (R, error)) Binding {
 	return Binding{route: e.route, upload: true, answer: func(r *http.Request) (any, error) {
 		withoutBody := *r
 		withoutBody.Body = http.NoBody
-		return e.Handle(func(ctx context.Context, q Q) (R, error) { return f(ctx, q, r.Body) }).answer(&withoutBody)
+		return Endpoint[Q, R](e).Handle(func(ctx context.Context, q Q) (R, error) { return f(ctx, q, r.Body) }).answer(&withoutBody)
 	}}
 }
 
-// Upload is like Call, and sends body with the request. It does not close body.
-func (e Endpoint[Q, R]) Upload(ctx context.Context, c *Client, q Q, body io.Reader) (response R, _ error) {
+// Upload is like Endpoint.Call, and sends body with the request. It does not close body.
+func (e UploadEndpoint[Q, R]) Upload(ctx context.Context, c *Client, q Q, body io.Reader) (response R, _ error) {
 	for {
-		resp, err := c.request(ctx, e.pattern, e.encodeQuery(reflect.ValueOf(q)), io.NopCloser(body), binaryContent)
+		resp, err := c.request(ctx, e.route.pattern, e.route.encodeQuery(reflect.ValueOf(q)), io.NopCloser(body), binaryContent)
 		switch {
 		case err == nil:
 			defer resp.Body.Close()
-			return e.receive(ctx, resp.Body)
+			err = e.route.receive(ctx, resp.Body, &response)
+			return response, err
 		case c.next == nil || !isUnsent(err):
 			return response, err
 		}

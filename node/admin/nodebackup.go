@@ -86,7 +86,7 @@ var (
 
 // BackupChunks returns a stream of those requested chunks that the node can read.
 func (c *Client) BackupChunks(ctx context.Context, q BackupChunksRequest) (io.ReadCloser, error) {
-	resp, err := readBackupChunks.send(ctx, c, q)
+	resp, err := readBackupChunks.route.send(ctx, c, q)
 	if err != nil {
 		return nil, err
 	}

@@ -67,9 +67,9 @@ var (
 	ReportBackup = changes[BackupReport, None]("POST /v1/backup/report", noEvent, "record a complete backup").withToken()
 
 	// ReadBackupSnapshot responds with a backup of the registry.
-	ReadBackupSnapshot = reveals[BackupSnapshotRequest, None]("POST /v1/backup/snapshot").withToken()
+	ReadBackupSnapshot = DownloadEndpoint[BackupSnapshotRequest](reveals[BackupSnapshotRequest, None]("POST /v1/backup/snapshot").withToken())
 	// ReadBackupParts responds with a stream of package backuppart, which has each part in the order of the request.
-	ReadBackupParts = reveals[BackupPartsRequest, None]("POST /v1/backup/parts").withToken()
+	ReadBackupParts = DownloadEndpoint[BackupPartsRequest](reveals[BackupPartsRequest, None]("POST /v1/backup/parts").withToken())
 )
 
 // BackupSnapshot writes a backup of the registry to w. After an error, the output is not a valid backup.

@@ -49,7 +49,7 @@ func (c *Client) RegistryCapacity(ctx context.Context) (RegistryCapacity, error)
 
 // RegistryBackup writes a backup of the registry to w. After an error, the output is not a valid backup.
 func (c *Client) RegistryBackup(ctx context.Context, w io.Writer) error {
-	resp, err := backUpRegistry.send(ctx, c, None{})
+	resp, err := backUpRegistry.route.send(ctx, c, None{})
 	if err != nil {
 		return err
 	}

@@ -113,11 +113,15 @@ func (h *handler) top(ctx context.Context, q topQuery) (_ Top, err error) {
 
 // withFilter adds a parameter for each of traffic.Terms. They share the request's field Filter.
 func (e Endpoint[Q, R]) withFilter() Endpoint[Q, R] {
-	field, _ := e.request.FieldByName("Filter")
-	for _, term := range traffic.Terms {
-		e.parameters = append(e.parameters, parameter{name: term.Name, field: field.Index})
-	}
+	e.route.addFilter()
 	return e
+}
+
+func (ro *route) addFilter() {
+	field, _ := ro.request.FieldByName("Filter")
+	for _, term := range traffic.Terms {
+		ro.parameters = append(ro.parameters, parameter{name: term.Name, field: field.Index})
+	}
 }
 
 // sumUp keeps a watch going for a span of time.

@@ -40,7 +40,7 @@ func (c *Client) VerifyBucket(ctx context.Context, q VerifyRequest, o VerifyObse
 	}
 	request, cancel := context.WithCancel(ctx)
 	defer cancel()
-	resp, err := verifyBucket.send(request, c, q)
+	resp, err := verifyBucket.route.send(request, c, q)
 	if err != nil {
 		return VerifyReport{}, err
 	}
