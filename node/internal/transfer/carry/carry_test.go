@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -143,6 +144,7 @@ func TestOneLimitForAllNodes(t *testing.T) {
 		}
 		pause()
 		copies.Wait()
+		synctest.Wait() // a node ends its task after the leader has hung up
 		for i, n := range c.nodes {
 			if i > 0 && n.Carried() < c.nodes[0].read.Load()/3 || n.Memory.Free() != n.Memory.Total() {
 				t.Errorf("node %d has carried %d bytes, and has %d free after the pause", i, n.Carried(), n.Memory.Free())
