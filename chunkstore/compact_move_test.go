@@ -238,6 +238,7 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 
 // The power is cut during the move, and again while the drive opens.
 func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	testbubble.Run(t, func(t *testing.T) {
 		base, damaged, intact := sparseAndDamaged(t, 5)
 		first := segmentFiles(t, base)[0]

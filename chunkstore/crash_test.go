@@ -228,6 +228,7 @@ func checkVisibleIsDurable(t *testing.T, afterRestart *failure) {
 // TestACrashLeavesLittleToRead counts the reads needed to open a store after a crash. A growing segment contains
 // interim footers, which list its chunks, so only the data after the last of them should be scanned.
 func TestACrashLeavesLittleToRead(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	const chunks, size = 100, 100_000
 	mem := vfs.NewMem()
 	config := chunkstore.DiskConfig{FS: mem, Dir: storeDir, SegmentBytes: 16 << 20}

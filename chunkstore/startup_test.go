@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -130,6 +131,7 @@ func sparseDrive(tb testing.TB, cfg DiskConfig, p population, deletedPercent int
 // The target is 24 bytes of resident memory per chunk. The garbage collector may add 20% to the live heap, so the
 // limit here is 20 bytes, plus two for each interleaved piece.
 func TestTheIndexIsSmall(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -254,6 +254,7 @@ func TestADesiredRoleCanBeCleared(t *testing.T) {
 // Each of five voters, including the leader, is replaced in turn, while clients write and read through the
 // remaining nodes. No client sees an error.
 func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	c := newCluster(t, 5, nil)
 	inc := setUpRegistry(t, c.nodes[0])

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -119,6 +120,7 @@ func misspell(name string) func([]byte) []byte {
 func emptied([]byte) []byte { return nil }
 
 func TestSalvageUsesWhatIsIntact(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	l := newLoneRegistry(t)
 	backups := l.fill()

@@ -1,3 +1,5 @@
+//go:build system
+
 package console_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testhold"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -63,7 +64,6 @@ func onOneNodeAndThree(t *testing.T, test func(t *testing.T, f *fixture, other *
 }
 
 func TestHeldRequestsEndWithTheirKey(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	onOneNodeAndThree(t, func(t *testing.T, f, other *fixture) {
 		u := f.newKey(admin.KeyRequest{User: "usr-root"})
 		b := f.newTwin(u, "held")
@@ -94,7 +94,6 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 }
 
 func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	onOneNodeAndThree(t, func(t *testing.T, f, other *fixture) {
 		first, second := f.newUser("first"), f.newUser("second")
 		f.put(first, "held", "", "")
@@ -119,7 +118,6 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 
 // The bodies of /api/s3 are covered by the test of the S3 API.
 func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: opens thousands of connections")
 	}

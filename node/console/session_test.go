@@ -1,3 +1,5 @@
+//go:build system
+
 package console_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/support"
 )
@@ -115,7 +116,6 @@ func TestRootSignsInWithoutSealingKeys(t *testing.T) {
 }
 
 func TestSessionWorksOnEveryNodeUntilQuorumIsLost(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	f := start(t, 3, func(cfg *node.Config) { cfg.RegistryTimeout = 3 * time.Second })
 	var root user
 	f.Eventually("sign-in", func() bool {

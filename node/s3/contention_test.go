@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testlong"
 )
 
 func TestContentionForOneKeyFailsNoRequest(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	s := newServer(t)
 	s.must(call("PUT", "", ""), 200)
 	s.must(call("PUT", "/key", "first"), 200)

@@ -47,3 +47,20 @@ func TestSystemSuitesHaveTheirBuildTag(t *testing.T) {
 		}
 	}
 }
+
+// The gate sets the tag, so it would not notice an untagged test that needs a tagged file.
+func TestTheBuildTagCoversWholeTestPackages(t *testing.T) {
+	texts := textFiles(t, `_test\.go$`)
+	tagged := map[[2]string]bool{}
+	for _, s := range sources(t) {
+		if !s.test {
+			continue
+		}
+		pkg := [2]string{s.dir, s.file.Name.Name}
+		hasTag := strings.HasPrefix(texts[s.path], "//go:build system\n")
+		if others, seen := tagged[pkg]; seen && others != hasTag {
+			t.Errorf(`%s: all test files of package %s must have the build tag "system", or none`, s.path, s.file.Name.Name)
+		}
+		tagged[pkg] = hasTag
+	}
+}

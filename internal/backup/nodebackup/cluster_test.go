@@ -1,3 +1,5 @@
+//go:build system
+
 package nodebackup_test
 
 import (
@@ -18,7 +20,6 @@ import (
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -26,7 +27,6 @@ import (
 type options = nodebackup.CreateOptions
 
 func TestBackupsOfACluster(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	s := startSite(t, 3)
 	s.run(t, "copy each part once", copiesEachPartOnce)

@@ -1,3 +1,5 @@
+//go:build system
+
 package nodebackup_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build system
+
 package nodebackup_test
 
 import (
@@ -10,12 +12,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestARepairWaitsForASlowNodeButNotForAFrozenOne(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	s.put(1000)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
@@ -254,6 +255,7 @@ func TestRestoreRefusals(t *testing.T) {
 }
 
 func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

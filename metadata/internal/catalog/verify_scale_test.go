@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
@@ -137,6 +138,7 @@ func memoryMetric(name string) int64 {
 
 // This test does not run in parallel, because it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
+	testlong.SkipUnlessSelected(t)
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

@@ -1,3 +1,5 @@
+//go:build system
+
 package minioadmin_test
 
 import (
@@ -5,14 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/partstore/partstore/internal/test/testlong"
 )
 
 const attach, detach = "POST idp/builtin/policy/attach", "POST idp/builtin/policy/detach"
 
 func TestUsersAndPolicies(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	root := start(t)
 	for _, attached := range []string{"", "XMinioAdminPolicyChangeAlreadyApplied"} { // a script runs at every start
 		root.want("", "PUT add-user?accessKey=app", `{"secretKey":"`+password+attached+`","status":"enabled"}`)
@@ -72,7 +71,6 @@ func TestGroups(t *testing.T) {
 }
 
 func TestUsersManageOnlyTheirOwnKeys(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
 	root := start(t)
 	app, other := root.addUser("app", "readwrite"), root.addUser("other", "readwrite")
 	key := app.addKey("app-key", `,"name":"n","description":"a: b","policy":`+filesPolicy)
