@@ -193,7 +193,7 @@ func TestABackupTellsLostPartsFromUnreachableOnes(t *testing.T) {
 	swapped := slices.Clone(s.parts)
 	swapped[1].Locator = swapped[2].Locator
 	for _, parts := range [][]backupinventory.Part{swapped, slices.Repeat(s.parts, admin.MaxBackupParts/2)} {
-		_, err := admin.ReadBackupParts.Call(t.Context(), c.Admin(1), admin.BackupPartsRequest{Hold: s.Hold, Parts: parts})
+		_, err := admin.ReadBackupParts.Download(t.Context(), c.Admin(1), admin.BackupPartsRequest{Hold: s.Hold, Parts: parts})
 		if !errors.Is(err, admin.ErrInvalid) {
 			t.Errorf("a bad request for %d parts: %v", len(parts), err)
 		}
@@ -210,8 +210,8 @@ func TestBackupRoutesNeedTheTokenWhereOthersDoNot(t *testing.T) {
 		"start":    errorOf(admin.StartBackup.Call(ctx, local, admin.None{})),
 		"renew":    errorOf(admin.RenewBackup.Call(ctx, local, hold)),
 		"end":      errorOf(admin.EndBackup.Call(ctx, local, hold)),
-		"snapshot": errorOf(admin.ReadBackupSnapshot.Call(ctx, local, admin.BackupSnapshotRequest{Hold: hold})),
-		"parts":    errorOf(admin.ReadBackupParts.Call(ctx, local, admin.BackupPartsRequest{Hold: hold})),
+		"snapshot": errorOf(admin.ReadBackupSnapshot.Download(ctx, local, admin.BackupSnapshotRequest{Hold: hold})),
+		"parts":    errorOf(admin.ReadBackupParts.Download(ctx, local, admin.BackupPartsRequest{Hold: hold})),
 		"chunks":   errorOf(local.BackupChunks(ctx, admin.BackupChunksRequest{Hold: hold})),
 		"report":   errorOf(admin.ReportBackup.Call(ctx, local, admin.BackupReport{})),
 	} {
