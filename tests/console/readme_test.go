@@ -5,6 +5,7 @@ package console
 import (
 	"bytes"
 	"flag"
+	"fmt"
 	"image"
 	"image/color"
 	"image/jpeg"
@@ -13,6 +14,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,14 +22,45 @@ import (
 
 var readmePictures = flag.String("readme-pictures", "", "write the README's screenshots into this `directory`")
 
-// TestReadmeScreenshot takes the README's pictures of the file browser and of a bucket restore.
-func TestReadmeScreenshot(t *testing.T) {
+func requirePictures(t *testing.T) {
 	if *readmePictures == "" {
 		t.Skip("opt-in: run it with make screenshot")
 	}
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Fatal(err) // a skipped test would leave the old pictures unnoticed
 	}
+}
+
+// TestReadmeScreenshotOfCluster takes the README's picture of six nodes.
+func TestReadmeScreenshotOfCluster(t *testing.T) {
+	requirePictures(t)
+	b, s := startBrowser(t), startSite(t, 6)
+	s.s3("PUT", "/media", "")
+	content := strings.Repeat("x", 1<<20)
+	for i := range 240 {
+		clip := fmt.Sprint("/media/clip", i)
+		s.s3("PUT", clip, content)
+		if i%2 == 0 {
+			s.s3("GET", clip, "")
+		}
+	}
+	b.signIn(s.console(1), rootKey)
+	// The picture shows /data in place of the temporary directories.
+	for i := 1; i <= s.Nodes; i++ {
+		b.eval(js("{ const {parse} = JSON; JSON.parse = text => parse(text.replaceAll(%s, '/data')) }", s.Dir(i)))
+	}
+	b.goTo("#/cluster")
+	b.awaitText("Healthy", "Nodes up 6 of 6", "Objects 240")
+	b.awaitNoText(filepath.Dir(s.Dir(1)))
+	height, err := strconv.Atoi(b.eval("Math.round(document.querySelector('.nodes').getBoundingClientRect().bottom) + 14"))
+	b.must(err)
+	b.resize(desktopWidth, height, "light")
+	b.capture(filepath.Join(*readmePictures, "cluster.png"), false)
+}
+
+// TestReadmeScreenshot takes the pictures of the file browser and of a bucket restore.
+func TestReadmeScreenshot(t *testing.T) {
+	requirePictures(t)
 	b, s := startBrowser(t), startSite(t, 3)
 	put := func(bucket, key, content string) {
 		s.s3("PUT", objectPath(bucket, key), content, "Content-Type", mime.TypeByExtension(path.Ext(key)))
