@@ -89,6 +89,9 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 				b.release()
 			}
 		}
+		// The batches no longer count against the memory pool, so do not keep them alive while the client pauses.
+		clear(steps)
+		clear(c.shards)
 		all.finished(c, len(steps))
 	}
 	if _, commit := <-c.commit; commit && all.good(c) {

@@ -294,6 +294,7 @@ type buffersWriter interface {
 // batch returns the blocks for the next write, starting with block. If r.wide is set and w is a buffersWriter, it
 // adds the following blocks that are already in memory.
 func (r *rangeReader) batch(w io.Writer, block []byte) [][]byte {
+	clear(r.blocks) // a shorter batch would keep the rest of the last one alive
 	r.blocks = append(r.blocks[:0], block)
 	plain, ok := r.now.(*erasure.Reader)
 	if _, takes := w.(buffersWriter); ok && takes && r.wide {
