@@ -4,9 +4,11 @@ package testhold
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"sync"
 	"testing"
@@ -95,15 +97,17 @@ func (h *Request) Finish() int {
 }
 
 // HeapGrowth holds n copies of a request open, and returns by how many bytes the live heap of this
-// process has grown once the server has stopped reading them.
+// process has grown once the server has stopped reading them. It waits until the server has ended them,
+// so that they do not count in the next measurement.
 func HeapGrowth(t testing.TB, r *http.Request, n int) int64 {
 	t.Helper()
 	text, _ := encode(t, r)
 	before := liveHeap()
 	var writers sync.WaitGroup
-	for range n {
+	conns := make([]net.Conn, n)
+	for i := range conns {
 		conn := dial(t, r)
-		defer conn.Close()
+		conns[i] = conn
 		writers.Go(func() {
 			for rest := bytes.NewReader(text[:len(text)-withheld]); rest.Len() > 0; {
 				_ = conn.SetWriteDeadline(time.Now().Add(50 * time.Millisecond)) // a failure shows in the write
@@ -114,15 +118,44 @@ func HeapGrowth(t testing.TB, r *http.Request, n int) int64 {
 		})
 	}
 	writers.Wait()
-	time.Sleep(50 * time.Millisecond) // for what the kernel still holds; a shorter wait can only measure less
-	growth := liveHeap() - before
+	growth := settledHeap() - before
 	runtime.KeepAlive(text)
+	abandon(t, conns)
 	return growth
+}
+
+// abandon stops sending on each connection, and waits until the server has closed it.
+func abandon(t testing.TB, conns []net.Conn) {
+	t.Helper()
+	for _, conn := range conns {
+		_ = conn.(*net.TCPConn).CloseWrite() // the server may have closed it already
+	}
+	for _, conn := range conns {
+		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatal("the server did not end a request whose client had stopped sending")
+		}
+		_ = conn.Close() // nothing is left to send
+	}
+}
+
+// settledHeap returns the live heap once it has stopped changing. Until then, the server is still reading
+// what the kernel holds, or writing it to its drives.
+func settledHeap() int64 {
+	const tolerance = 256 << 10
+	for last := liveHeap(); ; {
+		time.Sleep(200 * time.Millisecond)
+		now := liveHeap()
+		if max(now-last, last-now) < tolerance {
+			return now
+		}
+		last = now
+	}
 }
 
 func liveHeap() int64 {
 	var stats runtime.MemStats
 	runtime.GC()
+	runtime.GC() // the free buffers of a sync.Pool survive one collection
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc + stats.StackInuse)
 }
