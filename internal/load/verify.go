@@ -63,6 +63,7 @@ func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) er
 
 type verifier struct {
 	progress Progress
+	meter    *report.Meter
 	failures []atomic.Int64 // consecutive failures of each endpoint
 
 	mu     sync.Mutex
@@ -71,7 +72,7 @@ type verifier struct {
 
 func newVerifier(cfg Config, progress Progress) *verifier {
 	return &verifier{
-		progress: progress, failures: make([]atomic.Int64, len(cfg.Endpoints)),
+		progress: progress, meter: report.NewMeter(), failures: make([]atomic.Int64, len(cfg.Endpoints)),
 		result: report.Verification{Nodes: len(cfg.Endpoints), Found: report.NothingFound()},
 	}
 }
@@ -79,12 +80,14 @@ func newVerifier(cfg Config, progress Progress) *verifier {
 // run makes one pass over the ledger, and returns the result of all passes so far.
 func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass func(context.Context, *client, *ledger.State) error) (*report.Verification, error) {
 	err := eachState(cfg, book, func(c *client, s *ledger.State) error {
-		defer func() { v.result.Bytes += c.meter.Total().Bytes }()
+		c.meter = v.meter
 		return pass(ctx, c, s)
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the verification did not finish: %w", err)
 	}
+	v.result.Requests = v.meter.Report().Total()
+	v.result.Bytes = v.result.Requests.Bytes
 	v.result.Harm = v.result.Found.Harm()
 	return &v.result, nil
 }

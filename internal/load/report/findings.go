@@ -26,6 +26,21 @@ func Kinds() []string {
 	return []string{WrongBytes, LostPart, False404, FalseHit, LostObject, ForeignPart, CutBody, StaleRead, StaleList, SkippedKey, Duplicate}
 }
 
+// meanings explains each kind of finding.
+var meanings = map[string]string{
+	WrongBytes:  "The store returned wrong bytes, a wrong length or a wrong ETag",
+	LostPart:    "An acknowledged part was lost",
+	False404:    "The store returned 404 for an object or upload that must exist",
+	FalseHit:    "The store returned an object or upload that must not exist",
+	LostObject:  "An acknowledged object was lost",
+	ForeignPart: "An upload listed a part that was never sent to it",
+	CutBody:     "A download was truncated repeatedly",
+	StaleRead:   "The store returned an object that had been overwritten",
+	StaleList:   "A listing had a deleted key or an old size",
+	SkippedKey:  "A listing omitted a key",
+	Duplicate:   "A listing repeated or misordered an entry",
+}
+
 // Finding is one violation, with the details needed to investigate it.
 type Finding struct {
 	Kind      string    `json:"kind"`
@@ -121,6 +136,8 @@ type Verification struct {
 	Nodes      int    `json:"nodes"`
 	Bytes      int64  `json:"bytes"` // read and compared
 	Found
+
+	Requests Operation `json:"-"` // all requests of the verification, for its summary
 }
 
 // Err returns the reason why the verification failed, or nil.

@@ -31,8 +31,8 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		"svg": func(p chart.Plot) template.HTML { return template.HTML(p.SVG()) },
 	}).Parse(pageTemplate))
 	return page.Execute(w, map[string]any{
-		"R": r, "Failure": r.Err(), "Style": template.CSS(chart.PlotStyle), "Circumstances": r.circumstances(),
-		"Overview": r.overTime(All, wide), "Sections": r.sections(),
+		"R": r, "Style": template.CSS(chart.PlotStyle), "Circumstances": r.circumstances(),
+		"Overview": append(r.throughput(), r.overTime(All, wide)...), "Sections": r.sections(),
 	})
 }
 
@@ -50,30 +50,52 @@ func (r *Report) sections() []section {
 	return []section{ops, nodes, latency}
 }
 
-// overTime plots the rate and the latency of a line, with the faults.
-func (r *Report) overTime(name string, width int) []chart.Plot {
+// timePlot returns a plot with the time axis of a line and the faults, and the timeline at the plot's resolution. It returns
+// false if the line has no points.
+func (r *Report) timePlot(name string, width int) (chart.Plot, Timeline, bool) {
 	t := r.Timeline.Coarser(1 + 3*len(r.Timeline.Lines[name])/width)
-	line := t.Lines[name]
-	if len(line) == 0 || t.Step <= 0 {
+	span := t.Step * float64(len(t.Lines[name]))
+	p := chart.Plot{Width: width, Height: 110 + width/14, Span: span, Ticks: chart.TimeTicks(span, width/70), Bands: r.bands(width == wide)}
+	return p, t, span > 0
+}
+
+func (t Timeline) series(line, label, class string, value func(Point) float64) chart.Series {
+	s := chart.Series{Name: label, Class: class, Step: t.Step, Columns: class == "bad"}
+	for _, p := range t.Lines[line] {
+		s.Values = append(s.Values, value(p))
+	}
+	return s
+}
+
+// throughput plots the MiB/s of a run that moved data. If it moved data in both directions, uploads get their own curve.
+func (r *Report) throughput() []chart.Plot {
+	plot, t, ok := r.timePlot(All, wide)
+	all, uploaded := t.Lines[All].Sum().Bytes, t.Lines[Writes].Sum().Bytes
+	if !ok || all == 0 {
 		return nil
 	}
-	series := func(name, class string, value func(Point) float64) chart.Series {
-		s := chart.Series{Name: name, Class: class, Step: t.Step, Columns: class == "bad"}
-		for _, p := range line {
-			s.Values = append(s.Values, value(p))
-		}
-		return s
+	speed := func(p Point) float64 { return float64(p.Bytes) / (1 << 20) / t.Step }
+	plot.Title, plot.Series = "throughput, MiB/s", []chart.Series{t.series(All, "total", "first", speed)}
+	if uploaded > 0 && uploaded < all {
+		plot.Series = append(plot.Series, t.series(Writes, "uploads", "second", speed))
 	}
-	span := t.Step * float64(len(line))
-	rate := chart.Plot{Width: width, Height: 110 + width/14, Span: span, Ticks: chart.TimeTicks(span, width/70), Bands: r.bands(width == wide)}
+	return []chart.Plot{plot}
+}
+
+// overTime plots the rate and the latency of a line, with the faults.
+func (r *Report) overTime(name string, width int) []chart.Plot {
+	rate, t, ok := r.timePlot(name, width)
+	if !ok {
+		return nil
+	}
 	latency := rate
 	rate.Title, rate.Series = name+", per second", []chart.Series{
-		series("done", "first", func(p Point) float64 { return float64(p.Count) / t.Step }),
-		series("errors", "bad", func(p Point) float64 { return float64(p.Errors) / t.Step }),
+		t.series(name, "done", "first", func(p Point) float64 { return float64(p.Count) / t.Step }),
+		t.series(name, "errors", "bad", func(p Point) float64 { return float64(p.Errors) / t.Step }),
 	}
 	latency.Title, latency.Log, latency.Series = name+", ms", true, []chart.Series{
-		series("p50", "first", func(p Point) float64 { return cmp.Or(p.P50, math.NaN()) }),
-		series("p99", "second", func(p Point) float64 { return cmp.Or(p.P99, math.NaN()) }),
+		t.series(name, "p50", "first", func(p Point) float64 { return cmp.Or(p.P50, math.NaN()) }),
+		t.series(name, "p99", "second", func(p Point) float64 { return cmp.Or(p.P99, math.NaN()) }),
 	}
 	return []chart.Plot{rate, latency}
 }

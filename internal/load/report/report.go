@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +28,7 @@ type Report struct {
 	Interrupted bool      `json:"interrupted"`
 	EndedBy     string    `json:"ended_by"`
 	Error       string    `json:"error,omitempty"` // why the run or its cleanup failed
+	Strict      bool      `json:"-"`               // any failed request fails the run
 
 	Operations  map[string]Operation `json:"operations"`
 	LongestGap  float64              `json:"longest_gap_ms"` // the longest time without a success
@@ -122,7 +122,7 @@ func (r *Report) Add(other *Report) {
 
 // Sum computes the totals and warnings from the other fields.
 func (r *Report) Sum() {
-	all := Combine(r.Seconds, slices.Collect(maps.Values(r.Operations))...)
+	all := r.Total()
 	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount(), all.Failed
 	r.ClientCPU, r.ServersCPU = 0, 0
 	for _, h := range r.Hosts {
@@ -176,8 +176,13 @@ func (r *Report) Err() error {
 	if r.Interrupted {
 		errs = append(errs, errors.New("interrupted"))
 	}
+	if r.failsStrictly() {
+		errs = append(errs, fmt.Errorf("%d failed requests", r.Errors+r.Arrivals.Dropped))
+	}
 	return errors.Join(errs...)
 }
+
+func (r *Report) failsStrictly() bool { return r.Strict && r.Errors+r.Arrivals.Dropped > 0 }
 
 // Missed lists the objectives that were missed.
 func (r *Report) Missed() (terms []string) {

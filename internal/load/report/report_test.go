@@ -79,7 +79,7 @@ func TestThePageStandsAloneAndObeysNobody(t *testing.T) {
 	if bad := regexp.MustCompile(`<script|src=|href=|url\(|NaN|Inf|%!`).FindString(page.String()); bad != "" {
 		t.Errorf("the page has %q", bad)
 	}
-	for _, want := range []string{"Failed.", `<rect class="fault"`, "put, per second", "node 1, ms", "put, count by latency"} {
+	for _, want := range []string{"FAILED:", `<rect class="fault"`, "put, per second", "node 1, ms", "put, count by latency"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q", want)
 		}

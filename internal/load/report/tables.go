@@ -38,13 +38,44 @@ func (r *Report) operationTable() Table {
 	t := newTable("Operations", "operation|count|per s|MiB/s|p50 ms|p95 ms|p99 ms|max ms|errors|failed")
 	for _, name := range slices.Sorted(maps.Keys(r.Operations)) {
 		o := r.Operations[name]
-		var errs []string
-		for _, code := range slices.Sorted(maps.Keys(o.Errors)) {
-			errs = append(errs, fmt.Sprintf("%d × %s", o.Errors[code], code))
-		}
-		t.add("%s|%d|%.1f|%.1f|%.2f|%.2f|%.2f|%.2f|%s|%d", name, o.Count, o.PerSecond, o.BytesPerSec/(1<<20), o.P50, o.P95, o.P99, o.Max, strings.Join(errs, "\n"), o.Failed)
+		t.add("%s|%d|%.1f|%.1f|%.2f|%.2f|%.2f|%.2f|%s|%d",
+			name, o.Count, o.PerSecond, o.BytesPerSec/(1<<20), o.P50, o.P95, o.P99, o.Max, strings.Join(o.errorsByCode(), "\n"), o.Failed)
 	}
 	return t
+}
+
+func (o Operation) errorsByCode() (counts []string) {
+	for _, code := range slices.Sorted(maps.Keys(o.Errors)) {
+		counts = append(counts, fmt.Sprintf("%d × %s", o.Errors[code], code))
+	}
+	return counts
+}
+
+// BriefTables returns the tables that precede Totals in a summary. They omit the operations that never ran.
+func (r *Report) BriefTables() []Table {
+	ops := newTable("Operations", "operation|count|MiB/s|p50 ms|p99 ms|max ms")
+	if r.Errors > 0 {
+		ops.Head = append(ops.Head, "errors")
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Operations)) {
+		o := r.Operations[name]
+		if o.Count+o.ErrorCount() == 0 {
+			continue
+		}
+		row := []string{
+			name, fmt.Sprint(o.Count), unlessZero("%.1f", o.BytesPerSec/(1<<20)),
+			unlessZero("%.1f", o.P50), unlessZero("%.1f", o.P99), unlessZero("%.1f", o.Max), unlessZero("%d", o.ErrorCount()),
+		}
+		ops.Rows = append(ops.Rows, row[:len(ops.Head)])
+	}
+	return slices.DeleteFunc([]Table{ops, r.faultTable(), r.sloTable()}, func(t Table) bool { return t.Rows == nil })
+}
+
+func unlessZero[T int64 | float64](format string, n T) string {
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf(format, n)
 }
 
 func (r *Report) faultTable() Table {

@@ -1,0 +1,84 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/units"
+)
+
+// Figure is one labelled line of a summary.
+type Figure struct{ Label, Text string }
+
+func (f Figure) String() string { return fmt.Sprintf("%-12s%s", f.Label+":", f.Text) }
+
+type totals []Figure
+
+func (t *totals) addIf(so bool, label, format string, args ...any) {
+	if so {
+		*t = append(*t, Figure{label, fmt.Sprintf(format, args...)})
+	}
+}
+
+// Setup returns the line that says what was run.
+func (r *Report) Setup() Figure {
+	clients, endpoints := counted(int64(r.Clients), "client"), counted(int64(len(r.Endpoints)), "endpoint")
+	return Figure{"Workload", fmt.Sprintf("%s, %s, %s, %.1f s, seed %d", r.Workload, clients, endpoints, r.Seconds, r.Seed)}
+}
+
+// Totals returns the main figures of the run, without those that are zero. Throughput and latency exclude the verification.
+func (r *Report) Totals() []Figure {
+	parts, objects := r.Operations["put_part"], r.Operations["put_object"]
+	var uploaded []string
+	if parts.Count > 0 {
+		uploaded = append(uploaded, counted(parts.Count, "part"))
+	}
+	if objects.Count > 0 {
+		uploaded = append(uploaded, counted(objects.Count, "whole object"))
+	}
+	var t totals
+	t.addIf(uploaded != nil, "Uploaded", "%s in %s", units.FormatBytes(parts.Bytes+objects.Bytes), strings.Join(uploaded, " and "))
+	t.addIf(r.downloaded() > 0, "Downloaded", "%s", units.FormatBytes(r.downloaded()))
+	if r.Ledger != nil {
+		t.addLedger(r.Ledger)
+	}
+	t.addRequests(r.Total())
+	return t
+}
+
+// Totals returns the main figures of the verification, without those that are zero.
+func (v *Verification) Totals() []Figure {
+	var t totals
+	t.addLedger(v)
+	t.addRequests(v.Requests)
+	return t
+}
+
+func (t *totals) addLedger(v *Verification) {
+	through := counted(int64(v.Nodes), "endpoint")
+	t.addIf(v.Acknowledged > 0, "Verified", "%d of %s, through %s", v.Verified, counted(v.Acknowledged-v.Superseded, "current write"), through)
+	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", counted(v.Superseded, "earlier write"))
+	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", counted(v.Ambiguous, "unacknowledged write"))
+	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", counted(v.Listed, "part"))
+	t.addIf(v.Bytes > 0, "Read back", "%s", units.FormatBytes(v.Bytes))
+}
+
+func (t *totals) addRequests(all Operation) {
+	t.addIf(all.ErrorCount() > 0, "Errors", "%s: %s", counted(all.ErrorCount(), "failed request"), strings.Join(all.errorsByCode(), ", "))
+	t.addIf(all.Count > 0, "Throughput", "%.1f MiB/s, %.1f operations/s", all.BytesPerSec/(1<<20), all.PerSecond)
+	t.addIf(all.Count > 0, "Latency", "p50 %.1f ms, p99 %.1f ms, max %.1f ms", all.P50, all.P99, all.Max)
+}
+
+// Total combines all operations except WholeUpload, whose requests have their own rows.
+func (r *Report) Total() Operation {
+	single := maps.Clone(r.Operations)
+	delete(single, WholeUpload)
+	return Combine(r.Seconds, slices.Collect(maps.Values(single))...)
+}
+
+// downloaded returns the number of bytes that the run read and compared.
+func (r *Report) downloaded() int64 {
+	return r.Operations["get"].Bytes + r.Operations["get_range"].Bytes
+}
