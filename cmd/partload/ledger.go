@@ -29,17 +29,19 @@ data is lost, wrong or unreadable.`,
 		}
 		return ledger.Open(path)
 	}
-	return onLedger(cmd, e, open, func(ctx context.Context, j ledgerJob) error {
+	return onLedger(cmd, e, open, func(ctx context.Context, j ledgerJob) (ledgerResult, error) {
 		verify := load.Verify
 		if *complete {
 			verify = load.VerifyCompleting
 		}
 		v, err := verify(ctx, j.Config, j.book, j.progress.counting("verifying"))
-		j.progress.clear()
 		if err != nil {
-			return err
+			return ledgerResult{}, err
 		}
-		return errors.Join(write(e.out, j.output.form, v, render(v.Table())+lines("  ", v.FindingDetails)), v.Err())
+		if j.output.form == summaryForm {
+			return ledgerResult{v, summarizeVerification(v), v.Err()}, nil
+		}
+		return ledgerResult{v, render(v.Table()) + lines("  ", v.FindingDetails), v.Err()}, nil
 	})
 }
 
@@ -48,13 +50,9 @@ func newClean(e env) *cobra.Command {
 		Use: "clean --ledger FILE", Short: "Delete only the objects and uploads that a ledger lists",
 		Example: "  partload clean --ledger run.ledger",
 	}
-	return onLedger(cmd, e, ledger.Append, func(ctx context.Context, j ledgerJob) error {
+	return onLedger(cmd, e, ledger.Append, func(ctx context.Context, j ledgerJob) (ledgerResult, error) {
 		n, err := load.Clean(ctx, j.Config, j.book, j.progress.counting("deleting"))
-		j.progress.clear()
-		if err != nil {
-			return err
-		}
-		return write(e.out, j.output.form, map[string]int{"deleted": n}, fmt.Sprintf("deleted %d objects and uploads\n", n))
+		return ledgerResult{value: map[string]int{"deleted": n}, text: fmt.Sprintf("deleted %d objects and uploads\n", n)}, err
 	})
 }
 
@@ -66,12 +64,21 @@ type ledgerJob struct {
 	progress *progress
 }
 
+// ledgerResult is the output of a job that ran to its end, as a value for JSON and as text, and the failure that it found.
+type ledgerResult struct {
+	value   any
+	text    string
+	failure error
+}
+
+type ledgerWork func(context.Context, ledgerJob) (ledgerResult, error)
+
 // onLedger completes a command that works on a ledger.
-func onLedger(cmd *cobra.Command, e env, open func(string) (*ledger.File, error), do func(context.Context, ledgerJob) error) *cobra.Command {
+func onLedger(cmd *cobra.Command, e env, open func(string) (*ledger.File, error), do ledgerWork) *cobra.Command {
 	j, f := ledgerJob{Config: load.Defaults(), progress: newProgress(e.stderr)}, cmd.Flags()
 	path := f.String("ledger", "", "ledger `file` from one or more runs")
 	declareTarget(f, &j.Config)
-	j.output.declare(f, "table", "json")
+	j.output.declareWithSummary(f, e, "table", "json")
 	cmd.Args = arguments(0)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if *path == "" {
@@ -80,15 +87,24 @@ func onLedger(cmd *cobra.Command, e env, open func(string) (*ledger.File, error)
 		if _, err := os.Stat(*path); err != nil {
 			return err
 		}
+		if _, err := e.credential(&j.Config); err != nil {
+			return usage(err)
+		}
 		if j.book, err = open(*path); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, j.book.Close()) }()
-		e.credential(&j.Config)
 		if err := j.aim(f); err != nil {
-			return err
+			return errors.Join(err, j.book.Close())
 		}
-		return do(cmd.Context(), j)
+		result, err := do(cmd.Context(), j)
+		j.progress.clear()
+		if err := errors.Join(err, j.book.Close()); err != nil {
+			return errors.Join(err, result.failure)
+		}
+		if err := write(e.out, j.output.form, result.value, result.text); err != nil {
+			return errors.Join(err, result.failure)
+		}
+		return e.explained(result.failure, j.output.form)
 	}
 	return cmd
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -57,7 +56,7 @@ func declareTarget(f *pflag.FlagSet, c *load.Config) {
 	f.DurationVar(&c.Timeout, "timeout", c.Timeout, "maximum `duration` of one request")
 }
 
-func (o *options) declare(f *pflag.FlagSet) {
+func (o *options) declare(f *pflag.FlagSet, e env) {
 	declareTarget(f, &o.Config)
 	f.StringVar(&o.Bucket, "bucket", o.Bucket, "`bucket` to use; created if it does not exist")
 	f.StringVar(&o.Payload, "payload", o.Payload, "signing `mode` of S3 request bodies: unsigned, signed, signed-chunks, or unsigned-crc32 (with a trailing checksum)")
@@ -92,7 +91,7 @@ func (o *options) declare(f *pflag.FlagSet) {
 
 	f.StringVar(&o.objectives, "slo", "", "service level `objectives`, such as 'put.p99<80ms,errors<0.1%,lost==0'")
 	f.BoolVar(&o.strict, "strict", false, "exit with status 1 if any request fails")
-	o.output.declare(f, "table", "json", "html")
+	o.output.declareWithSummary(f, e, "table", "json", "html")
 	f.StringArrayVar(&o.reports, "report", nil, "also write the report to this `file`, NAME.html or NAME.json; repeat for both")
 	f.IntSliceVar(&o.serverPIDs, "server-pid", nil, "process `ID` of a node on this machine, to report its CPU time and memory; repeat for several")
 	f.StringVar(&o.profile, "cpu-profile", "", "write a CPU profile of partload itself to this `file`, for go tool pprof")
@@ -101,7 +100,9 @@ func (o *options) declare(f *pflag.FlagSet) {
 // complete reads the files that the flags name, fills in defaults and reports all that is
 // wrong. If nothing is, it may ask the endpoints for their API.
 func (o *options) complete(ctx context.Context, f *pflag.FlagSet, e env) error {
-	o.readEnvironment(f, e)
+	if err := o.readEnvironment(f, e); err != nil {
+		return err
+	}
 	if err := o.readMixes(f); err != nil {
 		return fmt.Errorf("--workload: %w", err)
 	}
@@ -220,23 +221,6 @@ func (o *options) checkTogether(f *pflag.FlagSet) error {
 		refuse(o.Mixes != nil && f.Changed(name), "--%s does not apply to a mix; set it in a workload file", name)
 	}
 	return errors.Join(errs...)
-}
-
-// checkReports finds out before the run what would lose its report.
-func (o *options) checkReports() error {
-	for _, path := range o.reports {
-		if ext := filepath.Ext(path); ext != ".html" && ext != ".json" || filepath.Clean(path) == filepath.Clean(o.ledgerPath) {
-			return fmt.Errorf("invalid --report %q; use NAME.html or NAME.json, and not the ledger's file", path)
-		}
-		probe, err := os.CreateTemp(filepath.Dir(path), ".partload-")
-		if err != nil {
-			return fmt.Errorf("--report %q: %w", path, errors.Unwrap(err))
-		}
-		if err := errors.Join(probe.Close(), os.Remove(probe.Name())); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // settings is what a report says of the options. It has no credential and no command.

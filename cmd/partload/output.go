@@ -24,6 +24,18 @@ func (o *outputForm) declare(f *pflag.FlagSet, forms ...string) {
 	f.VarP(o, "output", "o", "output format: "+strings.Join(forms, ", "))
 }
 
+// summaryForm is the output for people. Scripts may parse the form "table", so that stays the default outside a terminal.
+const summaryForm = "summary"
+
+// declareWithSummary also offers the summary, and makes it the default in a terminal.
+func (o *outputForm) declareWithSummary(f *pflag.FlagSet, e env, forms ...string) {
+	o.declare(f, append(forms, summaryForm)...)
+	f.Lookup("output").DefValue = "summary in a terminal, otherwise " + o.form
+	if e.terminal {
+		o.form = summaryForm
+	}
+}
+
 // Set implements pflag.Value.
 func (o *outputForm) Set(form string) error {
 	if o.form = form; !slices.Contains(o.forms, form) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,22 +33,27 @@ func newReport(e env) *cobra.Command {
 				}
 				r.SLO = slo.Evaluate(r)
 			}
-			return cmp.Or(writeReport(e.out, r, output.form), verdict(r, false))
+			return e.conclude(r, output.form)
 		},
 		Example: `  partload report run.json -o html > run.html
   partload report run.json --slo 'put.p99<50ms'`,
 	}
-	output.declare(cmd.Flags(), "table", "json", "html")
+	output.declareWithSummary(cmd.Flags(), e, "table", "json", "html")
 	cmd.Flags().StringVar(&objectives, "slo", "", "check these `objectives` instead of those of the run")
 	return cmd
 }
 
-// verdict returns what decides the exit status. Harm comes before missed objectives.
-func verdict(r *report.Report, strict bool) error {
-	err := r.Err()
-	if n := r.Errors + r.Arrivals.Dropped; strict && n > 0 {
-		err = errors.Join(err, fmt.Errorf("%d failed requests", n))
+// conclude prints a report, and returns what decides the exit status.
+func (e env) conclude(r *report.Report, form string) error {
+	if err := writeReport(e.out, r, form); err != nil {
+		return errors.Join(err, r.Err())
 	}
+	return e.explained(failureOf(r), form)
+}
+
+// failureOf returns why a run did not pass. Harm comes before missed objectives.
+func failureOf(r *report.Report) error {
+	err := r.Err()
 	if missed := r.Missed(); err == nil && missed != nil {
 		return fmt.Errorf("%w: %s", errMissed, strings.Join(missed, ", "))
 	}
@@ -70,12 +74,16 @@ func saveReport(r *report.Report, paths []string) error {
 }
 
 func writeReport(w io.Writer, r *report.Report, form string) error {
-	if form == "html" {
+	switch form {
+	case "html":
 		return r.WriteHTML(w)
+	case summaryForm:
+		return write(w, form, r, summarize(r))
 	}
 	return write(w, form, r, describe(r))
 }
 
+// describe returns the form "table". Scripts may parse it, so it must not change.
 func describe(r *report.Report) string {
 	var b strings.Builder
 	for _, t := range r.Tables() {
@@ -90,11 +98,18 @@ func describe(r *report.Report) string {
 		fmt.Fprintf(&b, ", nodes CPU %.1f s (%.2f s/GiB)", r.ServersCPU, r.ServersPerGiB)
 	}
 	fmt.Fprintf(&b, "; ended by: %s\n", r.EndedBy)
-	for _, s := range r.Servers {
-		fmt.Fprintf(&b, "  process %d: CPU %.1f s (%.2f s/GiB), peak RSS %.0f MiB\n", s.PID, s.CPUSeconds, s.CPUPerGiB, float64(s.PeakRSSBytes)/(1<<20))
-	}
+	b.WriteString(describeServers(r))
 	for _, kind := range report.Kinds() {
 		fmt.Fprintf(&b, "%s %d  ", kind, r.Findings[kind])
 	}
 	return b.String() + "\n" + lines("  ", r.Details()) + lines("warning: ", r.Warnings)
+}
+
+func describeServers(r *report.Report) string {
+	var b strings.Builder
+	for _, s := range r.Servers {
+		peak := float64(s.PeakRSSBytes) / (1 << 20)
+		fmt.Fprintf(&b, "  process %d: CPU %.1f s (%.2f s/GiB), peak RSS %.0f MiB\n", s.PID, s.CPUSeconds, s.CPUPerGiB, peak)
+	}
+	return b.String()
 }

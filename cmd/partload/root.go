@@ -20,11 +20,14 @@ import (
 const rootHelp = `Put load on a Partstore cluster or any S3-compatible store, and verify every byte
 that it returns.
 
-The access key comes from the flags, or else from PARTSTORE_ACCESS_KEY_ID and
-PARTSTORE_SECRET_ACCESS_KEY, or else from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-and AWS_SESSION_TOKEN. AWS_REGION and AWS_DEFAULT_REGION apply if the key or the
-endpoint comes from AWS variables. Without --api, partload detects the API of the
-endpoints; on the nodes of --start and --allow-faults, it uses the QingStor API.
+The access key comes from the flags, or else from the first complete pair of:
+  PARTSTORE_ACCESS_KEY_ID and PARTSTORE_SECRET_ACCESS_KEY
+  AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, with AWS_SESSION_TOKEN
+  PARTSTORE_ACCESS_KEY_ID and PARTSTORE_SECRET_ACCESS_KEY_FILE
+
+AWS_REGION and AWS_DEFAULT_REGION apply if the key or the endpoint comes from AWS
+variables. Without --api, partload detects the API of the endpoints; on the nodes
+of --start and --allow-faults, it uses the QingStor API.
 
 Workloads:
   mixed           initiate, upload, overwrite, list, complete, read, abort and
@@ -40,11 +43,11 @@ Workloads:
                   run a mix of operations on shared keys; "partload mix logs"
                   prints one. Combine mixes with weights: backup:1,logs:20
 
-Exit status:
-  0  success
-  1  the run failed, or found wrong bytes, lost parts or incorrect responses
+Exit status and verdict:
+  0  OK, or WARNING if operations failed or none succeeded (see --strict)
+  1  FAILED: the run failed, or found lost data or incorrect responses
   2  invalid command line
-  3  no errors were found, but --slo was missed`
+  3  MISSED: the run did not fail, but --slo was missed`
 
 var (
 	errUsage  = errors.New("usage")
@@ -53,11 +56,11 @@ var (
 
 // run executes one command line and returns its exit status.
 func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(string) string) int {
-	cmd := newRoot(env{terminal.NewWriter(out), stderr, getenv})
+	cmd := newRoot(env{terminal.NewWriter(out), stderr, getenv, isTerminal(out)})
 	cliflag.Extend(cmd, getenv("HOME"))
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
-	if err != nil {
+	if _, explained := errors.AsType[explainedError](err); err != nil && !explained {
 		fmt.Fprintln(terminal.NewWriter(stderr), "partload:", err)
 	}
 	switch {
@@ -75,6 +78,7 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 type env struct {
 	out, stderr io.Writer
 	getenv      func(string) string
+	terminal    bool // out is a terminal
 }
 
 func usage(err error) error {
@@ -101,10 +105,10 @@ func newRoot(e env) *cobra.Command {
 		Short: "Load-test an object store and verify its responses",
 		Long:  rootHelp,
 		Example: `  partload --endpoint http://127.0.0.1:9000
-  partload --endpoint URL --workload logs --rate 200/s --slo 'put.p99<80ms,lost==0'
-  partload --endpoint URL --workload backup --ledger run.ledger
+  partload --endpoint URL --workload upload --rate 2/s --slo 'put_part.p99<500ms'
+  partload --endpoint URL --workload upload --ledger run.ledger
   partload verify --ledger run.ledger
-  partload --start 6 --faults plan.yaml --workload registry --verify --report run.html`,
+  partload --start 6 --faults plan.yaml --workload upload --verify --report run.html`,
 		Version:       version.Line("partload"),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -116,7 +120,7 @@ func newRoot(e env) *cobra.Command {
 			return o.run(cmd.Context(), e)
 		},
 	}
-	o.declare(cmd.Flags())
+	o.declare(cmd.Flags(), e)
 	cmd.SetOut(e.out)
 	cmd.SetErr(e.stderr)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
@@ -156,9 +160,5 @@ func newAgent(e env) *cobra.Command {
 // isTerminal reports whether w is a terminal somebody watches.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && f.Name() != os.DevNull
+	return ok && terminal.IsTerminal(f)
 }

@@ -38,11 +38,27 @@ type trial struct {
 	book      *ledger.File    // or nil
 }
 
-// run is the whole of a run: cluster, ledger, load, verification, report, verdict.
-func (o *options) run(ctx context.Context, e env) (err error) {
+// run runs the trial and reports it. The verdict is printed last, so that it covers everything that can fail.
+func (o *options) run(ctx context.Context, e env) error {
+	r, err := o.runTrial(ctx, e)
+	if r == nil {
+		return err
+	}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	if unsaved := saveReport(r, o.reports); unsaved != nil {
+		r.Error = errors.Join(err, fmt.Errorf("cannot save the report: %w", unsaved)).Error()
+	}
+	return e.conclude(r, o.output.form)
+}
+
+// runTrial opens the cluster and the ledger, runs the load and the verification, and closes both. It may return both a report
+// and an error.
+func (o *options) runTrial(ctx context.Context, e env) (r *report.Report, err error) {
 	if o.start > 0 {
 		if err := faults.Isolate(o.plan); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	scratch := &scratch{}
@@ -50,28 +66,21 @@ func (o *options) run(ctx context.Context, e env) (err error) {
 	t := &trial{options: o, progress: newProgress(e.stderr)}
 	defer func() { err = errors.Join(err, t.close()) }()
 	if err := t.findCluster(ctx, e, scratch); err != nil {
-		return err
+		return nil, err
 	}
 	if err := t.openLedger(scratch); err != nil {
-		return err
+		return nil, err
 	}
-	r, err := t.load(ctx)
+	r, err = t.load(ctx)
 	if o.verify {
 		err = errors.Join(err, t.verifyLedger(ctx, r))
 	}
 	t.progress.clear()
-	if r == nil {
-		return err
+	if r != nil {
+		r.Strict, r.Settings, r.SLO = o.strict, o.settings(), o.slo.Evaluate(r)
+		r.Settings["store version"] = t.storeVersion(ctx)
 	}
-	if err != nil {
-		r.Error = err.Error()
-	}
-	r.Settings, r.SLO = o.settings(), o.slo.Evaluate(r)
-	r.Settings["store version"] = t.storeVersion(ctx)
-	if err := errors.Join(saveReport(r, o.reports), writeReport(e.out, r, o.output.form)); err != nil {
-		return errors.Join(err, r.Err())
-	}
-	return verdict(r, o.strict)
+	return r, err
 }
 
 func (t *trial) close() (err error) {
@@ -90,12 +99,15 @@ func (t *trial) openLedger(s *scratch) error {
 	}
 	path, err := s.unless(t.ledgerPath, "ledger")
 	if err != nil {
-		return err
+		return fmt.Errorf("--verify cannot create a temporary ledger; add --ledger FILE, or set TMPDIR: %w", err)
 	}
-	if t.book, err = ledger.Append(path); err != nil {
-		return err
+	if t.book, err = ledger.Append(path); err == nil {
+		err = t.book.Start(t.Head())
 	}
-	return t.book.Start(t.Head())
+	if err != nil {
+		return unwritable("--ledger", path, err)
+	}
+	return nil
 }
 
 // verifyLedger adds the verification to the report, if there is one. Nobody can use a
@@ -107,7 +119,11 @@ func (t *trial) verifyLedger(ctx context.Context, r *report.Report) (err error) 
 	if t.ledgerPath == "" {
 		verify = load.VerifyCompleting
 	}
-	if r != nil && ctx.Err() == nil {
+	switch {
+	case r == nil:
+	case ctx.Err() != nil:
+		r.Interrupted = true
+	default:
 		r.Ledger, err = verify(ctx, cfg, t.book, t.progress.counting("verifying"))
 	}
 	if t.ledgerPath != "" || t.start > 0 {
@@ -170,7 +186,7 @@ func (t *trial) measure(ctx context.Context, run runner) (*report.Report, error)
 	if t.profile != "" {
 		file, err := os.Create(t.profile)
 		if err != nil {
-			return nil, err
+			return nil, unwritable("--cpu-profile", t.profile, err)
 		}
 		defer file.Close()
 		if err := pprof.StartCPUProfile(file); err != nil {

@@ -7,35 +7,18 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/store"
 )
 
 // detectTimeout limits the wait for an endpoint to show its API.
 const detectTimeout = 5 * time.Second
 
-// credential takes from the environment what the flags have not given. It reports whether it
-// needed the AWS variables. Their session token belongs to their key only.
-func (e env) credential(c *load.Config) (fromAWS bool) {
-	c.AccessKeyID = cmp.Or(c.AccessKeyID, e.getenv("PARTSTORE_ACCESS_KEY_ID"))
-	c.SecretAccessKey = cmp.Or(c.SecretAccessKey, e.getenv("PARTSTORE_SECRET_ACCESS_KEY"))
-	if c.AccessKeyID != "" && c.SecretAccessKey != "" {
-		return false
-	}
-	id := e.getenv("AWS_ACCESS_KEY_ID")
-	c.AccessKeyID, c.SecretAccessKey = cmp.Or(c.AccessKeyID, id), cmp.Or(c.SecretAccessKey, e.getenv("AWS_SECRET_ACCESS_KEY"))
-	if id == "" || id == c.AccessKeyID {
-		c.SessionToken = e.getenv("AWS_SESSION_TOKEN")
-	}
-	return true
-}
-
 // readEnvironment completes the target. AWS variables are often set for another store, so they do
 // not affect a run that has its key and its endpoints without them.
-func (o *options) readEnvironment(f *pflag.FlagSet, e env) {
-	fromAWS := e.credential(&o.Config)
+func (o *options) readEnvironment(f *pflag.FlagSet, e env) error {
+	fromAWS, err := e.credential(&o.Config)
 	if o.ownCluster() {
-		return
+		return nil // the cluster usually has its own key, and findCluster reports a missing one
 	}
 	if endpoint := cmp.Or(e.getenv("AWS_ENDPOINT_URL_S3"), e.getenv("AWS_ENDPOINT_URL")); endpoint != "" && !f.Changed("endpoint") {
 		o.Endpoints, fromAWS = []string{endpoint}, true
@@ -46,6 +29,7 @@ func (o *options) readEnvironment(f *pflag.FlagSet, e env) {
 	if fromAWS && !f.Changed("api") {
 		o.Dialect = "s3" // unless the endpoints show otherwise
 	}
+	return err
 }
 
 // checkForAnyAPI reports mistakes unless the options are valid for one of the APIs.

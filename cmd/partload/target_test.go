@@ -65,7 +65,7 @@ func TestTargetComesFromFlagsEnvironmentAndEndpoint(t *testing.T) {
 		{"--api first", aws, "--dialect qingstor", target(s3, "qingstor", "aws", "", "eu-1")},
 	} {
 		o, f := &options{Config: load.Defaults()}, pflag.NewFlagSet("", pflag.ContinueOnError)
-		o.declare(f)
+		o.declare(f, env{})
 		if err := f.Parse(strings.Fields(c.args)); err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,7 @@ func TestPartloadStartsNodesWithSeveralDrives(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(testbin.Path(t, "partload"), "--start", "1", "--drives", "3", "--partd", partd, "--dir", dir,
 		"--workload", "upload", "--clients", "1", "--ops", "6", "--verify", "--strict")
+	cmd.Env = append(os.Environ(), "PARTSTORE_SECRET_ACCESS_KEY_FILE=of-another-cluster")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

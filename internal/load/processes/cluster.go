@@ -102,7 +102,9 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 			seeds = append(seeds, a[2])
 		}
 	}
-	c.env = append(os.Environ(),
+	// partload may have its own key in this file, and partd refuses two different secrets.
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PARTSTORE_SECRET_ACCESS_KEY_FILE=") })
+	c.env = append(inherited,
 		"PARTSTORE_SEEDS="+strings.Join(seeds, ","),
 		fmt.Sprintf("PARTSTORE_BOOTSTRAP_EXPECT=%d", cfg.Nodes),
 		"PARTSTORE_ACCESS_KEY_ID="+c.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY="+c.SecretAccessKey,
