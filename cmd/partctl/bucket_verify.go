@@ -196,7 +196,8 @@ func verifyCommand(bucket, target string) string {
 // printLastVerification prints a stored result, or the command that produces one.
 func printLastVerification(w io.Writer, bucket, target string, v *admin.Verification) {
 	if v == nil {
-		fmt.Fprintf(w, "No comparison of %s with %s is stored. Run: %s\n", terminal.Word(bucket), terminal.Word(target), verifyCommand(bucket, target))
+		fmt.Fprintf(w, "Bucket %s has not been verified against %s. Run: %s\n",
+			terminal.Word(bucket), terminal.Word(target), verifyCommand(bucket, target))
 		return
 	}
 	fmt.Fprintf(w, "Last comparison of %s with %s (%s) at %s: %s; %s.\n",

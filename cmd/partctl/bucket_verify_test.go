@@ -24,7 +24,7 @@ func TestBucketVerifyCommand(t *testing.T) {
 	n.must("target add hook --type webhook --url http://127.0.0.1:1")
 	n.wantS3(200, rootKey, "PUT /old/kept", "data")
 	n.must("migrate start --from old --bucket new --wait 1m")
-	n.want(0, "No comparison of new with old is stored. Run: partctl bucket verify new --target old", "migrate finish --bucket new")
+	n.want(0, "Bucket new has not been verified against old. Run: partctl bucket verify new --target old", "migrate finish --bucket new")
 
 	const verify = "bucket verify new --target old"
 	for _, flags := range []string{"--prefix=", "--compare all", "--compare=", "--target other", "--prefix \xff"} {
