@@ -14,10 +14,9 @@ import (
 // readVolumeIdentities puts the identities of the MinIO volume in dir into a request.
 func readVolumeIdentities(getenv func(string) string, dir string, r *admin.UserImport) error {
 	const minioDefault = "minioadmin"
-	user, errUser := minioVariable(getenv, "MINIO_ROOT_USER", "MINIO_ACCESS_KEY")
-	password, errPassword := minioVariable(getenv, "MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY")
+	user, password, errRoot := minioRootKey(getenv)
 	kmsKey, errKey := minioVariable(getenv, "MINIO_KMS_SECRET_KEY", "MINIO_KMS_MASTER_KEY")
-	if err := errors.Join(errUser, errPassword, errKey); err != nil {
+	if err := errors.Join(errRoot, errKey); err != nil {
 		return err
 	}
 	r.RootUser = cmp.Or(r.RootUser, user)
@@ -35,6 +34,24 @@ func readVolumeIdentities(getenv func(string) string, dir string, r *admin.UserI
 		return fmt.Errorf("%s: the compressed identities are larger than %s; delete unused ones in MinIO", dir, size(admin.MaxIdentityArchive))
 	}
 	return nil
+}
+
+// minioRootKey returns the first complete pair of variables, or else the first half of one. It never mixes two pairs.
+func minioRootKey(getenv func(string) string) (user, password string, _ error) {
+	for _, names := range [][2]string{{"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"}, {"MINIO_ACCESS_KEY", "MINIO_SECRET_KEY"}} {
+		id, errID := minioVariable(getenv, names[0])
+		secret, errSecret := minioVariable(getenv, names[1])
+		if err := errors.Join(errID, errSecret); err != nil {
+			return "", "", err
+		}
+		if id != "" && secret != "" {
+			return id, secret, nil
+		}
+		if user == "" && password == "" {
+			user, password = id, secret
+		}
+	}
+	return user, password, nil
 }
 
 // minioVariable returns the value of the first variable that is set. NAME_FILE names a file with the value of NAME.

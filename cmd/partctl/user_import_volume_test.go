@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"strings"
+	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/node/admin"
@@ -29,5 +30,24 @@ func testUserImportFromVolume(n realNode) {
 	n.must("bucket create uploads")
 	for id, want := range map[string]int{"uploader": 200, "limited": 403} {
 		n.wantS3(want, admin.NewKey{Key: admin.Key{ID: id}, Secret: "password"}, "PUT /uploads/a", "")
+	}
+}
+
+func TestMinIORootKeyComesFromOnePairOfVariables(t *testing.T) {
+	for set, want := range map[string][2]string{
+		"ROOT_USER ROOT_PASSWORD ACCESS_KEY SECRET_KEY": {"ROOT_USER", "ROOT_PASSWORD"},
+		"ROOT_USER ACCESS_KEY SECRET_KEY":               {"ACCESS_KEY", "SECRET_KEY"},
+		"ROOT_PASSWORD ACCESS_KEY SECRET_KEY":           {"ACCESS_KEY", "SECRET_KEY"},
+		"ROOT_USER SECRET_KEY":                          {"ROOT_USER", ""},
+		"SECRET_KEY":                                    {"", "SECRET_KEY"},
+	} {
+		env := map[string]string{}
+		for name := range strings.FieldsSeq(set) {
+			env["MINIO_"+name] = name
+		}
+		user, password, err := minioRootKey(func(name string) string { return env[name] })
+		if got := [2]string{user, password}; err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", set, got, err, want)
+		}
 	}
 }
