@@ -84,7 +84,7 @@ func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass 
 		return pass(ctx, c, s)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("the verification did not finish: %w", err)
+		return nil, fmt.Errorf("the verification did not finish: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	v.result.Requests = v.meter.Report().Total()
 	v.result.Bytes = v.result.Requests.Bytes
