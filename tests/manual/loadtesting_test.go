@@ -2,16 +2,40 @@
 
 package manual
 
-import "testing"
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/manual"
+)
 
 func TestLoadTesting(t *testing.T) {
 	t.Parallel()
-	m := withRootKey(t)
-	// Shorten the runs, and do not depend on the speed of the machine.
-	m.run(`partload() { set -- "${@/#60s/1s}"; command partload "${@/<500ms/<10m}"; }`)
-	m.follow("guides/load-testing.md#measure-throughput")
-	m.follow("guides/load-testing.md#check-a-latency-objective")
-	m.follow("guides/load-testing.md#verify-that-data-survives-a-restart-or-upgrade")
-	m.follow("guides/load-testing.md#inject-faults-into-a-test-cluster")
-	m.run("test -s run.html && grep -q kill faults.html")
+	m := withoutClient(t)
+	// Shorten the runs, do not depend on the speed of the machine, and print what a terminal gets.
+	m.run(`partload() { set -- "${@/#10s/2s}"; command partload "${@/<500ms/<10m}" -o summary; }`)
+	for _, ref := range []string{
+		"guides/load-testing.md#measure-throughput",
+		"guides/load-testing.md#check-a-latency-objective",
+		"guides/load-testing.md#verify-that-data-survives-a-restart-or-upgrade",
+		"guides/load-testing.md#inject-faults-into-a-test-cluster",
+	} {
+		out := m.follow(ref)
+		t.Logf("%s printed:\n%s", ref, out)
+		if !regexp.MustCompile(`Uploaded: .* in \d+ parts`).MatchString(out) {
+			t.Errorf("%s uploads no parts", ref)
+		}
+		for _, b := range manual.Read(t, ref).Blocks {
+			if b.Language == "text" && !strings.Contains(withoutLoadFigures(out), withoutLoadFigures(b.Text)) {
+				t.Errorf("%s does not print:\n%s", ref, b.Text)
+			}
+		}
+	}
+	m.run("grep -q 'throughput, MiB/s' run.html && grep -q kill faults.html")
+}
+
+// withoutLoadFigures removes what depends on the machine: numbers with their units, the widths of columns, and warnings.
+func withoutLoadFigures(text string) string {
+	return regexp.MustCompile(`warning: .*|[\d.]+( [KMG]iB|ms?)?|[─\s]`).ReplaceAllString(text, "")
 }

@@ -3,7 +3,7 @@
 //
 // An intent is written before its request is sent, and an outcome after the response arrives. The
 // lines are therefore in causal order without a clock, and the file stays valid if the process dies
-// at any byte. docs/reference/partload.md describes the format.
+// at any byte. internal/load/DESIGN.md describes the format.
 package ledger
 
 import (
