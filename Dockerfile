@@ -25,6 +25,9 @@ COPY . .
 # The build context has no Git history. Without VERSION, the programs report a version such as v1.2.3+devel.
 ARG VERSION=
 RUN scripts/image-files programs "$(go env GOARCH)" /programs
+# Seconds to wait. Older versions of BuildKit fail if several Compose services create one tag at the same moment.
+ARG DELAY=0
+RUN sleep "$DELAY"
 
 # scripts/image can build /tools and /programs on the host instead. It then uses one of the following
 # stages on its own, without the --from flags.

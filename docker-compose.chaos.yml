@@ -1,5 +1,5 @@
 # On top of docker-compose.yml: a cluster that may be hurt. scripts/chaos starts it under a
-# name of its own; see docs/reference/partload.md. Its drives are in memory, and end with it.
+# name of its own; see internal/load/DESIGN.md. Its drives are in memory, and end with it.
 
 x-node: &node
   image: ${CHAOS_NODE_IMAGE:?use scripts/chaos}
@@ -25,6 +25,7 @@ services:
   secrets:
     image: ${CHAOS_IMAGE}
     labels: {partstore.faults: secrets} # so that scripts/chaos removes it
+    healthcheck: {interval: 30s}
     cgroup_parent: ${CHAOS_CGROUP:-}
   node1:
     <<: *node
@@ -84,5 +85,6 @@ volumes:
   node4: *drive
   node5: *drive
   node6: *drive
+  socket: {labels: *allowed}
   prometheus: {labels: *allowed}
   grafana: {labels: *allowed}

@@ -11,5 +11,7 @@ services:
   node4: {profiles: [six]}
   node5: {profiles: [six]}
   node6: {profiles: [six]}
+  partload:
+    entrypoint: [/partd, compose-load, "node1,node2,node3"]
   prometheus:
     volumes: ["./deploy/compose/nodes-three.yml:/etc/prometheus/nodes.yml:ro"]

@@ -1,13 +1,19 @@
 # Six nodes on one host, scheme 4+2, for trying things out and for tests: losing
 # the host loses everything. Start it with "docker compose up" or "make up".
 # No version key: Compose v2 wants none, and docker-compose 1.29 needs none.
-# See docs/guides/compose.md.
+# See docs/guides/compose.md, and deploy/compose/DESIGN.md for the reasons behind this file.
+
+x-base-images: &base-images
+  GO_IMAGE: ${GO_IMAGE:-golang:1.26.8-bookworm}
+  DEBIAN_IMAGE: ${DEBIAN_IMAGE:-debian:12.11-slim}
 
 x-node: &node
   image: partstore:local
-  pull_policy: never # the service "secrets" builds it
-  depends_on: &after-secrets
-    secrets: {condition: service_completed_successfully}
+  pull_policy: never
+  build:
+    context: .
+    args: {<<: *base-images, DELAY: "10"} # lets the build of "secrets" create the tag
+  depends_on: {secrets: {condition: service_started}}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -32,6 +38,7 @@ x-given-secrets: &given-secrets
 
 x-environment: &environment
   <<: *given-secrets
+  COMPOSE_SECRETS_DIR: /secrets # the node waits for its files there
   PARTSTORE_DATA_DIR: /data
   PARTSTORE_SEEDS: node1:7072,node2:7072,node3:7072
   PARTSTORE_BOOTSTRAP_EXPECT: "6"
@@ -49,61 +56,71 @@ x-secrets: &secrets ./.secrets/compose:/secrets:ro
 
 x-monitoring: &monitoring
   profiles: [monitoring]
-  depends_on: *after-secrets
+  depends_on: {secrets: {condition: service_healthy}}
   restart: unless-stopped
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   logging: *logging
 
+# These services start as root, to write files for the owner of this directory.
+x-tool: &tool
+  image: partstore:local
+  pull_policy: never
+  user: "0:0"
+  read_only: true
+  cap_drop: [ALL]
+  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+  security_opt: ["no-new-privileges:true"]
+  healthcheck: {disable: true}
+
 services:
-  # Writes the secrets that .secrets/compose lacks, for the owner of this directory, and exits. It fails
-  # if node1 has data whose secrets are missing. After a restore, it writes those of the backup.
+  # Writes the secrets that .secrets/compose lacks, and then idles. It fails if node1 reports data whose secrets are missing.
   secrets:
-    image: partstore:local
-    pull_policy: never
-    build:
-      context: .
-      args:
-        GO_IMAGE: ${GO_IMAGE:-golang:1.26.8-bookworm}
-        DEBIAN_IMAGE: ${DEBIAN_IMAGE:-debian:12.11-slim}
+    <<: *tool
+    build: {context: ., args: *base-images}
     # With --version, an image of 0.4 succeeds too. Its checkout has the secrets already.
     entrypoint: [/partd, compose-secrets, /secrets, /checkout, --version]
-    environment: *given-secrets
-    user: "0:0"
-    read_only: true
+    environment:
+      <<: *given-secrets
+      COMPOSE_SECRETS_SOCKET: /socket/secrets
     network_mode: none
-    cap_drop: [ALL]
-    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
-    security_opt: ["no-new-privileges:true"]
-    healthcheck: {disable: true}
-    volumes: ["./.secrets:/secrets", ".:/checkout:ro", "node1:/data:ro"]
+    healthcheck:
+      test: [CMD, /partd, compose-secrets, /secrets, /checkout, --check]
+      interval: 10s
+      start_period: 60s
+    tmpfs: [/data] # otherwise, docker-compose passes node1's volume on from the container of 0.5
+    volumes: ["./.secrets:/secrets", ".:/checkout:ro", "socket:/socket"]
 
   # Runs "partctl backup" with BACKUP_DIR at /backup, as in "docker compose run --rm backup create /backup".
-  # A restore writes to the volume of node1. See docs/guides/back-up-and-restore.md.
+  # A restore writes to the volume of node1, and to .secrets. See docs/guides/back-up-and-restore.md.
   backup:
-    image: partstore:local
-    pull_policy: never
+    <<: *tool
     profiles: [backup]
-    depends_on: *after-secrets
-    entrypoint: [/partctl, backup]
+    entrypoint: [/partd, compose-backup, /secrets, /checkout]
     environment:
       PARTSTORE_ADMIN: http://node1:7073,http://node2:7073,http://node3:7073
-      PARTSTORE_ADMIN_TOKEN_FILE: /secrets/admin_token
-    user: "0:0"
+      PARTSTORE_ADMIN_TOKEN_FILE: /secrets/compose/admin_token
     working_dir: /backup
-    read_only: true
     tmpfs: [/tmp]
-    cap_drop: [ALL]
-    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
-    security_opt: ["no-new-privileges:true"]
-    healthcheck: {disable: true}
-    volumes: ["${BACKUP_DIR:-./.backup}:/backup", "node1:/data", *secrets]
+    volumes: ["${BACKUP_DIR:-./.backup}:/backup", "node1:/data", "./.secrets:/secrets", ".:/checkout:ro"]
+
+  # Runs partload against all nodes, in this directory and as its owner: "docker compose run --rm partload --report report.html".
+  partload:
+    <<: *tool
+    profiles: [partload]
+    entrypoint: [/partd, compose-load, "node1,node2,node3,node4,node5,node6"]
+    environment: {<<: *environment, TMPDIR: /scratch}
+    cap_add: [DAC_OVERRIDE, SETGID, SETUID]
+    working_dir: /checkout
+    tmpfs: [/scratch] # at /tmp, it would get that directory's mode
+    volumes: [".:/checkout", *secrets]
 
   # PARTSTORE_S3_URL is the published S3 port, for the console's shared links.
   node1:
     <<: *node
     environment:
       <<: *environment
+      COMPOSE_SECRETS_SOCKET: /socket/secrets
       PARTSTORE_NAME: node1
       PARTSTORE_ADVERTISE: node1
       PARTSTORE_S3_URL: http://127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}
@@ -112,7 +129,7 @@ services:
       - "127.0.0.1:${PARTSTORE_S3_PORT_1:-9101}:9000"
       - "127.0.0.1:${PARTSTORE_CONSOLE_PORT_1-9201}:9001"
       - "127.0.0.1:${PARTSTORE_ADMIN_PORT_1-7301}:7073"
-    volumes: ["node1:/data", *secrets]
+    volumes: ["node1:/data", *secrets, "socket:/socket:ro"]
   node2:
     <<: *node
     environment:
@@ -211,5 +228,6 @@ volumes:
   node4:
   node5:
   node6:
+  socket:
   prometheus:
   grafana:

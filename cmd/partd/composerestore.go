@@ -1,16 +1,58 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
+
+// newComposeBackup returns the command behind the service "backup" of docker-compose.yml.
+func newComposeBackup(environ []string) *cobra.Command {
+	return &cobra.Command{
+		Use:                "compose-backup DIRECTORY CHECKOUT [ARGUMENT...]",
+		Short:              "Run partctl backup, and restore the Compose cluster's secrets too",
+		Example:            "  partd compose-backup /secrets /checkout restore /backup",
+		Hidden:             true,
+		DisableFlagParsing: true,
+		Args:               cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			command := append([]string{"/partctl", "backup"}, args[2:]...)
+			if !slices.Contains(command, "restore") {
+				return syscall.Exec(command[0], command, environ)
+			}
+			if err := runChild(cmd.Context(), command); err != nil {
+				return err
+			}
+			if !datadir.AwaitsFirstStart(givenSetting(environ, "data_dir")) { // as after --help
+				return nil
+			}
+			return writeComposeSecrets(args[0], args[1], environ)
+		},
+	}
+}
+
+func runChild(ctx context.Context, command []string) error {
+	child := exec.CommandContext(ctx, command[0], command[1:]...)
+	child.Stdin, child.Stdout, child.Stderr = os.Stdin, os.Stdout, os.Stderr
+	child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
+	err := child.Run()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+		return childExitError(exit.ExitCode())
+	}
+	return err
+}
 
 // restore writes the secrets of the backup that has just been restored into dataDir. It renames the files that it replaces.
 func (s secretFiles) restore(dataDir string) error {

@@ -21,14 +21,17 @@ import (
 // newComposeSecrets returns the command behind the service "secrets" of docker-compose.yml.
 // scripts/make-env writes the same files on the host.
 func newComposeSecrets(environ []string) *cobra.Command {
-	var showVersion bool
+	var showVersion, check bool
 	cmd := &cobra.Command{
 		Use:   "compose-secrets DIRECTORY CHECKOUT",
 		Short: "Generate the missing secrets of the Compose cluster",
 		Long: `Generate the secrets that DIRECTORY/compose lacks, and give them to the owner of
 the directory CHECKOUT. If PARTSTORE_DATA_DIR holds a cluster whose secret is
 missing, the command fails and generates nothing. Existing secrets change only if
-a backup has just been restored there: they are renamed, and replaced by its own.`,
+a backup has just been restored there: they are renamed, and replaced by its own.
+
+With COMPOSE_SECRETS_SOCKET, a node reports there whether it holds a cluster, and
+the command keeps running until it is stopped.`,
 		Example: "  partd compose-secrets .secrets .",
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,13 +41,19 @@ a backup has just been restored there: they are renamed, and replaced by its own
 			if showVersion {
 				fmt.Fprintln(cmd.OutOrStdout(), version.Line("partd"))
 			}
-			if err := writeComposeSecrets(args[0], args[1], environ); err != nil {
-				return fmt.Errorf("write the secrets to %s: %w", args[0], err)
+			dir, checkout := args[0], args[1]
+			if check {
+				_, err := os.Stat(filepath.Join(dir, composeSecretsDir, "admin_tokens")) // written last
+				return err
 			}
-			return nil
+			if socket := getenv(environ, secretsSocketEnv); socket != "" {
+				return runSecretsService(cmd.Context(), socket, dir, checkout, environ)
+			}
+			return writeComposeSecrets(dir, checkout, environ)
 		},
 	}
 	cmd.Flags().BoolVar(&showVersion, "version", false, "also print the version")
+	cmd.Flags().BoolVar(&check, "check", false, "only check that the secrets have been written")
 	return cmd
 }
 
@@ -52,7 +61,8 @@ a backup has just been restored there: they are renamed, and replaced by its own
 const composeSecretsDir = "compose"
 
 // New secrets would lock the nodes out of each other, and could not decrypt their data.
-var errSecretsLost = errors.New(`the volumes hold a cluster, but its secrets are missing. Restore the directory .secrets/compose. ` +
+var errSecretsLost = errors.New(`the volumes hold a cluster, but its secrets are missing. ` +
+	`Restore the directory .secrets/compose, and run "docker compose up -d --force-recreate". ` +
 	`To start over instead, run "docker compose down -v", which permanently deletes all data`)
 
 // secretFiles writes the files of the Compose cluster's secrets.
@@ -61,14 +71,34 @@ type secretFiles struct {
 	uid, gid int
 }
 
-func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
-	_, missing := os.Stat(filepath.Join(dir, composeSecretsDir, "cluster_secret"))
+// lacksClusterSecret reports whether the cluster secret is neither in a directory of secrets nor in the environment.
+func lacksClusterSecret(dir string, environ []string) bool {
+	return isMissing(filepath.Join(dir, "cluster_secret")) && givenSetting(environ, "cluster_secret") == ""
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func writeComposeSecrets(dir, checkout string, environ []string) error {
 	data := givenSetting(environ, "data_dir")
 	restored := data != "" && datadir.AwaitsFirstStart(data)
-	if data != "" && datadir.HasCluster(data) && !restored &&
-		errors.Is(missing, fs.ErrNotExist) && givenSetting(environ, "cluster_secret") == "" {
+	if data != "" && datadir.HasCluster(data) && !restored && lacksClusterSecret(filepath.Join(dir, composeSecretsDir), environ) {
 		return errSecretsLost
 	}
+	return withSecretFiles(dir, checkout, func(files secretFiles) error {
+		if restored {
+			if err := files.restore(data); err != nil {
+				return err
+			}
+		}
+		return files.generate(environ)
+	})
+}
+
+// withSecretFiles gives the directories of the secrets to the owner of the checkout, and calls write.
+func withSecretFiles(dir, checkout string, write func(secretFiles) error) (err error) {
 	info, err := os.Stat(checkout)
 	if err != nil {
 		return err
@@ -83,36 +113,32 @@ func writeComposeSecrets(dir, checkout string, environ []string) (err error) {
 
 	// The outer directory keeps other users of the host out. The containers' users see only the inner one.
 	if err := cmp.Or(root.MkdirAll(composeSecretsDir, 0o755), files.adopt(".", 0o700), files.adopt(composeSecretsDir, 0o755)); err != nil {
-		return err
+		return fmt.Errorf("prepare %s: %w", dir, err)
 	}
-	if restored {
-		if err := files.restore(data); err != nil {
-			return err
-		}
+	if err := write(files); err != nil {
+		return fmt.Errorf("write the secrets to %s: %w", dir, err)
 	}
+	return nil
+}
+
+// generate writes the secrets that are missing.
+func (s secretFiles) generate(environ []string) (err error) {
 	fresh, secrets := datadir.NewSecrets(), map[string]string{}
 	for name, value := range map[string]string{
 		"secret_access_key": fresh.SecretAccessKey, "cluster_secret": fresh.ClusterSecret, "sealing_keys": fresh.SealingKeys,
 		"admin_token": rand.Text(), "read_token": rand.Text(), "metrics_token": rand.Text(), "grafana_password": rand.Text(),
 	} {
-		if secrets[name], err = files.keep(name, cmp.Or(givenSetting(environ, name), value)); err != nil {
+		if secrets[name], err = s.keep(name, cmp.Or(givenSetting(environ, name), value)); err != nil {
 			return err
 		}
 	}
-	_, err = files.keep("admin_tokens", fmt.Sprintf("operator admin %s\nstatus-page read %s\nprometheus metrics %s\n",
+	_, err = s.keep("admin_tokens", fmt.Sprintf("operator admin %s\nstatus-page read %s\nprometheus metrics %s\n",
 		secrets["admin_token"], secrets["read_token"], secrets["metrics_token"]))
-	return cmp.Or(err, files.sync(composeSecretsDir), files.sync("."))
+	return cmp.Or(err, s.sync(composeSecretsDir), s.sync("."))
 }
 
 // givenSetting returns the value of a setting in the environment. An older .env has the secrets themselves.
-func givenSetting(environ []string, name string) string {
-	for _, pair := range environ {
-		if value, ok := strings.CutPrefix(pair, envName(name)+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
+func givenSetting(environ []string, name string) string { return getenv(environ, envName(name)) }
 
 // keep returns the secret in a file. If there is no such file, it first writes value to it.
 func (s secretFiles) keep(name, value string) (string, error) {

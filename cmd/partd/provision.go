@@ -72,11 +72,4 @@ func (s recordedSource) File(path string) (string, error) {
 	return s.Local.File(path)
 }
 
-func (p provisionSource) getenv(name string) (text string) {
-	for _, pair := range p.environ {
-		if rest, ok := strings.CutPrefix(pair, name+"="); ok {
-			text = rest
-		}
-	}
-	return text
-}
+func (p provisionSource) getenv(name string) string { return getenv(p.environ, name) }

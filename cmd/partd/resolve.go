@@ -163,6 +163,16 @@ func fromFlags(flags *pflag.FlagSet) source {
 	return src
 }
 
+// getenv returns the last value of a variable.
+func getenv(environ []string, name string) (text string) {
+	for _, pair := range environ {
+		if rest, ok := strings.CutPrefix(pair, name+"="); ok {
+			text = rest
+		}
+	}
+	return text
+}
+
 // fromEnviron takes what begins with our prefix. An empty variable counts as
 // unset: compose files cannot say it otherwise.
 func fromEnviron(environ []string) (source, error) {

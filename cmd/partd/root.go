@@ -25,6 +25,11 @@ const (
 // errUsage reports a command line that cannot be understood.
 var errUsage = errors.New("usage")
 
+// childExitError is the exit status of a program that has already printed its error.
+type childExitError int
+
+func (e childExitError) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
+
 // stdio is where a command reads and writes.
 type stdio struct {
 	in       io.Reader
@@ -42,6 +47,9 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	cliflag.Extend(root, homeOf(environ))
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
+	if status, ok := errors.AsType[childExitError](err); ok {
+		return int(status)
+	}
 	switch {
 	case err == nil:
 		return exitDone
@@ -87,7 +95,10 @@ Exit status: 0 success, 1 error, 2 invalid command line.`,
 		withPackagedFile(newHealthcheck(environ), environ),
 		newInspect(),
 		newVersion(),
-		newComposeSecrets(environ), newServicePaths(environ),
+		newComposeSecrets(environ),
+		newComposeBackup(environ),
+		newComposeLoad(environ),
+		newServicePaths(environ),
 	)
 	root.SetVersionTemplate("{{.Version}}\n")
 	return root

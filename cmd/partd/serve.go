@@ -39,6 +39,9 @@ stops it immediately.`,
 	}
 	addSettingFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := awaitComposeSecrets(cmd.Context(), environ); err != nil {
+			return ignoreEnd(cmd.Context(), err)
+		}
 		cfg, err := configure(cmd.Flags(), environ)
 		if err != nil {
 			return cfg.explainMinIOKey(err, environ)
