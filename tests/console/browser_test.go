@@ -49,6 +49,7 @@ type browser struct {
 
 	requests   []string // URLs that the page asked for
 	complaints []string // exceptions, and breaches of the page's policy
+	netError   string   // why the last request without a response failed
 
 	chooser   int    // the file input that last opened a file chooser
 	downloads string // directory
@@ -196,12 +197,15 @@ func (b *browser) note(event string, params json.RawMessage) {
 		Request                              struct{ URL string }
 		Entry                                struct{ Source, Text string }
 		Type, GUID, SuggestedFilename, State string
+		ErrorText                            string
 		BackendNodeID                        int
 	}
 	json.Unmarshal(params, &p) // other events use some of these names for other types
 	switch event {
 	case "Network.requestWillBeSent":
 		b.requests = append(b.requests, p.Request.URL)
+	case "Network.loadingFailed":
+		b.netError = p.ErrorText
 	case "Runtime.exceptionThrown":
 		b.complaints = append(b.complaints, string(params))
 	case "Log.entryAdded":
@@ -258,7 +262,8 @@ func (b *browser) until(done func() bool, expected func() string) {
 	err := testwait.Poll(waitTimeout, testwait.True(func() bool { reached = done(); return reached || len(b.complaints) > 0 }))
 	if err != nil || !reached {
 		b.screenshot("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
-		b.t.Fatalf("%s; complaints: %q; the page at %s:\n%s", expected(), b.complaints, b.eval("location.href"), b.text())
+		b.t.Fatalf("%s; complaints: %q; last network error: %q; the page at %s:\n%s",
+			expected(), b.complaints, b.netError, b.eval("location.href"), b.text())
 	}
 }
 
