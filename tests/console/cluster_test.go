@@ -98,7 +98,12 @@ func TestClusterView(t *testing.T) {
 			}
 		}
 		b.awaitText("node5 is down or cut off", "Last resort. Use this only if", "19 groups with reduced redundancy", "Full in 175 days", "Healing 41 %, 472.0 GiB and 53 minutes left", `Created key: user "usr-backup"`)
+		b.awaitText("Last complete backup: 3 hours ago (backup 12 in /mnt/backup/cluster)")
 		b.checkView("cluster-busy")
+	})
+	b.run("a drive is called a drive", func(b *browser) {
+		show(withDriveDown())
+		b.awaitText("Drive down")
 	})
 	b.run("names stay text", func(b *browser) {
 		show(hostile())

@@ -124,6 +124,12 @@ func young() *cluster {
 	return c
 }
 
+func withDriveDown() *cluster {
+	c := well(6, 3)
+	c.look.Nodes[1].Stores[0].State = admin.StoreDown
+	return c
+}
+
 func leaderless() *cluster {
 	c := well(6, 3).without(1, 2, 3)
 	c.look.Nodes[0].Role = admin.RoleVoter

@@ -54,7 +54,8 @@ func showsEveryCluster(b *browser) {
 		{"young", young(), []string{"No forecast yet"}},
 		{"degraded", well(6, 3).without(4), []string{"Degraded. node4 is down; all data can be read.", "Fault tolerance: 1 drive or 1 node.", "address 10.0.0.4:7071, drives /mnt/drive2", "Last resort. Use this only if", "node4 is down or cut off", "19 groups with reduced redundancy", "docker compose start node4", "41 %, 472.0 GiB and 53 minutes left", "5 of 6 up"}},
 		{"leaderless", leaderless(), []string{"Unavailable. 3 of 6 nodes are down; all reads and writes are refused.", "docker compose start node1", "812 failed"}},
-		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node_slow", "for 12 min", "node100 draining"}},
+		{"thousand", thousand(), []string{"997 of 1,000 up", "node641 down", "node900 node slow", "for 12 min", "node100 draining"}},
+		{"drive", withDriveDown(), []string{"node2 drive down"}},
 		{"hostile", hostile(), []string{markup + " is down", "docker compose start " + terminal.Word(markup)}},
 		{"empty", &cluster{}, []string{"Unavailable.", "No events yet."}},
 	} {
@@ -132,6 +133,7 @@ func asksForAToken(b *browser) {
 	b.press("Tab")
 	b.press("Enter")
 	b.await("sessionStorage.length === 0 && !document.body.innerText.includes('node1')")
+	b.awaitNoText("Last complete backup")
 }
 
 func isNotGreenWithoutAnAnswer(b *browser) {
@@ -143,6 +145,7 @@ func isNotGreenWithoutAnAnswer(b *browser) {
 	b.refresh()
 	b.awaitText("No response. This node cannot be reached.")
 	b.awaitText("The data below is from")
+	b.awaitNoText("Last complete backup") // its age would no longer be true
 }
 
 func takesNoMarkup(b *browser) {

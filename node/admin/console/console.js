@@ -147,7 +147,8 @@ const tones = {down: 'bad', troubled: 'warn', draining: 'busy', retired: 'idle',
 const rank = node => Object.keys(tones).indexOf(node.state);
 
 function nodeName(node) {
-  const note = [node.leads && 'leader', node.state !== 'up' && (node.trouble ?? node.state)].filter(Boolean).join(', ');
+  const trouble = node.trouble?.replace(/^store_/, 'drive_').replaceAll('_', ' ');
+  const note = [node.leads && 'leader', node.state !== 'up' && (trouble ?? node.state)].filter(Boolean).join(', ');
   return el(`li.${tones[node.state]}`, mark(tones[node.state]), node.name, note && el('span.aside', ` ${note}`));
 }
 
@@ -239,6 +240,7 @@ function show(overview) {
 function showSilence(why) {
   say('bad', 'No response', `${capital(why)}.`);
   fill('tolerance');
+  fill('backup');
   fill('traffic');
   fill('findings', el('p', 'The rest of the cluster may be healthy: open this page on another node.', shown && ` The data below is from ${clock(shown.time)}.`));
   $('cards').className = 'stale';
@@ -251,6 +253,7 @@ function askForToken(sentence) {
   shown = undefined;
   say('idle', 'Locked', sentence);
   fill('tolerance');
+  fill('backup');
   fill('traffic');
   fill('findings');
   fill('endpoint');
