@@ -24,6 +24,7 @@ type folderPermissions struct {
 	Delete         bool `json:"delete"` // objects or versions
 	DeleteVersions bool `json:"delete_versions,omitempty"`
 	Tag            bool `json:"tag,omitempty"`
+	Abort          bool `json:"abort,omitempty"` // multipart uploads
 
 	// Replica is set if the user could make changes here, but the bucket accepts none.
 	Replica bool `json:"replica,omitempty"`
@@ -61,6 +62,7 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 	if b.Replica {
 		may = folderPermissions{Replica: may.Write || may.Delete || may.Tag}
 	}
+	may.Abort = offer(who, object.AbortUpload.Need())
 	may.Prefixes = []string{}
 	for _, prefix := range who.NamedPrefixes(bucket) {
 		if prefix == folder || !strings.HasPrefix(prefix, folder) || len(may.Prefixes) == maxNamedPrefixes {

@@ -23,10 +23,10 @@ func TestFolderPermissions(t *testing.T) {
 		user         user
 		prefix, want string
 	}{
-		{root, "", `{"write":true,"delete":true,"delete_versions":true,"tag":true,"prefixes":[]}`},
+		{root, "", `{"write":true,"delete":true,"delete_versions":true,"tag":true,"abort":true,"prefixes":[]}`},
 		{f.newUser("stranger"), "", nothing},
 		{reader, "", `{"write":false,"delete":false,"prefixes":["a*b/"]}`},
-		{writer, "in/", writes},
+		{writer, "in/", `{"write":true,"delete":false,"abort":true,"prefixes":[]}`},
 		{writer, "out/", nothing},
 		{custom, "photos/", writes},
 		{custom, "photos/old/", nothing},

@@ -87,7 +87,6 @@ var owner = map[string][]string{
 	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
 	"github.com/jedib0t/go-pretty/v6":         {"cmd/partd", "cmd/partctl", "cmd/partload"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"internal/load/report"},
-	"github.com/aws/aws-sdk-go-v2":            {"internal/load/store", "internal/minio/mc", "partstoretest", "tests/cluster", "tests/released"},
 	"github.com/aws/smithy-go":                {"internal/load/store", "internal/minio/mc"},
 	"go.yaml.in/yaml/v3":                      {"cmd/partd", "internal/load/mix", "internal/load/faults", "node/provision/manifest", "tests/alerts", "tests/monitoring"},
 	"golang.org/x/time":                       {"node/remote"},
@@ -109,6 +108,9 @@ var owner = map[string][]string{
 	"github.com/klauspost/cpuid/v2":           {"internal/digest"},
 	"github.com/hanwen/go-fuse/v2":            {"tests/slowdisk"},
 	"github.com/anishathalye/porcupine":       {"internal/test/history"},
+	"github.com/aws/aws-sdk-go-v2": {
+		"internal/load/store", "internal/minio/mc", "partstoretest", "tests/cluster", "tests/console", "tests/released",
+	},
 }
 
 func TestImportsRunDownwards(t *testing.T) {

@@ -16,11 +16,13 @@ import bucketHistory from './views/history/index.js';
 import objects from './views/objects/index.js';
 import settings from './views/settings/index.js';
 import signIn from './views/signin.js';
+import incompleteUploads from './views/uploads/index.js';
 
 // Each route has a view, and the section of the navigation that it belongs to.
 const routes = new Map([
   ['buckets', [buckets, 'buckets']],
   ['objects', [objects, 'buckets']],
+  ['uploads', [incompleteUploads, 'buckets']],
   ['history', [bucketHistory, 'buckets']],
   ['settings', [settings, 'buckets']],
   ['access', [access, 'access']],

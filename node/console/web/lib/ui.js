@@ -35,6 +35,11 @@ export const badge = (label, tone = 'neutral') => el(`span.badge.${tone}`, label
 
 export const time = value => el('time', {datetime: value, title: value}, dateTime(value));
 
+const withSeconds = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
+
+// exactTime is for things that are often less than a minute apart, such as versions and parts.
+export const exactTime = value => el('time', {datetime: value}, withSeconds.format(new Date(value)));
+
 // pageHeader starts a view. crumbs are the [label, href] pairs of the pages above it.
 export const pageHeader = ({title, subtitle, crumbs, actions}) => el('header.page-header',
   el('div', crumbs && breadcrumbs(crumbs), el('h1', title), subtitle && el('p.muted', subtitle)),
@@ -47,10 +52,10 @@ export const breadcrumbs = (crumbs, label = 'Breadcrumbs') => el('nav.crumbs', {
 export const tabs = (label, items, current) => el('nav.tabs', {'aria-label': label},
   items.map(([id, name, target]) => el('a', {href: target, 'aria-current': id === current ? 'page' : null}, name)));
 
-// bucketHeader starts the views of one bucket. current is 'objects', 'history' or 'settings'.
+// bucketHeader starts the views of one bucket. current is 'objects', 'uploads', 'history' or 'settings'.
 export const bucketHeader = (bucket, current, actions) => [
   pageHeader({title: userText(bucket), crumbs: [['Buckets', href('buckets')]], actions}),
-  tabs('Bucket', [['objects', 'Objects'], ['history', 'History and restore'], ['settings', 'Settings']]
+  tabs('Bucket', [['objects', 'Objects'], ['uploads', 'Incomplete uploads'], ['history', 'History and restore'], ['settings', 'Settings']]
     .map(([view, label]) => [view, label, href(view, {bucket})]), current),
 ];
 

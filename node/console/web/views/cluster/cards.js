@@ -2,6 +2,7 @@
 
 import {el, userText, visible} from '../../lib/dom.js';
 import {count, dateTime, duration, number, size} from '../../lib/format.js';
+import {href} from '../../lib/router.js';
 import {facts, meter, notice, stat} from '../../lib/ui.js';
 
 export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
@@ -48,7 +49,7 @@ export function capacity({space, status, stored, forecast, can_rebuild: canRebui
       canRebuild && ['Can rebuild', capital(canRebuild)],
       space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
       stored && ['Older versions', size(stored.noncurrent_bytes)],
-      stored && ['Incomplete uploads', size(stored.upload_bytes)],
+      stored && [el('a', {href: href('uploads')}, 'Incomplete uploads'), size(stored.upload_bytes)],
     ]),
   ];
 }

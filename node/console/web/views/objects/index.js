@@ -5,6 +5,7 @@ import {el, fill} from '../../lib/dom.js';
 import {choice, input, searchBox, select} from '../../lib/form.js';
 import {count, number} from '../../lib/format.js';
 import {menuButton} from '../../lib/menu.js';
+import {pager} from '../../lib/pager.js';
 import {folderPermissions} from '../../lib/permissions.js';
 import {href, remember} from '../../lib/router.js';
 import {bucketHeader, button, empty, linkButton, loading, notice, region} from '../../lib/ui.js';
@@ -19,19 +20,11 @@ import {orders, Scan} from './scan.js';
 
 const filterDelay = 200, uploadRefreshDelay = 700;
 
-// S3 lists only forwards, so this maps the address of each page that was reached to that of the page before it.
-const previousPages = new Map();
-
-function pager({bucket, prefix, deleted, after}, entries, next) {
-  const page = after => href('objects', {bucket, prefix, deleted, after}), previous = previousPages.get(page(after));
-  if (next) previousPages.set(page(next), page(after));
+function footer({bucket, prefix, deleted, after}, entries, next) {
+  const page = after => href('objects', {bucket, prefix, deleted, after});
   const folders = entries.filter(e => e.folder).length, objects = entries.length - folders;
   const counts = [folders > 0 && count(folders, 'folder'), objects > 0 && count(objects, 'object')].filter(Boolean).join(' and ');
-  return el('div.toolbar.pager', el('p.muted', counts, counts && (after || next) && ' on this page'),
-    (after || next) && el('nav.actions', {'aria-label': 'Pages'},
-      after && previous !== page() && linkButton('First page', page()),
-      previous && linkButton('Previous', previous, {icon: 'left'}),
-      next && linkButton('Next', page(next), {icon: 'right', kind: 'next'})));
+  return pager(counts, {first: page(), current: page(after), next: next && page(next)});
 }
 
 function nothingHere({prefix, after}, folder, may) {
@@ -140,7 +133,7 @@ export default function objects({root, params, session, signal, setTitle}) {
     const entries = all.filter(e => !isMarkerOf(folder, e));
     return [
       entries.length > 0 ? showEntries(entries) : nothingHere(state, folder, may),
-      (entries.length > 0 || state.after) && pager(state, entries, next),
+      (entries.length > 0 || state.after) && footer(state, entries, next),
     ];
   }
 

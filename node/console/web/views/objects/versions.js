@@ -2,7 +2,7 @@
 
 import {el, fill} from '../../lib/dom.js';
 import {size} from '../../lib/format.js';
-import {badge, button, table} from '../../lib/ui.js';
+import {badge, button, exactTime, table} from '../../lib/ui.js';
 import {versionsOf} from './listing.js';
 import {download} from './object.js';
 import {deleteVersion} from './remove.js';
@@ -10,10 +10,6 @@ import {restoreVersion} from './restore.js';
 import {section} from './section.js';
 
 const pageSize = 50;
-
-// Versions are often less than a minute apart.
-const withSeconds = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
-const exactTime = value => el('time', {datetime: value}, withSeconds.format(new Date(value)));
 
 // versionSection lists the versions. show(versionId) displays one, and changed() follows a restore or a delete.
 export function versionSection({bucket, key, versionId: shownID}, {show, changed, may, signal}) {

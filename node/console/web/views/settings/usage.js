@@ -5,6 +5,7 @@ import {formDialog} from '../../lib/dialog.js';
 import {el} from '../../lib/dom.js';
 import {field, input, select} from '../../lib/form.js';
 import {count, number, size} from '../../lib/format.js';
+import {href} from '../../lib/router.js';
 import {button, meter, notice, stat, toast} from '../../lib/ui.js';
 import {numberIn, row, section, wholeNumber} from './section.js';
 
@@ -31,7 +32,7 @@ function editQuota(bucket, {bytes = 0, objects = 0}) {
     if ('bytes' in query || 'objects' in query) await admin('POST', 'v1/quota', {query});
   }
   return formDialog({title: 'Edit quota', submit: 'Save quota', onSubmit},
-    el('p.muted', 'Writes that would exceed a limit are refused. Nothing is deleted. Old versions and unfinished uploads count too.'),
+    el('p.muted', 'Writes that would exceed a limit are refused. Nothing is deleted. Old versions and incomplete uploads count too.'),
     el('div.fields', field('Size limit', amount), field('Unit', unit)), field('Object limit', most));
 }
 
@@ -41,12 +42,13 @@ function gauge(label, used, limit, format) {
     meter(label, share, share >= 1 ? 'bad' : share >= 0.8 ? 'warn' : 'info'));
 }
 
-function figures(u) {
+function figures(bucket, u) {
+  const uploads = el('a', {href: href('uploads', {bucket})}, 'incomplete uploads');
   const note = text => el('p.hint', text), {bytes, objects} = u.quota ?? {};
   return [
     el('div.stats',
       stat('Objects', number(u.objects)),
-      stat('Size', size(u.bytes), u.upload_bytes > 0 && note(`and ${size(u.upload_bytes)} in unfinished uploads`)),
+      stat('Size', size(u.bytes), u.upload_bytes > 0 && note([`and ${size(u.upload_bytes)} in `, uploads])),
       stat('Old versions', number(u.noncurrent_objects), u.noncurrent_objects > 0 && note(size(u.noncurrent_bytes)),
         u.delete_markers > 0 && note(count(u.delete_markers, 'delete marker')))),
     bytes > 0 && gauge('Size quota', u.bytes + u.noncurrent_bytes + u.upload_bytes, bytes, size),
@@ -63,7 +65,7 @@ export const usageSection = view => section('Usage and quota', null, async reloa
     toast('Quota saved');
     await reload();
   }
-  return [figures(usage), row(
+  return [figures(view.bucket, usage), row(
     el('span.muted', limited ? 'Writes beyond the quota are refused.' : 'This bucket has no quota.',
       !mayEdit && ' Only an administrator can change the quota.'),
     mayEdit && button(limited ? 'Edit quota' : 'Set quota', edit))];
