@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/textfile"
@@ -73,6 +74,7 @@ func wholeKey(keys []accessKey) (key accessKey, err error) {
 }
 
 // keyForID finds the secret for --access-key-id: one that is set with this ID, or else one that is set without an ID.
+// Failing that, the flag overrides the ID of the only family that has a secret.
 func keyForID(keys []accessKey, id string) (accessKey, error) {
 	for _, wanted := range []string{id, ""} {
 		for _, k := range keys {
@@ -80,6 +82,10 @@ func keyForID(keys []accessKey, id string) (accessKey, error) {
 				return k, nil
 			}
 		}
+	}
+	withSecret := slices.DeleteFunc(slices.Clone(keys), func(k accessKey) bool { return k.secret == "" })
+	if len(withSecret) == 1 {
+		return accessKey{secret: withSecret[0].secret, fromAWS: withSecret[0].fromAWS}, nil
 	}
 	return accessKey{}, errors.New("the environment has no secret for the key in --access-key-id; " +
 		"set PARTSTORE_ACCESS_KEY_ID and PARTSTORE_SECRET_ACCESS_KEY to that key, or add --secret-access-key")

@@ -33,6 +33,7 @@ func TestAKeyComesFromOneFamilyOfVariables(t *testing.T) {
 		"an ID selects a family":      {own + aws, "aws", "", "<aws aws-secret token>"},
 		"an ID selects the file":      {container + aws, "own", "", "<own file-secret >"},
 		"an ID and a lone secret":     {own + awsSecret, "id", "", "<id aws-secret >"},
+		"an ID overrides a variable":  {aws, "id", "", "<id aws-secret >"},
 		"the ID of a third key":       {own + aws, "id", "", "no secret for the key"},
 		"a secret selects a family":   {own + aws, "", "aws-secret", "<aws aws-secret token>"},
 		"a secret and the only ID":    {container, "", "secret", "<own secret >"},
