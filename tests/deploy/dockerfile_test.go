@@ -17,7 +17,7 @@ import (
 func serveSources(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	run(t, "bash", "-ec", `git init --quiet --bare "$1"; cd "$0"; export GIT_DIR=$1 GIT_WORK_TREE=.
+	run(t, "bash", "-ec", `git init --quiet --bare --initial-branch main "$1"; cd "$0"; export GIT_DIR=$1 GIT_WORK_TREE=.
 		git add --all; git -c user.name=test -c user.email=test@example.com commit --quiet --message sources`, root, dir+"/partstore.git")
 	server := httptest.NewServer(&cgi.Handler{
 		Path: run(t, "git", "--exec-path") + "/git-http-backend",
@@ -93,7 +93,7 @@ func TestDockerIsEnough(t *testing.T) {
 		run(t, slices.Concat(bare, []string{
 			"docker", "build", "--network", "none", "--build-arg", "GO_IMAGE", "--build-arg", "DEBIAN_IMAGE",
 			"--build-arg", "VERSION=" + version, "--build-arg", "REVISION=" + revision,
-		}, args, []string{url})...)
+		}, args, []string{url + "#main"})...)
 	}
 	serves := func(t *testing.T, args ...string) {
 		t.Helper()

@@ -3,8 +3,6 @@ package deploy
 import (
 	"bytes"
 	"crypto/rand"
-	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,10 +14,12 @@ import (
 	"time"
 )
 
-// readmeBlocks returns the code blocks between a heading of the README and the next one.
-func readmeBlocks(t *testing.T, heading string) (blocks []string) {
+const quickStart = "docs/quick-start.md"
+
+// codeBlocks returns the code blocks between a heading of a page and the next one.
+func codeBlocks(t *testing.T, page, heading string) (blocks []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
+	text, err := os.ReadFile(filepath.Join(root, page))
 	must(t, err)
 	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n#")
@@ -27,7 +27,7 @@ func readmeBlocks(t *testing.T, heading string) (blocks []string) {
 		blocks = append(blocks, block[1])
 	}
 	if blocks == nil {
-		t.Fatalf("the README has no code block under %q", heading)
+		t.Fatalf("%s has no code block under %q", page, heading)
 	}
 	return blocks
 }
@@ -58,8 +58,7 @@ func freshClone(t *testing.T) clone {
 func (c clone) command(script string) *exec.Cmd {
 	cmd := exec.Command("nsenter", "--net=/run/netns/"+c.network, "bash", "-ec", script)
 	cmd.Dir = c.dir
-	cmd.Env = append(os.Environ(), "GOBIN="+filepath.Join(c.home, "bin"), "AWS_EC2_METADATA_DISABLED=true",
-		"AWS_CONFIG_FILE="+filepath.Join(c.home, "config"), "AWS_SHARED_CREDENTIALS_FILE="+filepath.Join(c.home, "credentials"))
+	cmd.Env = append(os.Environ(), "GOBIN="+filepath.Join(c.home, "bin"))
 	return cmd
 }
 
@@ -109,27 +108,36 @@ func transcript(block string) (script, output string) {
 	return script, strings.TrimSpace(output)
 }
 
-// checkUpload runs a script that starts a store or connects to one, and in the same shell the README's upload with a client.
-func checkUpload(t *testing.T, shell func(script string) string, connect, client string) {
+// checkUpload runs a script that starts a store or connects to one, and in the same shell the quick start's upload with curl.
+func checkUpload(t *testing.T, shell func(script string) string, connect string) {
 	t.Helper()
-	upload, want := transcript(readmeBlocks(t, "With "+client)[0])
+	upload, want := transcript(codeBlocks(t, quickStart, "Upload with curl")[0])
 	if got := shell("{\n" + connect + "\n} >&2\n" + upload); got != want {
-		t.Errorf("the upload and download with %s print %q, want %q", client, got, want)
+		t.Errorf("the upload and download print %q, want %q", got, want)
 	}
 }
 
+// checkDemo checks that the demo prints each line of the README's excerpt, with any numbers.
+func checkDemo(t *testing.T, output, excerpt string) {
+	t.Helper()
+	variable := regexp.MustCompile(`[\d. ]+`)
+	for line := range strings.SplitSeq(excerpt, "\n") {
+		if !strings.Contains(variable.ReplaceAllString(output, ""), variable.ReplaceAllString(line, "")) {
+			t.Errorf("the demo does not print %q:\n%s", line, output)
+		}
+	}
+}
+
+// tests/compose runs the sections that need the Compose cluster.
 func TestTheReadmeWorksAsWritten(t *testing.T) {
-	need(t, "aws", "--version")
-	first := strings.Split(readmeBlocks(t, "Quick start")[0], "\n")
+	firstScreen := codeBlocks(t, "README.md", "Quick start")
+	first := strings.Split(firstScreen[0], "\n")
 	if len(first) != 2 {
 		t.Fatalf("the quick start has %d commands, want 2", len(first))
 	}
 	c := freshClone(t)
-	withGo := readmeBlocks(t, "With Go")
-
-	c.serve(withGo[0])
-	checkUpload(t, c.run, withGo[1], "curl")
-	checkUpload(t, c.run, withGo[1], "the AWS CLI")
+	c.serve(codeBlocks(t, "README.md", "Run a single node")[0])
+	checkUpload(t, c.run, `eval "$(go run ./cmd/partd config keys --export --data-dir data)"; S3=http://127.0.0.1:9000`)
 	if got := c.run("curl -fsS http://127.0.0.1:9001/api/config"); !strings.Contains(got, "providers") {
 		t.Errorf("the console's port returns %q", got)
 	}
@@ -137,9 +145,7 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 		t.Errorf("Git does not ignore the store's files: %s", got)
 	}
 	run(t, "go", "-C", filepath.Join(root, "tests/clients"), "list", "-deps", "./demo") // the clone's network cannot download modules
-	if out := c.run(first[0]); !strings.Contains(out, "same SHA-256") {
-		t.Errorf("the demo prints:\n%s", out)
-	}
+	checkDemo(t, c.run(first[0]), firstScreen[1])
 
 	// CI runs the tests with this command, so they are not repeated here.
 	ci, err := os.ReadFile(filepath.Join(root, ".ci/run"))
@@ -148,17 +154,13 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 		t.Errorf("CI does not run the README's test command %q", command)
 	}
 
-	install := readmeBlocks(t, "Install")[0]
-	if other := commands(t, "quick-start.md#install-the-programs"); other != install {
-		t.Errorf("docs/quick-start.md installs with %q, and the README with %q", other, install)
-	}
-	c.run(install)
+	c.run(commands(t, "quick-start.md#install-the-programs"))
 	if got := strings.Fields(c.run(`ls "$GOBIN"`)); !slices.Equal(got, []string{"partctl", "partd", "partload"}) {
 		t.Errorf("go install installed %q", got)
 	}
 }
 
-// buildImage stands in for the README's "docker build", which needs base images from a registry.
+// buildImage stands in for the quick start's "docker build", which needs base images from a registry.
 func buildImage(t *testing.T) {
 	t.Helper()
 	run(t, filepath.Join(root, "scripts/image"), "standard")
@@ -173,15 +175,15 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 }
 
 // The container and its volume get a unique name, and the engine chooses the host's ports.
-func TestTheReadmeRunsTheImage(t *testing.T) {
+func TestTheQuickStartRunsTheImage(t *testing.T) {
 	need(t, "docker", "info")
 	name := "readme-" + strings.ToLower(rand.Text()[:8])
-	script, ok := strings.CutPrefix(readmeBlocks(t, "With Docker")[0], "docker build -t partstore .\n")
+	script, ok := strings.CutPrefix(codeBlocks(t, quickStart, "Start a store with Docker")[0], "docker build -t partstore .\n")
 	if !ok {
-		t.Fatalf("the README does not build the image first:\n%s", script)
+		t.Fatalf("the quick start does not build the image first:\n%s", script)
 	}
 	if start, _, _ := strings.Cut(script, "\n"); !strings.Contains(commands(t, "guides/install.md#run-a-container"), start) {
-		t.Errorf("docs/guides/install.md does not start the container with the README's %q", start)
+		t.Errorf("docs/guides/install.md does not start the container with the quick start's %q", start)
 	}
 	unique := strings.NewReplacer(
 		"--name partstore", "--name "+name, "-v partstore:", "-v "+name+":",
@@ -194,7 +196,7 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 		run(t, "docker", "volume", "rm", name)
 	})
 	shell := shellIn(t, t.TempDir())
-	checkUpload(t, shell, unique.Replace(script), "curl")
+	checkUpload(t, shell, unique.Replace(script))
 
 	// The checks below find the bucket in the container that replaces this one.
 	shell(unique.Replace(commands(t, "guides/settings.md#with-docker")))
@@ -217,33 +219,4 @@ func TestTheReadmeRunsTheImage(t *testing.T) {
 	if got := run(t, "docker", "exec", name, "partctl", "health") + run(t, "docker", "exec", name, "partctl", "bucket", "list"); !strings.Contains(got, "restore_hold") || !strings.Contains(got, "photos") {
 		t.Errorf("after the restore, the health and buckets are:\n%s", got)
 	}
-}
-
-// The project gets a unique name and free ports.
-func TestTheReadmeRunsTheComposeCluster(t *testing.T) {
-	need(t, "docker", "info")
-	compose := "docker compose"
-	if _, err := try("docker", "compose", "version"); err != nil {
-		need(t, "docker-compose", "version")
-		compose = "docker-compose"
-	}
-	t.Setenv("COMPOSE_PROJECT_NAME", "readme-"+strings.ToLower(rand.Text()[:8]))
-	var reserved []net.Listener
-	for node := 1; node <= 6; node++ {
-		for _, api := range []string{"PORT", "S3_PORT", "CONSOLE_PORT", "ADMIN_PORT"} {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			must(t, err)
-			reserved = append(reserved, l)
-			_, port, _ := strings.Cut(l.Addr().String(), ":")
-			t.Setenv(fmt.Sprintf("PARTSTORE_%s_%d", api, node), port)
-		}
-	}
-	local := strings.NewReplacer("docker compose", compose, ":9101", ":$PARTSTORE_S3_PORT_1")
-	buildImage(t)
-	shell := shellIn(t, freshClone(t).dir)
-	t.Cleanup(func() { shell(compose + " down --volumes") })
-	for _, l := range reserved {
-		l.Close()
-	}
-	checkUpload(t, shell, local.Replace(readmeBlocks(t, "With Compose")[0]), "curl")
 }
