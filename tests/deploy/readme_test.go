@@ -14,20 +14,18 @@ import (
 	"time"
 )
 
-const quickStart = "docs/quick-start.md"
-
-// codeBlocks returns the code blocks between a heading of a page and the next one.
-func codeBlocks(t *testing.T, page, heading string) (blocks []string) {
+// codeBlocks returns the code blocks between a heading such as "quick-start.md#upload-with-curl" and the next one.
+func codeBlocks(t *testing.T, ref string) (blocks []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, page))
-	must(t, err)
-	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	page, anchor, _ := strings.Cut(ref, "#")
+	fromHeading := regexp.MustCompile("(?is)# " + strings.ReplaceAll(anchor, "-", " ") + "\n.*")
+	section := fromHeading.FindString(fileText(t, filepath.Join(root, "docs", page)))
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)\n```").FindAllStringSubmatch(section, -1) {
 		blocks = append(blocks, block[1])
 	}
 	if blocks == nil {
-		t.Fatalf("%s has no code block under %q", page, heading)
+		t.Fatalf("%s has no code block", ref)
 	}
 	return blocks
 }
@@ -111,7 +109,7 @@ func transcript(block string) (script, output string) {
 // checkUpload runs a script that starts a store or connects to one, and in the same shell the quick start's upload with curl.
 func checkUpload(t *testing.T, shell func(script string) string, connect string) {
 	t.Helper()
-	upload, want := transcript(codeBlocks(t, quickStart, "Upload with curl")[0])
+	upload, want := transcript(codeBlocks(t, "quick-start.md#upload-with-curl")[0])
 	if got := shell("{\n" + connect + "\n} >&2\n" + upload); got != want {
 		t.Errorf("the upload and download print %q, want %q", got, want)
 	}
@@ -130,13 +128,13 @@ func checkDemo(t *testing.T, output, excerpt string) {
 
 // tests/compose runs the sections that need the Compose cluster.
 func TestTheReadmeWorksAsWritten(t *testing.T) {
-	firstScreen := codeBlocks(t, "README.md", "Quick start")
+	firstScreen := codeBlocks(t, "../README.md#quick-start")
 	first := strings.Split(firstScreen[0], "\n")
 	if len(first) != 2 {
 		t.Fatalf("the quick start has %d commands, want 2", len(first))
 	}
 	c := freshClone(t)
-	c.serve(codeBlocks(t, "README.md", "Run a single node")[0])
+	c.serve(codeBlocks(t, "../README.md#run-a-single-node")[0])
 	checkUpload(t, c.run, `eval "$(go run ./cmd/partd config keys --export --data-dir data)"; S3=http://127.0.0.1:9000`)
 	if got := c.run("curl -fsS http://127.0.0.1:9001/api/config"); !strings.Contains(got, "providers") {
 		t.Errorf("the console's port returns %q", got)
@@ -178,7 +176,7 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 func TestTheQuickStartRunsTheImage(t *testing.T) {
 	need(t, "docker", "info")
 	name := "readme-" + strings.ToLower(rand.Text()[:8])
-	script, ok := strings.CutPrefix(codeBlocks(t, quickStart, "Start a store with Docker")[0], "docker build -t partstore .\n")
+	script, ok := strings.CutPrefix(codeBlocks(t, "quick-start.md#start-a-store-with-docker")[0], "docker build -t partstore .\n")
 	if !ok {
 		t.Fatalf("the quick start does not build the image first:\n%s", script)
 	}
