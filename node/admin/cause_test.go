@@ -155,6 +155,18 @@ func TestAdviceFitsTheState(t *testing.T) {
 	}
 }
 
+func TestANodeWithAFailedDataDiskSpeaksOnlyForItself(t *testing.T) {
+	s := newScene()
+	s.Node, s.Leader, s.Nodes.Up = s.node.Ref(), nil, 4
+	s.node.DataDir, s.node.Fault = "/mnt", "input/output error"
+	s.Faulty = []NodeRef{s.node.Ref()}
+	s.drive.State = StoreFenced
+	s.assess()
+	if len(s.Causes) != 1 || !strings.HasPrefix(s.Causes[0].Risk, "n3 refuses") {
+		t.Errorf("want one cause that affects only n3, got %+v", s.Causes)
+	}
+}
+
 // partctl has only the JSON of a status.
 func TestIfLostGivesTheAdviceForALongOutage(t *testing.T) {
 	early, late := newScene(), newScene()

@@ -53,10 +53,7 @@ func (s causeSearch) nodeCause(n Node) []Cause {
 		c.Findings = append([]string{ReasonNoLeader, ReasonDriveUnchecked}, outageCodes...)
 		c.Steps = []Remedy{checkNetwork("if this lasts and it is not overloaded, ", n.Name)}
 	case n.Fault != "":
-		c.Summary = n.Name + ": the drive of the data directory does not accept writes"
-		c.Detail = n.Fault
-		c.Findings = append([]string{ReasonDisk, ReasonNoLeader}, outageCodes...)
-		c.Steps = []Remedy{checkDisk(n.Name, "; the node resumes when the disk works again"), replaceDataDisk}
+		s.describeDataDiskFault(&c, n)
 	case len(c.Findings) > 0 && !n.reportsDrives():
 		c.Summary = n.Name + " is running, but has not opened its drives yet"
 		c.Steps = []Remedy{s.in.readLog(n.Name)}
@@ -64,6 +61,20 @@ func (s causeSearch) nodeCause(n Node) []Cause {
 		return nil
 	}
 	return []Cause{c}
+}
+
+func (s causeSearch) describeDataDiskFault(c *Cause, n Node) {
+	c.Summary = n.Name + ": the drive of the data directory does not accept writes"
+	c.Detail = n.Fault
+	c.Findings = append([]string{ReasonDisk, ReasonNoLeader}, outageCodes...)
+	c.Steps = []Remedy{checkDisk(n.Name, "; the node resumes when the disk works again"), replaceDataDisk}
+	if slices.ContainsFunc(n.Stores, func(d Store) bool { return d.State == StoreFenced && nodeDrive{d, n}.inDataDir() }) {
+		c.Findings = append(c.Findings, ReasonStoreFenced)
+	}
+	// Without its registry, the responding node cannot tell whether the others have a leader.
+	if n.ID == s.Node.ID && s.Leader == nil && s.Nodes.Up > 2 {
+		c.Risk = n.Name + " refuses reads and writes. The other nodes may still be serving, so ask one of them for its health"
+	}
 }
 
 func (n Node) markedDead() bool {

@@ -162,6 +162,8 @@ func (s *Status) describeTolerance() string {
 	case s.onlySharedDiskIsFatal():
 	case s.Survives == layout.LevelNone.String() || t != nil && t.DataDrives == 0:
 		return "none. A drive failure will lose data."
+	case t != nil && t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty) > 0:
+		return "none. Another drive failure can leave the registry without a quorum."
 	case s.registryOnOneDrive() || t != nil && t.Drives == 0:
 		return "none. A failure of the drive that holds the registry will lose data."
 	case t == nil: // an earlier release responded

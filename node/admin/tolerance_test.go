@@ -22,6 +22,8 @@ func TestFaultTolerance(t *testing.T) {
 		{"two nodes", 1, []byte{1, 2}, 1, func(s *Status) { s.Voters[0].Name, s.Copies = "node1", make([]NodeRef, 1) },
 			"1 drive or 1 node. If you lose the data directory of node1, you must recover the registry."},
 		{"three nodes", 2, six[:3], 3, nil, "1 drive or 1 node."},
+		{"a voter's registry has failed", 2, six[:3], 3, func(s *Status) { s.Voters[0].Name, s.Faulty = "node1", s.Voters[:1] },
+			"none. Another drive failure can leave the registry without a quorum."},
 		{"three nodes of two drives", 4, []byte{1, 1, 2, 2, 3, 3}, 3, nil,
 			"1 drive or 1 node. The registry is the limit; the chunks alone tolerate 2 drive failures."},
 		{"five nodes", 4, []byte{1, 1, 2, 3, 4, 5}, 5, nil, "2 drives or 1 node."},
