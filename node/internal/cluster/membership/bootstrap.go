@@ -188,6 +188,9 @@ func (f *formation) whyNotBootstrap() string {
 	switch {
 	case len(f.drives) > 0 && f.privateSecret:
 		return f.previousUse + ": is its drive mounted? If the cluster has other nodes, rejoin it with \"partd join\", which keeps the drives. To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
+	case f.previousUse != "" && len(f.seeds) > 0:
+		return fmt.Sprintf("%s: is its drive mounted? Waiting to rejoin the cluster at %s. Only if that cluster no longer exists, "+
+			"start a new, empty one with: partctl cluster bootstrap --yes", f.previousUse, strings.Join(f.seeds, ", "))
 	case f.previousUse != "":
 		return f.previousUse + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.expect == 0:

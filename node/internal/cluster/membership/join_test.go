@@ -56,6 +56,7 @@ func TestNodesThatMustNotBootstrap(t *testing.T) {
 		{"fewer nodes than bootstrap_expect", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
 		{"enough nodes, but one only joins", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
 		{"one whose drive may be missing", []int{1}, "node1 was here", "is its drive mounted?"},
+		{"one with seeds and a new drive", []int{0}, "node1 was here", "Waiting to rejoin the cluster at others"},
 		{"several, one of which may lack its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
 	}
 	for _, tc := range tests {
