@@ -132,3 +132,27 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	}
 	m.checkSamples()
 }
+
+func TestReplaceTheOnlyDriveOfANode(t *testing.T) {
+	t.Parallel()
+	need(t, "aws")
+	const replace = "guides/drives.md#replace-a-nodes-only-drive"
+	all := cluster(t, 3, 0)
+	first, m := all[0], all[2]
+	m.uploadSamples()
+	first.until("partctl wait --for clean")
+	first.set("NODE", m.nodeName())
+	m.follow(replace, 1)
+	m.set("ADDRESS", "10.0.0.1")
+	m.set("TOKEN", m.find(tokenFlag, first.follow(replace, 2)))
+	m.mount("/var/lib/partstore/data", "4g")
+	m.follow(replace, 3, 4)
+	m.checkSamples()
+
+	// Commands that need every node must not wait for the node's former identity.
+	first.until("partctl registry release")
+	first.mount("/mnt/backup", "4g")
+	if out := first.run("partctl backup create /mnt/backup/store 2>&1"); strings.Contains(out, "it is down") {
+		t.Errorf("the backup misses a node:\n%s", out)
+	}
+}

@@ -200,19 +200,37 @@ func (tr *Tracker) Ref(id layout.NodeID) admin.NodeRef {
 }
 
 // Nodes returns the nodes that are expected to respond, sorted by name: this node, and every registered node that
-// is online or is in the Raft configuration.
+// is online or is in the Raft configuration. It leaves out an offline non-voter whose drives are all marked dead,
+// such as the former identity of a node that has joined again with new drives.
 func (tr *Tracker) Nodes() []admin.NodeRef {
 	nodes := []admin.NodeRef{{ID: tr.cfg.Self, Name: tr.cfg.Name}}
 	topology, _ := tr.cfg.Registry.LocalTopology()
 	servers := tr.cfg.Registry.Status().Servers
 	for _, m := range topology.Members {
 		_, alive := tr.cfg.Gossip.Member(m.ID)
-		if m.ID != tr.cfg.Self && (alive || slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == m.ID })) {
+		expected := slices.ContainsFunc(servers, func(s metadata.Server) bool {
+			return s.Node == m.ID && (s.Voter || !allDrivesDead(topology, m.ID))
+		})
+		if m.ID != tr.cfg.Self && (alive || expected) {
 			nodes = append(nodes, admin.NodeRef{ID: m.ID, Name: m.Name})
 		}
 	}
 	slices.SortFunc(nodes, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// allDrivesDead reports whether a node has drives, and each is marked dead.
+func allDrivesDead(t metadata.Topology, node layout.NodeID) (dead bool) {
+	for _, s := range t.Stores {
+		if s.Node != node {
+			continue
+		}
+		if t.Duty(s.ID).State != metadata.DutyDead {
+			return false
+		}
+		dead = true
+	}
+	return dead
 }
 
 // probeFunc returns the function with which an object.Avoidance (a set of avoided drives) tests whether a drive
