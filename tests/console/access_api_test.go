@@ -69,7 +69,7 @@ func accessRoutes() map[string]string {
 		"a": "GET users, GET user, POST users/create, POST user, DELETE user, POST user/revoke-sessions, GET roles, " +
 			"GET user-groups, POST user-groups, DELETE user-group, POST user-group/add, POST user-group/remove, " +
 			"GET policies, GET policy, POST policy, DELETE policy, POST policy/attach, POST policy/detach, POST policy/explain, " +
-			"GET kms/keys, POST kms/keys, GET kms/key, POST kms/key, DELETE kms/key, POST kms/key/rotate, " +
+			"GET kms/keys, POST kms/keys, GET kms/key, POST kms/key, DELETE kms/key, POST kms/key/rotate, GET kms/missing-grants, " +
 			"POST quota, DELETE quota, GET bucket/restore, GET bucket/restore/plan, POST bucket/restore, POST bucket/restore/abort",
 	} {
 		for route := range strings.SplitSeq(routes, ", ") {
