@@ -21,6 +21,16 @@ func (o *options) checkReports() error {
 	return nil
 }
 
+// staleReports names the files that could be mistaken for the report of a run that did not start.
+func (o *options) staleReports() (err error) {
+	for _, path := range o.reports {
+		if info, absent := os.Stat(path); absent == nil && info.Size() > 0 {
+			err = errors.Join(err, fmt.Errorf("no report was written; %s is from an earlier run", path))
+		}
+	}
+	return err
+}
+
 // probeReport opens the file of a report, and leaves it as it was.
 func probeReport(path, ledgerPath string) error {
 	info, absent := os.Stat(path)

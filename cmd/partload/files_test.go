@@ -28,6 +28,7 @@ func TestUnwritableFilesAreRefusedBeforeTheRun(t *testing.T) {
 		{"--report link.json --ledger new.json", "would overwrite the ledger", 2},
 		{"--ledger missing/ledger", "--ledger: cannot write /", 1},
 		{"--ledger old.html", "--ledger: old.html: not a ledger", 1},
+		{"--ledger missing/ledger --report old.html", "old.html is from an earlier run", 1},
 		{"--verify", "add --ledger FILE", 1},
 	} {
 		status, _, stderr := partload(t, address, strings.Fields("--api qingstor --ops 1 "+c.args)...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/ledger"
+	"github.com/partstore/partstore/internal/load/store"
 )
 
 func newVerify(e env) *cobra.Command {
@@ -98,6 +99,9 @@ func onLedger(cmd *cobra.Command, e env, open func(string) (*ledger.File, error)
 		}
 		result, err := do(cmd.Context(), j)
 		j.progress.clear()
+		if err != nil {
+			err = errors.Join(err, j.wrongAPI(cmd.Context()))
+		}
 		if err := errors.Join(err, j.book.Close()); err != nil {
 			return errors.Join(err, result.failure)
 		}
@@ -129,4 +133,16 @@ func (j *ledgerJob) aim(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: the ledger was written with --api %q; use the same API, because the APIs number parts differently", errUsage, last.Dialect)
 	}
 	return usage(errors.Join(j.CheckTarget(), j.CheckSession(), j.Check()))
+}
+
+// wrongAPI explains a failure if the endpoints serve another API than the ledger's.
+func (j *ledgerJob) wrongAPI(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, detectTimeout)
+	defer cancel()
+	served, err := store.DetectDialect(ctx, j.Endpoints, j.Bucket, j.Prefix)
+	if served == "" || served == j.Dialect {
+		return err
+	}
+	return fmt.Errorf("the ledger's last run used the %s API, but --endpoint serves the %s API; "+
+		"by default, S3 is on port 9000 and QingStor on 7070", j.Dialect, served)
 }

@@ -61,6 +61,11 @@ func (o *options) runTrial(ctx context.Context, e env) (r *report.Report, err er
 			return nil, err
 		}
 	}
+	defer func() {
+		if r == nil && err != nil {
+			err = errors.Join(err, o.staleReports())
+		}
+	}()
 	scratch := &scratch{}
 	defer func() { err = errors.Join(err, scratch.remove()) }()
 	t := &trial{options: o, progress: newProgress(e.stderr)}

@@ -102,6 +102,13 @@ func TestTheVerdictOfAVerification(t *testing.T) {
 	expect(path, 0, `Not read: +2 parts`, `OK: No acknowledged write is missing.\s+Every byte`)
 	expect(file(t, ""), 0, `^WARNING: The ledger has no acknowledged writes`)
 	mute := startFake(t, &fakeServer{fault: func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) }})
+	otherAPI := refusing(t, "X-Amz-Request-Id", "")
+	var stderr strings.Builder
+	key := variables("AWS_ACCESS_KEY_ID=ID AWS_SECRET_ACCESS_KEY=secret")
+	status := run(t.Context(), []string{"verify", "--ledger", path, "--endpoint", otherAPI}, io.Discard, &stderr, key)
+	if status != 1 || !strings.Contains(stderr.String(), "serves the s3 API") {
+		t.Errorf("through the other API: status %d, %s", status, &stderr)
+	}
 	expect(path+" --endpoint "+good+","+mute, 1, `Verified: +0 of`, `FAILED: \d+ items could not be read`)
 	f.locked(func() { clear(f.objects) })
 	expect(path, 1, `FAILED: An acknowledged object was lost`)

@@ -58,7 +58,7 @@ func (v *Verification) Totals() []Figure {
 
 func (t *totals) addLedger(v *Verification) {
 	through := counted(int64(v.Nodes), "endpoint")
-	t.addIf(v.Acknowledged > 0, "Verified", "%d of %s, through %s", v.Verified, counted(v.Acknowledged-v.Superseded, "current write"), through)
+	t.addIf(v.Acknowledged > 0, "Verified", "%d of %d writes and deletes, through %s", v.Verified, v.Acknowledged-v.Superseded, through)
 	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", counted(v.Superseded, "earlier write"))
 	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", counted(v.Ambiguous, "unacknowledged write"))
 	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", counted(v.Listed, "part"))

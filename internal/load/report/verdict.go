@@ -109,7 +109,7 @@ func (v *Verdict) explainUnreadable(of *Verification) {
 	v.Sentences = append(v.Sentences,
 		counted(of.Unreadable, "item")+" could not be read through every endpoint.",
 		"The first error was: "+of.Why,
-		"If a node is offline, run partload verify with only the other nodes in --endpoint.")
+		"If a node is offline, repeat the command with only the other nodes in --endpoint.")
 }
 
 // counted returns a number with its noun, such as "1 part" or "2 parts".
