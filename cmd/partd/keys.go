@@ -65,6 +65,7 @@ requests to AWS; see docs/guides/clients.md#aws-cli.`,
 			}
 			text += exportLine("AWS_DEFAULT_REGION", c.node.S3Region, toTerminal)
 			text += exportLine("AWS_ENDPOINT_URL", endpoint, toTerminal)
+			text += "unset AWS_SESSION_TOKEN AWS_ENDPOINT_URL_S3\n" // those of another store would override the key and the endpoint
 		}
 		_, err = io.WriteString(cmd.OutOrStdout(), text)
 		return err

@@ -53,7 +53,8 @@ func TestConfigKeysExportAll(t *testing.T) {
 		{[]string{"--client-tls-cert", cert, "--client-tls-key", key, "--s3-listen", "[::1]:9100"}, "us-east-1", "https://localhost:9100"},
 	} {
 		want := "export AWS_ACCESS_KEY_ID='ID'\nexport AWS_SECRET_ACCESS_KEY='SECRET'\n" +
-			"export AWS_DEFAULT_REGION='" + tc.region + "'\nexport AWS_ENDPOINT_URL='" + tc.endpoint + "'\n"
+			"export AWS_DEFAULT_REGION='" + tc.region + "'\nexport AWS_ENDPOINT_URL='" + tc.endpoint + "'\n" +
+			"unset AWS_SESSION_TOKEN AWS_ENDPOINT_URL_S3\n"
 		status, out, stderr := partd(t, environ, append([]string{"config", "keys", "--export-all"}, tc.flags...)...)
 		if status != exitDone || out != want {
 			t.Errorf("with %q: %d, %q, %q; want %q", tc.flags, status, out, stderr, want)
