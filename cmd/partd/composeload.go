@@ -13,13 +13,12 @@ import (
 
 // newComposeLoad returns the command behind the service "partload" of docker-compose.yml.
 func newComposeLoad(environ []string) *cobra.Command {
-	return &cobra.Command{
-		Use:                "compose-load HOST,... [ARGUMENT...]",
-		Short:              "Run partload against the hosts, as the owner of this directory",
-		Example:            "  partd compose-load node1,node2,node3 --report report.html",
-		Hidden:             true,
-		DisableFlagParsing: true,
-		Args:               cobra.MinimumNArgs(1),
+	cmd := &cobra.Command{
+		Use:     "compose-load HOST,... [ARGUMENT...]",
+		Short:   "Run partload against the hosts, as the owner of this directory",
+		Example: "  partd compose-load node1,node2,node3 --report report.html",
+		Hidden:  true,
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := becomeOwner("."); err != nil {
 				return err
@@ -28,6 +27,8 @@ func newComposeLoad(environ []string) *cobra.Command {
 			return syscall.Exec(command[0], command, environ)
 		},
 	}
+	cmd.Flags().SetInterspersed(false) // the flags belong to the other program
+	return cmd
 }
 
 // defaultEndpoints returns the flags that aim a run of partload at the hosts. It returns none if

@@ -20,13 +20,12 @@ import (
 
 // newComposeBackup returns the command behind the service "backup" of docker-compose.yml.
 func newComposeBackup(environ []string) *cobra.Command {
-	return &cobra.Command{
-		Use:                "compose-backup DIRECTORY CHECKOUT [ARGUMENT...]",
-		Short:              "Run partctl backup, and restore the Compose cluster's secrets too",
-		Example:            "  partd compose-backup /secrets /checkout restore /backup",
-		Hidden:             true,
-		DisableFlagParsing: true,
-		Args:               cobra.MinimumNArgs(2),
+	cmd := &cobra.Command{
+		Use:     "compose-backup DIRECTORY CHECKOUT [ARGUMENT...]",
+		Short:   "Run partctl backup, and restore the Compose cluster's secrets too",
+		Example: "  partd compose-backup /secrets /checkout restore /backup",
+		Hidden:  true,
+		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			command := append([]string{"/partctl", "backup"}, args[2:]...)
 			if !slices.Contains(command, "restore") {
@@ -41,6 +40,8 @@ func newComposeBackup(environ []string) *cobra.Command {
 			return writeComposeSecrets(args[0], args[1], environ)
 		},
 	}
+	cmd.Flags().SetInterspersed(false) // the flags belong to the other program
+	return cmd
 }
 
 func runChild(ctx context.Context, command []string) error {
