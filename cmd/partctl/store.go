@@ -163,7 +163,7 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 	if plan.Problem != "" {
 		text += "\nProblem: " + plan.Problem
 	} else if plan.Waiting > 0 {
-		text += fmt.Sprintf("\nWarning: no drive has space for %d of the slots. They cannot be rebuilt until you add a drive.", plan.Waiting)
+		text += fmt.Sprintf("\nWarning: no other drive can take %d of the slots. They cannot be rebuilt until you add a drive.", plan.Waiting)
 	}
 	return text
 }
