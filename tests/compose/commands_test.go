@@ -109,6 +109,8 @@ func TestLostSecretsAreNotReplaced(t *testing.T) {
 	checkObject := c.storeObject()
 	c.run("docker compose down; mv .secrets saved")
 	c.refuses("make up", "secrets are missing")
+	c.refuses("cp .env.example .env; make up", "secrets are missing")
+	c.run("test ! -e .secrets; rm .env")
 	c.run("docker compose up -d")
 	for _, service := range []string{"secrets", "node1", "node6"} {
 		c.await("docker compose logs " + service + " | grep 'secrets are missing'")
