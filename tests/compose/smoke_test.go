@@ -28,7 +28,7 @@ var (
 
 const (
 	nodes         = 6
-	healthTimeout = 60 * time.Second
+	healthTimeout = testwait.Timeout
 )
 
 func TestKilledNodeCostsNothing(t *testing.T) {
