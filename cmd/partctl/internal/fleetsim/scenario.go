@@ -106,7 +106,7 @@ func (c *cluster) outage(ctx context.Context, n *node, length time.Duration) {
 	c.changed()
 	c.runFor(ctx, length/2)
 	if c.in.Years > 0 {
-		c.upload(c.growth(length))
+		c.uploadOverTime(c.growth(length))
 		if c.random.IntN(2) == 0 {
 			c.changeLeader()
 		}
@@ -128,14 +128,21 @@ func (c *cluster) drain(ctx context.Context, drives ...*drive) {
 	c.finishAsForecast(ctx)
 }
 
+// uploadOverTime uploads, and makes the leader's next poll due. These uploads stand for hours or weeks, so a real
+// controller would not plan with the free space from before them.
+func (c *cluster) uploadOverTime(bytes float64) (stored float64) {
+	stored = c.upload(bytes)
+	c.now = c.now.Add(askDelay)
+	return stored
+}
+
 // fillUp uploads until the cluster stays closed.
 func (c *cluster) fillUp(ctx context.Context) {
 	forecast := c.forecast()
 	skipped := c.skippedBytes()
 	free, stored := float64(forecast.Remaining().Payload), 0.0
 	for c.err == nil {
-		more := c.upload(math.Inf(1))
-		c.now = c.now.Add(askDelay) // no cluster fills up between two of the leader's questions
+		more := c.uploadOverTime(math.Inf(1))
 		c.changed()
 		c.runFor(ctx, forever)
 		if stored += more; more == 0 {
@@ -175,10 +182,10 @@ func (c *cluster) overlap(ctx context.Context, n *node, d *drive) {
 	c.mixed = true
 	c.buy(ctx, Event{})
 	for _, disturb := range []func(){
-		func() { c.upload(c.growth(30 * day)) },
+		func() { c.uploadOverTime(c.growth(30 * day)) },
 		c.changeLeader,
 		func() { n.offline = true },
-		func() { c.upload(c.growth(day)) },
+		func() { c.uploadOverTime(c.growth(day)) },
 		func() { n.offline = false },
 		func() {
 			if c.topology().Scheme().Parity > 1 {
@@ -210,7 +217,7 @@ func (c *cluster) quietTime() time.Duration { return time.Duration(10+c.random.I
 // pass lets a quiet time pass. The operator deletes objects if the cluster is more than 90% full.
 func (c *cluster) pass(ctx context.Context, quiet time.Duration) {
 	c.begin(Event{Kind: "uploads"})
-	if c.upload(c.growth(quiet)); float64(c.forecast().Remaining().Payload) < c.stored/9 {
+	if c.uploadOverTime(c.growth(quiet)); float64(c.forecast().Remaining().Payload) < c.stored/9 {
 		c.remove(0.1 + 0.4*c.random.Float64())
 	}
 	c.runFor(ctx, quiet)
