@@ -107,7 +107,7 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 		const delay = time.Millisecond
 		w.net.setWeather(weather{delay: delay})
 		w.form(3)
-		const most = 5 * delay // the request, the leader's round trip and the response; the commit notice travels in parallel
+		var reads []time.Duration
 		for range 100 {
 			time.Sleep(time.Second)
 			lead := w.leaders()[0]
@@ -117,10 +117,17 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 				if _, err := p.Upload(t.Context(), ref); err != nil {
 					t.Errorf("Upload = %v", err)
 				}
-				if took := time.Since(begun); took > most {
-					t.Errorf("the read took %s, want at most %s", took, most)
-				}
+				reads = append(reads, time.Since(begun))
 			}
+		}
+		slices.Sort(reads)
+		// The request, the leader's round trip and the response; the commit notice travels in parallel.
+		if usual := reads[len(reads)*9/10]; usual > 4*delay {
+			t.Errorf("a tenth of the reads took %s or more, want at most %s", usual, 4*delay)
+		}
+		// A notice may also need a new connection, or wait for an earlier message.
+		if longest, most := slices.Max(reads), w.theLeader().cfg.CommitTimeout/2; longest > most {
+			t.Errorf("a read took %s, want at most %s", longest, most)
 		}
 		w.close()
 	})
