@@ -89,6 +89,26 @@ func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
 	}
 }
 
+func TestASavedReportKeepsAStrictVerdict(t *testing.T) {
+	f := &fakeServer{}
+	plant(f, func(x exchange) {
+		if x.kind == "PUT upload" && x.store.faults.Add(1) == 1 {
+			x.Code = http.StatusServiceUnavailable
+		}
+	})
+	path := filepath.Join(t.TempDir(), "run.json")
+	for _, line := range []string{
+		"--workload upload --clients 1 --ops 12 --part-size 10 --strict --report " + path + " --endpoint " + startFake(t, f),
+		"report " + path,
+	} {
+		status, text := summary(t.Context(), line)
+		if status != 1 {
+			t.Errorf("%s: status %d, want 1", line, status)
+		}
+		expectText(t, text, `FAILED: --strict .* had 1.\n$`)
+	}
+}
+
 func TestTheVerdictOfAVerification(t *testing.T) {
 	f, good, path := written(t)
 	expect := func(args string, want int, patterns ...string) {

@@ -27,8 +27,8 @@ type Report struct {
 	Seconds     float64   `json:"seconds"`
 	Interrupted bool      `json:"interrupted"`
 	EndedBy     string    `json:"ended_by"`
-	Error       string    `json:"error,omitempty"` // why the run or its cleanup failed
-	Strict      bool      `json:"-"`               // any failed request fails the run
+	Error       string    `json:"error,omitempty"`  // why the run or its cleanup failed
+	Strict      bool      `json:"strict,omitempty"` // any failed request fails the run
 
 	Operations  map[string]Operation `json:"operations"`
 	LongestGap  float64              `json:"longest_gap_ms"` // the longest time without a success
