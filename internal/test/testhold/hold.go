@@ -138,14 +138,15 @@ func abandon(t testing.TB, conns []net.Conn) {
 	}
 }
 
-// settledHeap returns the live heap once it has stopped changing. Until then, the server is still reading
+// settledHeap returns the live heap once it has stopped changing, or after a minute. Until then, the server is still reading
 // what the kernel holds, or writing it to its drives.
 func settledHeap() int64 {
 	const tolerance = 256 << 10
+	deadline := time.Now().Add(time.Minute)
 	for last := liveHeap(); ; {
 		time.Sleep(200 * time.Millisecond)
 		now := liveHeap()
-		if max(now-last, last-now) < tolerance {
+		if max(now-last, last-now) < tolerance || time.Now().After(deadline) {
 			return now
 		}
 		last = now
