@@ -151,6 +151,8 @@ func TestReplaceTheOnlyDriveOfANode(t *testing.T) {
 
 	// Commands that need every node must not wait for the node's former identity.
 	first.until("partctl registry release")
+	first.until("partctl upgrade --release")
+	first.run("partctl wait --for upgraded")
 	first.mount("/mnt/backup", "4g")
 	if out := first.run("partctl backup create /mnt/backup/store 2>&1"); strings.Contains(out, "it is down") {
 		t.Errorf("the backup misses a node:\n%s", out)

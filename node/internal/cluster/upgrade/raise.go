@@ -4,6 +4,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -65,27 +67,34 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	u := ra.survey(ctx)
 	waits, slow := u.Waits, slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return m.Knows == 0 })
 	if next := min(u.Common(), metadata.Known); next > u.Version && !u.Held() {
-		if err := ra.cfg.Registry.RaiseVersion(ctx, next); err != nil {
+		if err := ra.raise(ctx, next); err != nil {
 			waits, slow, again = err.Error(), true, errors.Is(err, metadata.ErrMembersChanged)
 		}
 	}
 	if waits != "" {
 		ra.cfg.Logger.Info("the cluster version is not raised yet", "version", u.Version, "reason", waits)
 	}
-	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool {
-		_, online := ra.cfg.Gossip.Member(m.ID)
-		return !online
-	})
+	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return !ra.isOnline(m.ID) })
+}
+
+// raise raises the cluster version to v. If a former identity is still a member, it starts its removal instead, and returns
+// metadata.ErrMembersChanged.
+func (ra *Raiser) raise(ctx context.Context, v metadata.Version) error {
+	if _, former := ra.members(); len(former) > 0 {
+		return cmp.Or(ra.removeFormerIdentity(ctx, former[0]), metadata.ErrMembersChanged)
+	}
+	return ra.cfg.Registry.RaiseVersion(ctx, v)
 }
 
 // survey asks every member for its release, the newest version that it supports (Knows), its minimum version
 // (Pledged) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
-// respond.
+// respond. Former identities (see former.go) are left out.
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
-	u.Members = fanout.Map(ra.cfg.Registry.Status().Servers, func(server metadata.Server) admin.UpgradeMember {
-		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(server.Node)}
-		if s := ra.cfg.Status.Try(ctx, server.Node); s != nil {
+	current, _ := ra.members()
+	u.Members = fanout.Map(current, func(node layout.NodeID) admin.UpgradeMember {
+		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(node)}
+		if s := ra.cfg.Status.Try(ctx, node); s != nil {
 			// Releases that support only cluster version 1 omit Knows and Pledged, so treat 0 in those fields as
 			// version 1.
 			m.Program, m.Knows, m.Pledged, m.Holds = s.Version, max(metadata.Version1, s.Knows), max(metadata.Version1, s.Pledged), s.Holds

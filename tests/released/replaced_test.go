@@ -1,0 +1,56 @@
+//go:build system
+
+package released
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/partstore/partstore/internal/load/faults/drive"
+	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: rebuilds a node")
+	}
+	all := releases(t)
+	old := programsOf(t, all[len(all)-1])
+	t.Parallel()
+	u, rnd := startUpgrade(t, old, 3), testrand.New(t)
+	u.upload(rnd, "before")
+	u.operate(1, "wait", "--for", "clean")
+	nodes, err := u.Admin(1).Nodes(t.Context())
+	u.Must(err)
+	lost := nodes.Nodes[slices.IndexFunc(nodes.Nodes, func(n admin.Node) bool { return n.Name == "node3" })]
+	u.Must(u.Stop(3))
+	u.Must(drive.Wipe(u.DataDir(3)))
+	u.AwaitStatus(1, "node3 is down", func(s admin.Status) bool { return len(s.Down) == 1 })
+	u.operate(1, "drive", "replace", lost.Stores[0].ID.String(), "--yes")
+	u.Must(u.Start(3))
+	u.AwaitReady()
+	u.operate(1, "wait", "--for", "clean")
+
+	expectMembers := func(want int) {
+		t.Helper()
+		if list, err := u.Admin(1).Members(t.Context()); err != nil || len(list.Members) != want {
+			t.Fatalf("Members = %+v, %v; want %d members", list, err, want)
+		}
+	}
+	u.operate(1, "upgrade", "--hold")
+	for node := 1; node <= u.Count(); node++ {
+		u.Must(u.Stop(node))
+		u.Use(node, today.partd)
+		u.Must(u.Start(node))
+		u.AwaitReady()
+		u.healthy(node)
+	}
+	expectMembers(4)
+	u.operate(1, "upgrade", "--release")
+	u.rises(metadata.Known)
+	u.operate(1, "wait", "--for", "upgraded")
+	expectMembers(3)
+	u.checkAll(rnd)
+}
