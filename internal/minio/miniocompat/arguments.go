@@ -7,6 +7,7 @@ import (
 	"io"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,7 @@ type Arguments struct {
 
 	address, consoleAddress, certsDir string
 	dirs, ignored                     []string
+	line                              string // all arguments, separated by spaces
 }
 
 // Flags of MinIO that have no effect here, without and with a value.
@@ -37,6 +39,7 @@ const (
 
 // ParseArguments reads a command line of the form [minio] server DIR.
 func ParseArguments(args []string) (a Arguments, err error) {
+	a.line = strings.Join(args, " ")
 	var configDir string
 	flags := flag.NewFlagSet("minio", flag.ContinueOnError)
 	for name, to := range map[string]*bool{"help": &a.Help, "h": &a.Help, "version": &a.Version, "v": &a.Version, "quiet": &a.Quiet, "json": &a.JSON} {
@@ -119,7 +122,22 @@ func (s *Server) applyArguments(a Arguments) error {
 	for _, name := range a.ignored {
 		s.warn("--%s is not supported and is ignored", name)
 	}
+	if !a.includes(s.env.take("MINIO_OPTS")) {
+		s.warn("MINIO_OPTS is ignored, because its flags are not on the command line; add $MINIO_OPTS to the command")
+	}
 	return nil
+}
+
+// includes reports whether the command line has each word of options. MinIO's systemd unit passes MINIO_OPTS as arguments, and
+// removes their quotes.
+func (a Arguments) includes(options string) bool {
+	given := strings.Fields(a.line)
+	for word := range strings.FieldsSeq(strings.NewReplacer(`"`, "", "'", "").Replace(options)) {
+		if !slices.Contains(given, word) {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *Server) dir() string { return s.Settings["data_dir"] }

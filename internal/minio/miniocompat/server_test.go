@@ -43,6 +43,8 @@ func TestTranslation(t *testing.T) {
 		{args: "d", want: "data_dir=d s3_listen=:9000 cors_origins=* secret_access_key=minioadmin qingstor_listen=127.0.0.1:0 peer_listen=127.0.0.1:0 gossip_listen=127.0.0.1:0", warning: "INSECURE"},
 		{args: "--console-address :2 d -address=:1 --json", env: key, native: "data_dir=/data", want: "data_dir=d s3_listen=:1 console_listen=:2 log_format=json access_key_id=user"},
 		{env: key + "MINIO_VOLUMES=d MINIO_ADDRESS=:1 MINIO_CONSOLE_ADDRESS=:2", want: "data_dir=d s3_listen=:1 console_listen=:2"},
+		{args: "--address=:1 d", env: key + "MINIO_OPTS=--address=':1'", want: "s3_listen=:1"},
+		{args: "d", env: key + "MINIO_OPTS=--address=:1", want: "s3_listen=:9000", warning: "add $MINIO_OPTS"},
 		{args: "d --address :1", env: key + "MINIO_ADDRESS=:3", want: "s3_listen=:1", warning: "MINIO_ADDRESS"},
 		{args: "d --console-address :2", env: key + "MINIO_BROWSER=off", want: "console_listen=off"},
 		{args: "d", env: key + "MINIO_DOMAIN=a,b MINIO_SERVER_URL=http://a MINIO_BROWSER_REDIRECT_URL=http://c/ MINIO_API_CORS_ALLOW_ORIGIN=http://d", want: "base_domains=a,b s3_url=http://a console_url=http://c cors_origins=http://d"},
