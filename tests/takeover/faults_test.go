@@ -31,6 +31,9 @@ func (r *run) start() {
 	began := time.Now()
 	r.node.start()
 	r.startTime = time.Since(began)
+	if r.ledger.restored {
+		r.reopenLostBuckets()
+	}
 }
 
 func (r *run) restart() { r.whileStopped(func() {}) }

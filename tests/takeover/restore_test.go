@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -75,4 +77,13 @@ func (r *run) restoreNewestBackup() {
 			r.t.Error("the node has made no backup")
 		}
 	})
+}
+
+// reopenLostBuckets follows the advice for a bucket that was being indexed in the restored backup, and whose originals are
+// freed. Until then it returns 503, and cannot be audited.
+func (r *run) reopenLostBuckets() {
+	isLost := func(finding string) bool { return strings.Contains(finding, "All its versions are lost") }
+	if slices.ContainsFunc(r.node.status().Uncopied, isLost) {
+		r.followAdvice()
+	}
 }
