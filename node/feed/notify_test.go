@@ -71,7 +71,10 @@ func TestEveryChangeArrivesInKeyOrder(t *testing.T) {
 func TestADeadReceiverIsOnlyProbed(t *testing.T) {
 	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
-		f.down()
+		f.receive(func(context.Context, string, string) error {
+			time.Sleep(time.Millisecond) // a call that takes no time could free its slot while others are still being started
+			return errDown
+		})
 		f.put(numbered("k", 500)...)
 		f.pass(5 * time.Minute)
 		early := f.attempts

@@ -172,12 +172,16 @@ func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
 			return errDown
 		})
 		f.put(numbered("k", 200)...)
+		f.pass(5 * time.Second)
+		// How many calls start before the back-off depends on the order of goroutines.
+		early := failures.Swap(0)
 		for range 60 {
-			f.pass(5 * time.Second)
 			f.put("unwanted")
+			f.pass(5 * time.Second)
 		}
-		if failures.Load() > 6*parallel {
-			f.Errorf("%d requests to a dead destination", failures.Load())
+		const probes = 2 * 10 // of both lanes in five minutes
+		if early == 0 || failures.Load() > probes {
+			f.Errorf("%d requests to a dead destination, and %d more during the back-off", early, failures.Load())
 		}
 	})
 }
