@@ -41,7 +41,7 @@ func (f *Fleet) Uneven() bool {
 // changes it.
 func (p *Plan) countStored() {
 	p.stored = make([]int64, len(p.takers))
-	var stored, space float64
+	var stored float64
 	for _, g := range p.Groups {
 		for slot, s := range p.slots[g.ID] {
 			if !g.Old && s != emptySlot {
@@ -50,13 +50,25 @@ func (p *Plan) countStored() {
 			}
 		}
 	}
-	for i, c := range p.takers {
-		if int(p.spaceAt[i]) == i {
-			space += chunkSpace(c)
+	average := stored / p.spaceInService()
+	p.fillLimit = average + max(fillTolerance, steerableShare*(1-average))
+}
+
+// spaceInService returns the space of the takers and of the other drives that keep their slots, such as offline ones.
+// Without those, a restart of a node would raise p.fillLimit, and start moves that its return has to undo.
+func (p *Plan) spaceInService() (space float64) {
+	drives := slices.Clone(p.takers)
+	for _, s := range p.nonTakers {
+		if _, departs := p.fleet.Departures[s]; !departs {
+			drives = append(drives, p.fleet.Places[s])
 		}
 	}
-	average := stored / space
-	p.fillLimit = average + max(fillTolerance, steerableShare*(1-average))
+	for i, first := range firstOfSpace(drives) {
+		if int(first) == i {
+			space += chunkSpace(drives[i])
+		}
+	}
+	return space
 }
 
 func (p *Plan) addStored(drive int32, bytes int64) {

@@ -24,7 +24,8 @@ type Plan struct {
 	fleet       *Fleet
 	before      []Group // the groups before any change
 	takers      []Candidate
-	places      []place // location of each drive; the takers come first
+	nonTakers   []StoreID // the other drives that the groups refer to
+	places      []place   // location of each drive; the takers come first
 	index       map[StoreID]int32
 	where       places
 	disks       disks
@@ -72,6 +73,7 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 		if i, ok := p.index[s]; ok {
 			return i
 		}
+		p.nonTakers = append(p.nonTakers, s)
 		return add(s, f.Places[s])
 	}
 	p.slots = make([][]int32, len(groups))
