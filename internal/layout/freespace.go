@@ -154,6 +154,9 @@ func (p *Plan) findFirstSlots() {
 // no slot of the group. It must also have enough free space for the data that it would have to receive: what was
 // written to this slot since the slot moved away, and what it still lacks for its own unsettled slots. MayReturn
 // estimates that amount from Plan.missed, assuming that the origin lacks the same fraction of each unsettled slot.
+//
+// A slot that left early may lack much more than that fraction, and those that left after it less. It therefore
+// returns only if they fit too.
 func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	origin := p.Groups[group].Origin(slot)
 	at := p.index[origin]
@@ -161,8 +164,21 @@ func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 		return false
 	}
 	missed, moving, arriving := p.missed(at)
-	need := float64(missed) * float64(arriving+p.bytes[group][slot]) / float64(max(moving, 1))
+	returning := arriving + p.bytes[group][slot] + p.bytesMovedAfter(origin, p.Groups[group].Move(slot).At)
+	need := float64(missed) * float64(returning) / float64(max(moving, 1))
 	return int64(need) <= max(p.takers[at].FreeBytes-HealReserve(p.takers[at].CapacityBytes)/2, 0)
+}
+
+// bytesMovedAfter returns the total size of the unsettled slots that have left their origin after the given time.
+func (p *Plan) bytesMovedAfter(origin StoreID, after RegistryTime) (bytes int64) {
+	for _, g := range p.Groups {
+		for slot, move := range g.Moves {
+			if move.At > after && g.Slots[slot] != origin && g.Origin(uint8(slot)) == origin {
+				bytes += p.bytes[g.ID][slot]
+			}
+		}
+	}
+	return bytes
 }
 
 // Lacks reports whether the taker s has yet to receive data for unsettled slots. It estimates this by comparing
@@ -199,6 +215,8 @@ func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 			}
 		}
 	}
-	used := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes
+	// The controller lowers a taker's free space by the whole size of each slot that has just settled, even if the drive
+	// already had its data. That would hide what the drive lacks, so use the figure that its node reported.
+	used := c.CapacityBytes - FixedReserve(c.CapacityBytes) - p.fleet.Places[c.Store].FreeBytes
 	return min(max(all-used, 0), moving), moving, arriving
 }
