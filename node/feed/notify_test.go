@@ -68,6 +68,13 @@ func TestEveryChangeArrivesInKeyOrder(t *testing.T) {
 	})
 }
 
+const (
+	// maxBurst bounds the calls before both lanes back off. A lane makes up to three rounds: one that nearly trips it,
+	// one that is running then, and one that starts before the consumer has read the results of the second.
+	maxBurst       = 2 * 3 * parallel
+	maxEarlyProbes = 2 * 10 // of both lanes in the next five minutes
+)
+
 func TestADeadReceiverIsOnlyProbed(t *testing.T) {
 	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
@@ -76,11 +83,13 @@ func TestADeadReceiverIsOnlyProbed(t *testing.T) {
 			return errDown
 		})
 		f.put(numbered("k", 500)...)
-		f.pass(5 * time.Minute)
+		f.pass(5 * time.Second)
+		burst := f.attempts
+		f.pass(5*time.Minute - 5*time.Second)
 		early := f.attempts
 		f.pass(10 * time.Minute)
-		if early > 6*parallel || f.attempts-early > 22 {
-			f.Errorf("%d attempts in the first five minutes, and %d in the next ten", early, f.attempts-early)
+		if burst > maxBurst || early-burst > maxEarlyProbes || f.attempts-early > 22 {
+			f.Errorf("%d attempts at first, %d more within five minutes, and %d in the next ten", burst, early-burst, f.attempts-early)
 		}
 		if s := f.status(bucket, hook); s.Error != errDown.Error() || s.BacklogEntries != 500 {
 			f.Errorf("status: %+v", s)

@@ -169,18 +169,17 @@ func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
 				return ErrSkipped
 			}
 			failures.Add(1)
+			time.Sleep(time.Millisecond) // a call that takes no time could free its slot while others are still being started
 			return errDown
 		})
 		f.put(numbered("k", 200)...)
 		f.pass(5 * time.Second)
-		// How many calls start before the back-off depends on the order of goroutines.
 		early := failures.Swap(0)
 		for range 60 {
 			f.put("unwanted")
 			f.pass(5 * time.Second)
 		}
-		const probes = 2 * 10 // of both lanes in five minutes
-		if early == 0 || failures.Load() > probes {
+		if early == 0 || early > maxBurst || failures.Load() > maxEarlyProbes {
 			f.Errorf("%d requests to a dead destination, and %d more during the back-off", early, failures.Load())
 		}
 	})
