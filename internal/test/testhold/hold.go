@@ -118,7 +118,7 @@ func HeapGrowth(t testing.TB, r *http.Request, n int) int64 {
 		})
 	}
 	writers.Wait()
-	growth := settledHeap() - before
+	growth := settledHeap(t) - before
 	runtime.KeepAlive(text)
 	abandon(t, conns)
 	return growth
@@ -138,16 +138,20 @@ func abandon(t testing.TB, conns []net.Conn) {
 	}
 }
 
-// settledHeap returns the live heap once it has stopped changing, or after a minute. Until then, the server is still reading
+// settledHeap returns the live heap once it has stopped changing. Until then, the server is still reading
 // what the kernel holds, or writing it to its drives.
-func settledHeap() int64 {
+func settledHeap(t testing.TB) int64 {
+	t.Helper()
 	const tolerance = 256 << 10
 	deadline := time.Now().Add(time.Minute)
 	for last := liveHeap(); ; {
 		time.Sleep(200 * time.Millisecond)
 		now := liveHeap()
-		if max(now-last, last-now) < tolerance || time.Now().After(deadline) {
+		if max(now-last, last-now) < tolerance {
 			return now
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("after a minute, the live heap still changes from %d to %d bytes", last, now)
 		}
 		last = now
 	}
