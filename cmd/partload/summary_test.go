@@ -35,18 +35,21 @@ func expectText(t *testing.T, text string, patterns ...string) {
 	}
 }
 
+// firstPart limits a fault to the first upload of a part.
+func firstPart(do func(exchange)) func(exchange) {
+	return func(x exchange) {
+		if x.kind == "PUT upload" && x.store.faults.Add(1) == 1 {
+			do(x)
+		}
+	}
+}
+
+var busyOnce = firstPart(func(x exchange) { x.Code = http.StatusServiceUnavailable })
+
 func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
 	var interrupt func()
 	reports := t.TempDir()
-	firstPart := func(do func(exchange)) func(exchange) {
-		return func(x exchange) {
-			if x.kind == "PUT upload" && x.store.faults.Add(1) == 1 {
-				do(x)
-			}
-		}
-	}
 	healthy := func(exchange) {}
-	busyOnce := firstPart(func(x exchange) { x.Code = http.StatusServiceUnavailable })
 	busy := func(x exchange) {
 		if x.kind == "POST" {
 			x.Code = http.StatusServiceUnavailable
@@ -91,11 +94,7 @@ func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
 
 func TestASavedReportKeepsAStrictVerdict(t *testing.T) {
 	f := &fakeServer{}
-	plant(f, func(x exchange) {
-		if x.kind == "PUT upload" && x.store.faults.Add(1) == 1 {
-			x.Code = http.StatusServiceUnavailable
-		}
-	})
+	plant(f, busyOnce)
 	path := filepath.Join(t.TempDir(), "run.json")
 	for _, line := range []string{
 		"--workload upload --clients 1 --ops 12 --part-size 10 --strict --report " + path + " --endpoint " + startFake(t, f),
