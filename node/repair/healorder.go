@@ -93,6 +93,12 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 	ahead := prefetcher{Healer: h, list: list}
 	defer ahead.wait()
 	for position, s := range list {
+		if h.hasMovedAway(s) {
+			mu.Lock()
+			a.incomplete(s.slot())
+			mu.Unlock()
+			continue
+		}
 		weight := weightOf(s.part.Layout)
 		if running.Acquire(work, weight) != nil {
 			break // a worker failed or ctx is done; the error is returned below
@@ -133,6 +139,12 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 		})
 	}
 	return cmp.Or(workers.Wait(), ctx.Err())
+}
+
+// hasMovedAway reports whether a chunk's slot has been assigned to another drive since the chunk was listed.
+func (h *Healer) hasMovedAway(s healItem) bool {
+	group, known := h.cfg.View().GroupOf(s.part.Layout)
+	return known && group.Slots[s.slot().slot] != h.cfg.Self
 }
 
 // largeChunkWeight is the weight of a large chunk in the semaphore that limits how many chunks are healed at once.

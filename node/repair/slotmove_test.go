@@ -227,3 +227,27 @@ func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 		}
 	})
 }
+
+func TestAPassStopsHealingASlotThatHasMovedAway(t *testing.T) {
+	r := testrand.New(t)
+	testbubble.Run(t, func(t *testing.T) {
+		b := newHealBench(t)
+		for range 20 {
+			b.put(r, 1000)
+		}
+		before := b.view.Groups
+		b.move(2).offline.Store(true)
+		b.policy.AtOnce = 1
+		h := b.healer(2)
+		h.cfg.Bandwidth = Moved(b.parts[0].Layout, false) // one chunk per second
+		time.AfterFunc(3500*time.Millisecond, func() {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.view = &layout.View{Stores: b.view.Stores, Groups: before}
+		})
+		healed, err := h.Sweep(t.Context())
+		if made := len(b.stores[2].made); err != nil || made < 3 || made > 6 || healed.Left > 0 || len(b.settled) > 0 {
+			t.Errorf("made %d chunks, settled %v, and returned %+v, %v; want only the chunks of the first seconds", made, b.settled, healed, err)
+		}
+	})
+}
