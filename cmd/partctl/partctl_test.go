@@ -365,7 +365,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"drain without margin", sound, "store drain " + layout.StoreID{0xfe}.String(), 4, []string{"redundancy or free space"}},
 		{"drain all the same", sound, "store drain --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"4 slots"}},
 		{"plan of a drain", sound, "store drain --dry-run " + layout.StoreID{0xfe}.String(), 4, []string{"3.0 GiB", "1m30s", "too few nodes", "Nothing was done"}},
-		{"store in", sound, "store in " + layout.StoreID{0xfe}.String(), 0, []string{"4 slots"}},
+		{"store in", sound, "store in " + layout.StoreID{0xfe}.String(), 0, []string{"keeps 4 slots"}},
 		{"unknown store", sound, "store out fe", 1, []string{"not found"}},
 		{"ok to stop", sound, "node ok-to-stop node1", 0, []string{"Safe to stop.", "while stopped: 1 drive.", "Voters left: 4 (3 needed)"}},
 		{"not ok to stop", sound, "node ok-to-stop node1 node2", 4, []string{"lose its majority", "redundancy or free space"}},

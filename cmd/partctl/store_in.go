@@ -82,16 +82,22 @@ func (r driveReturn) run(ctx context.Context, c *admin.Client, s listedStore) er
 		case plan.Unfences:
 			fmt.Fprintf(w, "Would verify and heal %s, and then lift its fence.\nNothing was done.\n", s.label())
 		case !plan.Done:
-			showPlan(w, plan)
+			fmt.Fprintf(w, "%s\nNothing was done.\n", describeReturn(plan))
 		case s.State == admin.StoreDown:
 			fmt.Fprintf(w, "The state of %s is in, but the drive is down. It serves again once its node can open it; see \"partctl drive list\".\n", s.label())
 		case s.Duty == "in":
 			fmt.Fprintf(w, "Nothing to do: %s is already in service.\n", s.label())
 		default:
-			showPlan(w, plan)
+			fmt.Fprintln(w, describeReturn(plan))
 			fmt.Fprintf(w, "Returned %s to service.\n", s.label())
 		}
 	})
+}
+
+// describeReturn says what a returning drive holds. The rest of its plan describes a departure, and does not apply.
+func describeReturn(plan admin.StorePlan) string {
+	return fmt.Sprintf("The drive keeps %d slots, %s. It takes back any slots that are still moving away, if they fit.",
+		plan.Slots, size(plan.Bytes))
 }
 
 // checkCanUnfence refuses to ask a node of an earlier release, which would report success and leave the fence.
