@@ -4,6 +4,7 @@ package released
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/faults/drive"
@@ -53,4 +54,16 @@ func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
 	u.operate(1, "wait", "--for", "upgraded")
 	expectMembers(3)
 	u.checkAll(rnd)
+}
+
+func TestAPartialReleaseSaysThatItEndedTheHold(t *testing.T) {
+	t.Parallel()
+	u := startUpgrade(t, today, 3)
+	u.rises(metadata.Known)
+	u.operate(1, "upgrade", "--hold")
+	u.Must(u.Stop(3))
+	out, status := u.ctl(today.partctl, 1, "upgrade", "--release")
+	if status != exitUnavailable || !strings.Contains(string(out), "the other nodes have ended their hold") {
+		t.Errorf("status %d: %s", status, out)
+	}
 }

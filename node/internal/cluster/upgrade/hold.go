@@ -16,6 +16,10 @@ func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 	return ra.survey(ctx), nil
 }
 
+// partialRelease warns that a release that has failed may still let the version rise.
+const partialRelease = `the other nodes have ended their hold, so the version may rise once all nodes are online; ` +
+	`repeat this command then, or run "partctl upgrade --hold" now to keep the version`
+
 // HoldUpgrade implements admin.Service. It sets or clears the upgrade hold, which stops the leader from raising
 // the cluster version, so that nodes can still be downgraded.
 //
@@ -25,7 +29,10 @@ func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	u := ra.survey(ctx)
 	if !hold {
-		_, err := ra.setHold(ctx, u.Members, false)
+		released, err := ra.setHold(ctx, u.Members, false)
+		if err != nil && len(released) > 0 {
+			return fmt.Errorf("%w; %s", err, partialRelease)
+		}
 		return err
 	}
 	if err := canDowngrade(u); err != nil {
