@@ -59,7 +59,6 @@ func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
 func TestAPartialReleaseSaysThatItEndedTheHold(t *testing.T) {
 	t.Parallel()
 	u := startUpgrade(t, today, 3)
-	u.rises(metadata.Known)
 	u.operate(1, "upgrade", "--hold")
 	u.Must(u.Stop(3))
 	out, status := u.ctl(today.partctl, 1, "upgrade", "--release")
