@@ -247,7 +247,7 @@ func TestAPassStopsHealingASlotThatHasMovedAway(t *testing.T) {
 		})
 		healed, err := h.Sweep(t.Context())
 		if made := len(b.stores[2].made); err != nil || made < 3 || made > 6 || healed.Left > 0 || len(b.settled) > 0 {
-			t.Errorf("made %d chunks, settled %v, and returned %+v, %v; want only the chunks of the first seconds", made, b.settled, healed, err)
+			t.Errorf("made %d chunks, settled %v, and returned %+v, %v; want only the first few", made, b.settled, healed, err)
 		}
 	})
 }
