@@ -84,7 +84,7 @@ func (s *slotsModel) quorum(l layout.Layout) int {
 	return l.Scheme.WriteQuorum()
 }
 
-// level returns the fault tolerance of a group. All drives are in one zone.
+// level returns the fault tolerance of a group. Each zone is one rack.
 func (s *slotsModel) level(id layout.GroupID) layout.Level {
 	var holders []layout.StoreID
 	for at, holder := range s.holder {
@@ -100,10 +100,14 @@ func (s *slotsModel) level(id layout.GroupID) layout.Level {
 }
 
 func (s *slotsModel) spread(holders []layout.StoreID, scheme layout.Scheme) layout.Level {
-	level, nodes := layout.LevelNode, map[layout.NodeID]int{}
+	level := layout.LevelZone
+	nodes, zones := map[layout.NodeID]int{}, map[string]int{}
 	for _, holder := range holders {
 		if holder.IsZero() {
 			return layout.LevelNone
+		}
+		if zones[s.stores[holder].Zone]++; zones[s.stores[holder].Zone] > int(scheme.Parity) {
+			level = min(level, layout.LevelNode)
 		}
 		if nodes[s.stores[holder].Node]++; nodes[s.stores[holder].Node] > int(scheme.Parity) {
 			level = layout.LevelDrive
