@@ -24,7 +24,7 @@ type versionGenerator struct {
 
 	// The state before the current batch of commands.
 	versions []objects.Object
-	charged  map[modelAccount]objects.Quota
+	charged  map[modelAccount]modelCharge
 	spans    map[string][2]time.Time // the horizon and the last stamp of each bucket
 	steps    []*transfer.StepRestore
 }

@@ -182,7 +182,11 @@ func (m *model) createUpload(upload objects.Upload) error {
 	}
 	m.order++
 	u := &modelUpload{ref: ref, order: m.order, parts: map[layout.PartNumber]objects.Part{}, tag: modelMark(upload.Optional), lock: lock, tracked: m.version >= txn.Version8}
-	m.uploads[ref.ID], m.every[ref.ID] = u, u
+	if err := m.withinQuota(func() { m.uploads[ref.ID] = u }); err != nil {
+		delete(m.uploads, ref.ID)
+		return err
+	}
+	m.every[ref.ID] = u
 	return nil
 }
 
@@ -297,11 +301,11 @@ func (m *model) find(v objects.SeenObject) int {
 }
 
 func (m *model) deleteObject(bucket, key string) error {
-	err := m.writable(bucket)
-	if err == nil {
-		m.outcomes = []modelOutcome{m.remove(bucket, key)}
+	if err := m.writable(bucket); err != nil {
+		return err
 	}
-	return err
+	m.outcomes = []modelOutcome{m.removeWithinQuota(bucket, key)}
+	return m.outcomes[0].err
 }
 
 func (m *model) expire(seen objects.SeenObject) error {

@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -264,7 +263,7 @@ func (m *model) deleteVersion(bucket string, d objects.VersionDeleteEntry, bypas
 	at := m.indexOf(b, d.Key, d.ID)
 	switch {
 	case d.ID == "" && d.Seen == nil:
-		return m.remove(bucket, d.Key)
+		return m.removeWithinQuota(bucket, d.Key)
 	case b.versioning == 0 && d.ID != "" && d.ID != objects.NullVersion:
 		return modelOutcome{err: txn.ErrInvalidVersionID}
 	case at < 0 || d.ID == "" && m.current(bucket, d.Key) == nil:
@@ -393,54 +392,4 @@ func (m *model) usage() map[string]objects.Usage {
 		all[upload.ref.Bucket] = u
 	}
 	return all
-}
-
-// modelAccount identifies a bucket or a user.
-type modelAccount struct{ bucket, user string }
-
-// charged returns what counts against the quota of each bucket and owner.
-func (m *model) charged() map[modelAccount]objects.Quota {
-	all := map[modelAccount]objects.Quota{}
-	for name, u := range m.usage() {
-		for _, a := range []modelAccount{{bucket: name}, {user: m.access.owners[name]}} {
-			all[a] = objects.Quota{Bytes: all[a].Bytes + u.Bytes + u.NoncurrentBytes + u.UploadBytes, Objects: all[a].Objects + u.Objects + u.NoncurrentObjects}
-		}
-	}
-	return all
-}
-
-// withinQuota makes a change, and rolls the buckets back if it raised any usage above a limit. The
-// caller must roll back changes to uploads.
-func (m *model) withinQuota(change func()) error {
-	before, saved, events := m.charged(), map[string]modelBucket{}, len(m.slots.events)
-	for name, b := range m.buckets {
-		saved[name] = *b
-		b.keys = maps.Clone(b.keys)
-	}
-	change()
-	for a, after := range m.charged() {
-		limit, kind := m.access.quotas[a.user], "user"
-		if a.bucket != "" {
-			limit, kind = m.buckets[a.bucket].quota, "bucket"
-		}
-		if limit.Bytes > 0 && after.Bytes > max(limit.Bytes, before[a].Bytes) || limit.Objects > 0 && after.Objects > max(limit.Objects, before[a].Objects) {
-			for name, b := range m.buckets {
-				*b = saved[name]
-			}
-			m.slots.events = m.slots.events[:events]
-			m.reached["a "+kind+" quota is exceeded"]++
-			return txn.ErrQuotaExceeded
-		}
-	}
-	return nil
-}
-
-func (a *accessModel) setQuota(user string, q objects.Quota) error {
-	if _, found := a.users[user]; !found {
-		return txn.ErrUserNotFound
-	}
-	if a.quotas[user] = q; q == (objects.Quota{}) {
-		delete(a.quotas, user)
-	}
-	return nil
 }
