@@ -400,6 +400,16 @@ func (f *feedModel) compare(t *testing.T, b *bench) {
 	}
 }
 
+// isAsAnnounced compares a stored entry with the one that the listener received. If neither its command nor an earlier
+// one of its feed had a clock, it is stored without a time, and the listener gets that of its node.
+func isAsAnnounced(stored objects.FeedEntry, want *modelChange) bool {
+	hadClock := want.request != ""
+	if !hadClock && stored.Time.IsZero() {
+		stored.Time = want.got.Time
+	}
+	return stored == want.got
+}
+
 func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStatus) {
 	t.Helper()
 	feed := f.feeds[s.FeedRef()]
@@ -407,7 +417,7 @@ func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStat
 	entries, err := b.reader().FeedEntries(t.Context(), s.ConsumerID, s.Cursor, 1<<20)
 	retries, err2 := b.reader().Retries(s.ConsumerID, "", 1<<20)
 	noErrors(t, err, err2)
-	if !slices.EqualFunc(entries, feed.entries[c.cursor:], func(got objects.FeedEntry, want *modelChange) bool { return got == want.got }) {
+	if !slices.EqualFunc(entries, feed.entries[c.cursor:], isAsAnnounced) {
 		t.Fatalf("the backlog of %+v is %+v, want %d entries", s.ConsumerID, entries, len(feed.entries)-c.cursor)
 	}
 	var want feeds.ConsumerStatus
