@@ -42,6 +42,7 @@ type modelChange struct {
 	row         modelRow
 	request     string // the request ID in the command's Origin
 	stored      bool   // the bucket has a feed
+	hasTime     bool   // the stored entry must have a time
 	got         objects.FeedEntry
 }
 
@@ -52,6 +53,7 @@ type modelFeed struct {
 	trimmed   int
 	consumers map[string]*modelConsumer
 	deleted   bool
+	hasTime   bool // which entries of commands without a clock inherit
 }
 
 type modelConsumer struct {
@@ -192,6 +194,7 @@ func (f *feedModel) subscribe(x *feeds.Subscribe) error {
 	if feed == nil {
 		id, _ := txn.Digest16((&objects.Bucket{Name: x.Bucket, Owner: f.access.owners[x.Bucket]}).CodeBare)
 		feed = &modelFeed{ref: objects.FeedRef{Bucket: x.Bucket, ID: objects.FeedID(binary.BigEndian.Uint64(id[:]))}, consumers: map[string]*modelConsumer{}}
+		feed.hasTime = !f.clock(f.buckets[x.Bucket]).IsZero()
 		for f.feeds[feed.ref] != nil {
 			feed.ref.ID++
 		}
@@ -358,6 +361,8 @@ func (f *feedModel) expect(change objects.ChangeType, bucket, key string, row mo
 	}
 	if feed := f.current[bucket]; feed != nil {
 		feed.entries, e.stored = append(feed.entries, e), true
+		feed.hasTime = feed.hasTime || !f.now.IsZero()
+		e.hasTime = feed.hasTime
 		f.reached[fmt.Sprint("a feed gets an entry of type ", change)]++
 	}
 	f.expected = append(f.expected, e)
@@ -400,14 +405,14 @@ func (f *feedModel) compare(t *testing.T, b *bench) {
 	}
 }
 
-// isAsAnnounced compares a stored entry with the one that the listener received. If neither its command nor an earlier
-// one of its feed had a clock, it is stored without a time, and the listener gets that of its node.
+// isAsAnnounced compares a stored entry with the one that the listener received. Until its feed has a time, an entry
+// is stored without one, and the listener gets that of its node.
 func isAsAnnounced(stored objects.FeedEntry, want *modelChange) bool {
-	hadClock := want.request != ""
-	if !hadClock && stored.Time.IsZero() {
-		stored.Time = want.got.Time
+	announced := want.got
+	if !want.hasTime {
+		announced.Time = time.Time{}
 	}
-	return stored == want.got
+	return stored == announced
 }
 
 func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStatus) {
