@@ -157,8 +157,15 @@ func describePlan(plan admin.StorePlan) string { return describePlanFor("drive",
 
 // describePlanFor describes the plan for one drive, which leaves alone ("drive") or with its whole "node".
 func describePlanFor(leaving string, plan admin.StorePlan) string {
-	text := fmt.Sprintf("To move: %d slots, %s, at least %s.\nDestinations: %d nodes with %s free.\nFault tolerance if this %s failed now: %s.",
-		plan.Slots, size(plan.Bytes), time.Duration(plan.Seconds)*time.Second, plan.Targets, size(plan.Room), leaving, driveTolerance(plan.Margin))
+	text := fmt.Sprintf("To move: %d slots, %s", plan.Slots, size(plan.Bytes))
+	// For a node, Waiting includes the slots of its other drives.
+	if allWait := leaving == "drive" && plan.Slots > 0 && plan.Waiting >= plan.Slots; allWait {
+		text += ".\nDestinations: none."
+	} else {
+		duration := time.Duration(plan.Seconds) * time.Second
+		text += fmt.Sprintf(", at least %s.\nDestinations: %d nodes with %s free.", duration, plan.Targets, size(plan.Room))
+	}
+	text += fmt.Sprintf("\nFault tolerance if this %s failed now: %s.", leaving, driveTolerance(plan.Margin))
 	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
 	if plan.Problem != "" {
 		text += "\nProblem: " + plan.Problem
