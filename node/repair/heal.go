@@ -37,6 +37,9 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 	}
 	defer t.end()
 	how, err := h.heal(ctx, t, s)
+	if errors.Is(err, errMovedAway) {
+		return nil
+	}
 	if err != nil || how == foundIntact {
 		return err
 	}
@@ -65,6 +68,10 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 		if done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Replace); err != nil {
 			h.doubt(l.Chunk(s.index)) // mark it as damaged, so that later passes retry it and health checks report it
 		}
+	}
+	// A slot's new holder is not among the sources, so a failure after a move says nothing about the part.
+	if err != nil && h.hasMovedAway(l, s.index) {
+		return foundIntact, errMovedAway
 	}
 	if err != nil {
 		// Later passes find a chunk through the registry's index only if it is not recorded as durable. If it is
@@ -121,8 +128,8 @@ func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, s
 	defer cancel()
 	for _, former := range h.cfg.Formers(l, i) {
 		err := h.copy(ctx, t, l, i, former, start)
-		if err == nil {
-			return copied, nil
+		if err == nil || errors.Is(err, errMovedAway) {
+			return copied, err
 		}
 		h.cfg.Logger.Debug("cannot copy a chunk from its previous drive", "chunk", l.Chunk(i), "err", err)
 	}
@@ -174,7 +181,7 @@ func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, sta
 		}
 		w = begun
 		counted.next = t.paced(ctx, w, moved)
-		return &counted, nil
+		return slotWriter{&counted, func() bool { return h.hasMovedAway(l, i) }}, nil
 	})
 	if err != nil {
 		return err

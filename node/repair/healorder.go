@@ -93,7 +93,7 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 	ahead := prefetcher{Healer: h, list: list}
 	defer ahead.wait()
 	for position, s := range list {
-		if h.hasMovedAway(s) {
+		if h.hasMovedAway(s.part.Layout, s.index) {
 			mu.Lock()
 			a.incomplete(s.slot())
 			mu.Unlock()
@@ -123,6 +123,8 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 			}
 			switch {
 			case errors.Is(err, errRecordChanged): // the part was replaced or deleted
+			case errors.Is(err, errMovedAway):
+				a.incomplete(s.slot())
 			case err != nil:
 				healed.Left++
 				if wanted {
@@ -139,12 +141,6 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 		})
 	}
 	return cmp.Or(workers.Wait(), ctx.Err())
-}
-
-// hasMovedAway reports whether a chunk's slot has been assigned to another drive since the chunk was listed.
-func (h *Healer) hasMovedAway(s healItem) bool {
-	group, known := h.cfg.View().GroupOf(s.part.Layout)
-	return known && group.Slots[s.slot().slot] != h.cfg.Self
 }
 
 // largeChunkWeight is the weight of a large chunk in the semaphore that limits how many chunks are healed at once.

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 )
 
 // This file completes the move of a slot, a position in a placement group, to this drive. After the slot is
@@ -38,6 +39,30 @@ func (h *Healer) unsettled() map[slotID]uint32 {
 		}
 	}
 	return slots
+}
+
+var errMovedAway = errors.New("the chunk's slot was assigned to another drive")
+
+// hasMovedAway reports whether the slot of chunk i is now assigned to another drive.
+func (h *Healer) hasMovedAway(l layout.Layout, i int) bool {
+	group, known := h.cfg.View().GroupOf(l)
+	return known && group.Slots[l.Slots[i]] != h.cfg.Self
+}
+
+// slotWriter fails with errMovedAway once the slot of its chunk is assigned to another drive.
+type slotWriter struct {
+	next         erasure.BlockWriter
+	hasMovedAway func() bool
+}
+
+func (w slotWriter) WriteBlock(block []byte) error {
+	if err := w.next.WriteBlock(block); err != nil {
+		return err
+	}
+	if w.hasMovedAway() { // checked afterwards, because a write can wait long for bandwidth
+		return errMovedAway
+	}
+	return nil
 }
 
 // arrivals is the state that one healing pass keeps about moved slots. It holds the slots that the pass may

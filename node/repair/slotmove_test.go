@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
 )
 
 func (b *healBench) SettleSlot(ctx context.Context, s metadata.SettledSlot) error {
@@ -240,14 +241,63 @@ func TestAPassStopsHealingASlotThatHasMovedAway(t *testing.T) {
 		b.policy.AtOnce = 1
 		h := b.healer(2)
 		h.cfg.Bandwidth = Moved(b.parts[0].Layout, false) // one chunk per second
-		time.AfterFunc(3500*time.Millisecond, func() {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.view = &layout.View{Stores: b.view.Stores, Groups: before}
-		})
+		time.AfterFunc(3500*time.Millisecond, func() { b.setGroups(before) })
 		healed, err := h.Sweep(t.Context())
 		if made := len(b.stores[2].made); err != nil || made < 3 || made > 6 || healed.Left > 0 || len(b.settled) > 0 {
 			t.Errorf("made %d chunks, settled %v, and returned %+v, %v; want only the first few", made, b.settled, healed, err)
 		}
 	})
+}
+
+func TestChunksInProgressStopWhenTheirSlotMovesAway(t *testing.T) {
+	r := testrand.New(t)
+	for _, copies := range []bool{true, false} {
+		testbubble.Run(t, func(t *testing.T) {
+			b := newHealBench(t)
+			p := b.put(r, 1000)
+			before := b.view.Groups
+			b.move(2).offline.Store(!copies)
+			b.stores[2].takes = 2 * time.Second
+			h := b.healer(2)
+			time.AfterFunc(time.Second, func() { b.setGroups(before) })
+			healed, err := h.Sweep(t.Context())
+			if err != nil || healed.Left > 0 || healed.Rebuilt > 0 || len(b.settled) > 0 {
+				t.Errorf("copies=%t: settled %v, and returned %+v, %v", copies, b.settled, healed, err)
+			}
+			_, stored := b.stores[2].Size(p.Layout.Chunk(slices.Index(p.Layout.Slots, 2)))
+			if begun := len(b.stores[2].made); stored || begun != 1 {
+				t.Errorf("copies=%t: the chunk was begun %d times, and stored: %t", copies, begun, stored)
+			}
+		})
+	}
+}
+
+// The part needs the chunk on the drive that takes the slot back, as with a cluster's only drive.
+func TestAPartIsNotLostBecauseItsSlotMovedBack(t *testing.T) {
+	r := testrand.New(t)
+	testbubble.Run(t, func(t *testing.T) {
+		b := newHealBench(t)
+		l := b.put(r, 1000).Layout
+		for slot := range uint8(2) {
+			b.stores[slot].corrupt[l.Chunk(slices.Index(l.Slots, slot))] = true
+		}
+		before := b.view.Groups
+		b.move(2)
+		clear(b.formers) // as after the move back
+		h := b.healer(2)
+		h.cfg.Unhealed = func(context.Context, metadata.OwnedPart) { t.Error("the part is reported as unreadable") }
+		h.cfg.Prefer = func(layout.Layout) (none erasure.Preference) { // called when the rebuild begins
+			b.setGroups(before)
+			return none
+		}
+		if healed, err := h.Sweep(t.Context()); err != nil || healed.Chunks != 1 || healed.Left > 0 || len(b.settled) > 0 {
+			t.Errorf("settled %v, and returned %+v, %v", b.settled, healed, err)
+		}
+	})
+}
+
+func (b *healBench) setGroups(groups []layout.Group) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.view = &layout.View{Stores: b.view.Stores, Groups: groups}
 }
