@@ -88,7 +88,11 @@ func printUpgrade(w io.Writer, u admin.Upgrade) {
 	}
 	t := newTable(w, "NODE", "RELEASE", "SUPPORTS", "MINIMUM", "HOLD")
 	for _, m := range u.Members {
-		t.AppendRow(row(m.Name, or(m.Program), versionOr(m.Knows), versionOr(m.Pledged), yesNo(m.Holds)))
+		hold := yesNo(m.Holds)
+		if m.Knows == 0 { // the node did not respond
+			hold = "?"
+		}
+		t.AppendRow(row(m.Name, or(m.Program), versionOr(m.Knows), versionOr(m.Pledged), hold))
 	}
 	t.Render()
 }
