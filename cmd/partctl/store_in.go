@@ -96,6 +96,9 @@ func (r driveReturn) run(ctx context.Context, c *admin.Client, s listedStore) er
 
 // describeReturn says what a returning drive holds. The rest of its plan describes a departure, and does not apply.
 func describeReturn(plan admin.StorePlan) string {
+	if plan.Slots == 0 { // it may still have all its data
+		return "The drive takes back any slots that are still moving away, if they fit."
+	}
 	return fmt.Sprintf("The drive keeps %d slots, %s. It takes back any slots that are still moving away, if they fit.",
 		plan.Slots, size(plan.Bytes))
 }

@@ -64,3 +64,9 @@ func TestDriveInSaysWhatBecameOfAFence(t *testing.T) {
 		}
 	}
 }
+
+func TestADriveWhoseSlotsAreAllLeavingIsNotCalledEmpty(t *testing.T) {
+	if got := describeReturn(admin.StorePlan{}); strings.Contains(got, "0 B") || !strings.Contains(got, "takes back") {
+		t.Error(got)
+	}
+}
