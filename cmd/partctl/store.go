@@ -163,7 +163,7 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 		text += ".\nDestinations: none."
 	} else {
 		duration := time.Duration(plan.Seconds) * time.Second
-		text += fmt.Sprintf(", at least %s.\nDestinations: %d nodes with %s free.", duration, plan.Targets, size(plan.Room))
+		text += fmt.Sprintf(", at least %s.\nDestinations: %s with %s free.", duration, countOf(plan.Targets, "node"), size(plan.Room))
 	}
 	text += fmt.Sprintf("\nFault tolerance if this %s failed now: %s.", leaving, driveTolerance(plan.Margin))
 	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
@@ -171,6 +171,11 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 		text += "\nProblem: " + plan.Problem
 	} else if plan.Waiting > 0 {
 		text += fmt.Sprintf("\nWarning: no other drive can take %d of the slots. They cannot be rebuilt until you add a drive.", plan.Waiting)
+	}
+	if plan.Narrowed > 0 {
+		groups := countOf(plan.Narrowed, "placement group")
+		text += fmt.Sprintf("\nWarning: after the move, %s will no longer tolerate a node failure.", groups)
+		text += "\nTo restore that, add a drive to this drive's node, or add a node."
 	}
 	return text
 }

@@ -25,3 +25,12 @@ func TestAPlanHasNoDestinationsIfAllSlotsWait(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanWarnsOfLostNodeTolerance(t *testing.T) {
+	for narrowed, want := range []bool{false, true} {
+		got := describePlan(admin.StorePlan{Slots: 8, Targets: 3, Narrowed: narrowed})
+		if strings.Contains(got, "will no longer tolerate a node failure") != want {
+			t.Errorf("with %d narrowed groups: %s", narrowed, got)
+		}
+	}
+}

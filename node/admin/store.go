@@ -159,6 +159,10 @@ type StorePlan struct {
 	// Waiting is how many slots of the drives no other drive can take. That does not refuse giving up a failed drive.
 	Waiting int `json:"waiting_slots,omitempty"`
 
+	// Narrowed is how many placement groups would no longer tolerate a node failure after the rebuild. That refuses
+	// nothing, because a badly placed chunk is better than a missing one.
+	Narrowed int `json:"narrowed_groups,omitempty"`
+
 	// Unchecked says that the Problem is only that the change is not known to be safe yet.
 	Unchecked bool `json:"unchecked,omitempty"`
 

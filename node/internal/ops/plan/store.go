@@ -100,8 +100,9 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	outlook, err := s.Without(ctx, loss)
 	plan.Margin = outlook.Spare
 	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(s.Tallies, t.Groups), drains)
-	if state != metadata.DutyIn {
-		plan.Waiting = homeless + narrow
+	plan.Waiting = homeless + narrow
+	if state == metadata.DutyIn {
+		plan.Waiting, plan.Narrowed = 0, 0
 	}
 	slots := CountSlots(t)[d.Store]
 	switch copied := drains && !drives[d.Store].offline(); {
@@ -186,7 +187,9 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 	}
 	p := f.Plan(groups)
 	plan.Targets, plan.Room = len(takers), p.AvailableBytes()
-	for _, w := range p.ScheduleDepartures().Waiting {
+	schedule := p.ScheduleDepartures()
+	plan.Narrowed = countNarrowed(f, groups, p.Groups, gone[0])
+	for _, w := range schedule.Waiting {
 		switch _, fits := p.NextHolder(w.Group, w.Slot); {
 		case !slices.Contains(gone, w.From):
 		case fits:
@@ -196,6 +199,20 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 		}
 	}
 	return len(f.Takers), homeless, narrow
+}
+
+// countNarrowed returns how many of a drive's groups tolerate a node failure before its slots move, but not afterwards.
+func countNarrowed(f *layout.Fleet, before, after []layout.Group, drive layout.StoreID) (narrowed int) {
+	toleratesNode := func(g layout.Group) bool {
+		g.Moves = nil // assume that the moves in progress finish
+		return g.Level(func(s layout.StoreID) layout.Candidate { return f.Places[s] }) >= layout.LevelNode
+	}
+	for i, g := range before {
+		if slices.Contains(g.Slots, drive) && toleratesNode(g) && !toleratesNode(after[i]) {
+			narrowed++
+		}
+	}
+	return narrowed
 }
 
 // onlineFleet is the stores of nodes, and those that may be given slots now.

@@ -96,3 +96,37 @@ func TestAPlanSaysIfTheRebuildCannotFinish(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanSaysIfTheRebuildCostsNodeTolerance(t *testing.T) {
+	// Three nodes have two drives of the group each. The spare drive is on the given node.
+	threeNodes := func(spareOn int) change {
+		return func(b *bench) {
+			for i := range 3 {
+				b.Nodes[i].Stores = append(b.Nodes[i].Stores, b.Nodes[3+i].Stores...)
+			}
+			b.Nodes[spareOn].Stores = append(b.Nodes[spareOn].Stores, b.Nodes[6].Stores...)
+			b.Nodes, b.Groups[0].Survives = b.Nodes[:3], layout.LevelNode
+		}
+	}
+	for _, tc := range []struct {
+		name     string
+		state    []change
+		to       metadata.DutyState // of drive 1, on node 1
+		narrowed int
+		problem  string
+	}{
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyOut, 1, ""},
+		{"the spare is on another node", []change{down(1), threeNodes(2)}, metadata.DutyDead, 1, ""},
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyDraining, 0, "would lose fault tolerance"},
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyIn, 0, ""},
+		{"the spare is on the same node", []change{threeNodes(1)}, metadata.DutyOut, 0, ""},
+		{"the spare is down too", []change{down(1, 6), threeNodes(2)}, metadata.DutyDead, 0, ""},
+	} {
+		b := newBench(tc.state...)
+		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, tc.to)
+		if err != nil || plan.Narrowed != tc.narrowed || !hasProblem(plan.Problem, tc.problem) {
+			t.Errorf("%s, to %s: %+v, %v; want %d narrowed groups and problem %q", tc.name, tc.to, plan, err, tc.narrowed, tc.problem)
+		}
+	}
+}
