@@ -68,11 +68,25 @@ func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, 
 		return last
 	})
 	if last != nil {
-		u.T.Errorf("%s failed: %v", what, errors.Join(errs, timedOut))
+		u.T.Errorf("%s failed: %v\n%s", what, errors.Join(errs, timedOut), u.failedRequests())
 		return false
 	}
 	u.done.Add(1)
 	return true
+}
+
+// failedRequests returns what each node last logged about failed requests. The logs that a failed test prints at its
+// end may no longer include that.
+func (u *upgrade) failedRequests() string {
+	const linesPerNode = 3
+	var all []string
+	for node := 1; node <= u.Count(); node++ {
+		lines := slices.DeleteFunc(strings.Split(u.log(node), "\n"), func(line string) bool {
+			return !strings.Contains(line, " request_id=") || !strings.Contains(line, " err=")
+		})
+		all = append(all, lines[max(0, len(lines)-linesPerNode):]...)
+	}
+	return strings.Join(all, "\n")
 }
 
 // run stores, reads, replaces and deletes objects until ctx ends or something fails. It pauses so that the nodes
