@@ -60,6 +60,7 @@ func (p *process) store(bucket, key, text string) {
 		}
 		return false
 	}
+	p.Eventually("having keys", func() bool { return p.m.secrets().AccessKeyID != "" })
 	p.Eventually("serving", func() bool { return serves(p.m.qingstor().CreateBucket(p.m.t.Context(), bucket)) })
 	p.Eventually("taking objects", func() bool {
 		return serves(p.m.qingstor().PutObject(p.m.t.Context(), bucket, key, strings.NewReader(text), int64(len(text))))
