@@ -79,7 +79,7 @@ func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 	now := time.Now()
 	d.mu.RLock()
 	for _, s := range d.segments {
-		if !s.sealed || s.live == 0 {
+		if !s.sealed || s.kept || s.live == 0 {
 			continue
 		}
 		c := candidate{segment: s, liveShare: float64(s.copyUnits()) / float64(s.next)}

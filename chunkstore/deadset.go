@@ -1,6 +1,12 @@
 package chunkstore
 
-import "github.com/partstore/partstore/internal/vfs"
+import (
+	"errors"
+	"io/fs"
+	"path"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
 
 // A drive writes a record each time that it stores, moves or replaces a chunk. (These are not the registry's part
 // records.) A record is kept in a data file called a segment, and has a sequence number that is unique within the
@@ -43,17 +49,59 @@ type tombstoneSummary struct {
 	count, damaged int
 	lastSequence   uint64
 	list           []tombstone // the first maxRewritten tombstones
+	end            int64       // offset after the last entry that is, or may be, a tombstone
+	unreadUnits    []int64
+	failures       readFailures
 }
 
+// summarizeTombstones reads the tombstones file. Invalid entries after the last valid one are reserved space or an
+// interrupted write, and do not count as damaged. It skips bad sectors, but fails if the whole file is unreadable,
+// which points to the drive or its connection.
 func summarizeTombstones(fsys vfs.FS, dir string) (s tombstoneSummary, err error) {
 	s.dead, s.bySegment = deadSet{}, map[uint32]int{}
-	s.damaged, err = eachTombstone(fsys, dir, func(t tombstone) {
-		s.dead.add(t.sequence)
-		s.bySegment[t.segment]++
-		s.lastSequence = max(s.lastSequence, t.sequence)
-		if s.count++; s.count <= maxRewritten {
-			s.list = append(s.list, t)
+	name := path.Join(dir, tombstonesName)
+	f, err := fsys.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return s, nil
+	}
+	if err != nil {
+		return s, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return s, err
+	}
+	skip := func(unit int64, err error) bool {
+		err = s.failures.note(readError(err, name, unit*unitSize, unitSize))
+		s.unreadUnits = append(s.unreadUnits, unit)
+		entries := ((unit+1)*unitSize + tombstoneSize - 1) / tombstoneSize
+		s.end = max(s.end, entries*tombstoneSize)
+		return errors.Is(err, ErrUnreadable) && int64(len(s.unreadUnits))*unitSize < size
+	}
+	buffer := make([]byte, tombstoneWindow)
+	for at := int64(0); at < size; at += tombstoneWindow {
+		b := buffer[:min(tombstoneWindow, size-at)]
+		if err := readTombstones(f, b, at, skip); err != nil {
+			return s, err
 		}
-	})
-	return s, err
+		for i := 0; i+tombstoneSize <= len(b); i += tombstoneSize {
+			if t, err := parseTombstone(b[i:][:tombstoneSize]); err == nil {
+				s.add(t, at+int64(i))
+			}
+		}
+	}
+	return s, nil
+}
+
+// add counts the tombstone at the given offset.
+func (s *tombstoneSummary) add(t tombstone, at int64) {
+	s.dead.add(t.sequence)
+	s.bySegment[t.segment]++
+	s.lastSequence = max(s.lastSequence, t.sequence)
+	s.damaged = int(at/tombstoneSize) - s.count
+	s.end = max(s.end, at+tombstoneSize)
+	if s.count++; s.count <= maxRewritten {
+		s.list = append(s.list, t)
+	}
 }

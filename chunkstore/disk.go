@@ -167,6 +167,7 @@ type Disk struct {
 	sequence     atomic.Uint64 // the latest sequence number; a chunk gets a new one whenever it is written, moved or replaced
 	fence        fence
 	free         spaceCache
+	unread       atomic.Pointer[unreadState] // nil if all files could be read when the store was opened
 
 	// streams of appends, each to its own segment: `short` for chunks of up to 512 KiB, and `long` for larger ones
 	short, long      lane

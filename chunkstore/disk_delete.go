@@ -188,7 +188,7 @@ func (d *Disk) writeOrSyncError(err error) error {
 // segments. It does so only if there are at least minObsolete of them and they make up at least half of the file.
 // It first syncs the segment directory, so that a crash cannot bring back a segment whose tombstones are gone.
 func (d *Disk) pruneTombstones() error {
-	if d.pruneChecked.Swap(true) {
+	if d.pruneChecked.Swap(true) || d.unread.Load() != nil {
 		return nil
 	}
 	gone, obsolete, total := map[uint32]bool{}, 0, 0
@@ -210,7 +210,11 @@ func (d *Disk) pruneTombstones() error {
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
 	}
-	err := d.tombstoneFile.dropSegments(gone)
+	err := d.tombstoneFile.rewriteWithout(gone, nil)
+	if errors.Is(err, errTombstonesUnread) { // new tombstones can still be appended
+		d.log.Warn("cannot shorten the tombstones file; check the drive", "dir", d.cfg.Dir, "err", err)
+		return nil
+	}
 	if err != nil {
 		err = d.writeOrSyncError(err)
 	}
@@ -224,6 +228,10 @@ func (d *Disk) pruneTombstones() error {
 // back. The segment's tombstones are therefore kept until pruneTombstones has synced the directory.
 func (d *Disk) drop(s *segment) {
 	d.mu.Lock()
+	if d.segments[s.number] != s || s.kept || d.marksSequenceRange(s) {
+		d.mu.Unlock()
+		return
+	}
 	delete(d.segments, s.number)
 	d.removing[s.number] = true
 	d.mu.Unlock()

@@ -213,7 +213,10 @@ func (w *diskWriter) Commit() error {
 	if w.err != nil {
 		return w.err
 	}
-	if err := cmp.Or(w.pieces.stop(), w.ctx.Err(), w.unspill()); err != nil {
+	if err := cmp.Or(w.pieces.stop(), w.ctx.Err()); err != nil {
+		return w.fail(err)
+	}
+	if err := w.unspill(); err != nil {
 		return w.fail(err)
 	}
 	if !w.moving {

@@ -112,11 +112,11 @@ func (d *Disk) writeError(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// readError converts an error from a read to one of the errors of the Store interface. An I/O error counts as
-// corruption, so that the caller reads another chunk and healing replaces this one.
-func readError(err error) error {
+// readError converts an error from reading a range of a file to one of the errors of the Store interface. An I/O
+// error wraps ErrCorrupt, so that the caller reads another chunk and healing replaces this one, and ErrUnreadable.
+func readError(err error, name string, offset int64, length int) error {
 	if errors.Is(err, syscall.EIO) {
-		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return &failedRead{err, name, offset, length}
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
@@ -56,7 +57,7 @@ func RestoreSegments(fsys vfs.FS, dir string) (segments string, err error) {
 }
 
 // storeOfSegments returns the store that the segments in dir belong to. It returns zero if
-// no header is intact or the headers disagree.
+// no header is intact or the headers disagree. An I/O error is returned only if no other header is intact.
 func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) {
 	entries, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -65,11 +66,16 @@ func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) 
 	if err != nil {
 		return store, err
 	}
+	var unread error
 	for _, e := range entries {
 		if _, ok := parseSegmentName(e.Name); !ok {
 			continue
 		}
 		b, err := readSmall(fsys, path.Join(dir, e.Name), headerSize)
+		if errors.Is(err, syscall.EIO) {
+			unread = err
+			continue
+		}
 		if err != nil {
 			return layout.StoreID{}, err
 		}
@@ -81,6 +87,9 @@ func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) 
 			return layout.StoreID{}, nil
 		}
 		store = h.store
+	}
+	if store.IsZero() {
+		return store, unread
 	}
 	return store, nil
 }

@@ -43,7 +43,13 @@ type indexSaver struct {
 	taskQueue              // separate from Disk.taskQueue, so that long tasks in one do not delay the other
 	changes   atomic.Int64 // number of segments added or deleted since saveIndex last started
 	queued    atomic.Bool
-	ready     atomic.Bool // the store has finished opening
+	ready     atomic.Bool // the store has finished opening, and has no unread files
+}
+
+// startIndexSaver allows rewrites of the index file. The index must have every record of the drive.
+func (d *Disk) startIndexSaver() {
+	d.saver.ready.Store(true)
+	d.noteSegmentChanges(0)
 }
 
 // noteSegmentChanges counts n segments that were added or deleted, and schedules a rewrite of the index file if

@@ -28,6 +28,7 @@ type InspectedSegment struct {
 	Sealed  bool
 	Damaged bool // the segment's header is unusable, so its chunks cannot be listed
 	Chunks  []InspectedChunk
+	ReadErr error // a read of the segment failed, so Chunks may be incomplete
 }
 
 // InspectedChunk describes the record of a chunk in a segment. A record holds the chunk's last blocks, its label
@@ -84,6 +85,9 @@ func Inspect(fsys vfs.FS, name string, verify bool, f func(InspectedSegment) err
 			return InspectedStore{}, err
 		}
 	}
+	if tombstones.failures.any() {
+		return InspectedStore{}, tombstones.failures.first
+	}
 	return InspectedStore{store, cluster, tombstones.count, tombstones.damaged}, nil
 }
 
@@ -99,6 +103,9 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	found := InspectedSegment{
 		Name: segmentName(s.number), Size: info.Size, Allocated: info.Allocated,
 		Sealed: !scan.unsealed, Damaged: scan.unusable,
+	}
+	if scan.failures.any() {
+		found.ReadErr = scan.failures.first
 	}
 	for _, c := range append(slices.Collect(scan.known), scan.unverified...) {
 		chunk := InspectedChunk{

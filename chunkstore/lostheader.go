@@ -28,6 +28,9 @@ func (s *scan) readWithoutHeader() error {
 	if err := s.segment.readAt(end, int64(units)*unitSize-headerSize); err != nil {
 		return err
 	}
+	if end[4] != formatVersion { // the checksum cannot tell a newer format from damage
+		return ErrCorrupt
+	}
 	s.segment.salt = saltOf(end[:60], binary.LittleEndian.Uint32(end[16:]), binary.LittleEndian.Uint32(end[60:]))
 	return s.readFooter()
 }

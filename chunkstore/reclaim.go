@@ -21,15 +21,21 @@ const (
 )
 
 // reclaim frees space that a crash left allocated, by punching holes in segments. That space belongs to chunks
-// that were never committed, or to deleted chunks whose holes had not been punched yet. reclaim runs when the
-// store opens.
-func (d *Disk) reclaim() {
+// that were never committed, or to deleted chunks whose holes had not been punched yet. The segments must be
+// sealed.
+func (d *Disk) reclaim(segments []*segment) {
 	if !d.can.punch {
 		return
 	}
 	var wasteful []*segment
 	waste := map[*segment]int64{}
-	for _, s := range d.segments {
+	for _, s := range segments {
+		d.mu.RLock()
+		live, dropped := s.live, d.segments[s.number] != s
+		d.mu.RUnlock()
+		if dropped {
+			continue
+		}
 		size, allocated := s.stamp.Size, s.stamp.Allocated
 		if size == 0 {
 			info, err := d.fs.Stat(s.path)
@@ -40,7 +46,7 @@ func (d *Disk) reclaim() {
 		}
 		// A segment needs space for its live chunks, one unit for its header, about one unit for each interim
 		// footer, and space for its final footer, which extends from unit s.next to the end of the file.
-		needed := s.live + 1 + int64(s.next/interimUnits) + max(0, size/unitSize-int64(s.next))
+		needed := live + 1 + int64(s.next/interimUnits) + max(0, size/unitSize-int64(s.next))
 		if allocated > (needed+maxWaste)*unitSize {
 			wasteful, waste[s] = append(wasteful, s), allocated-needed*unitSize
 		}

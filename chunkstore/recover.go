@@ -38,8 +38,8 @@ func (d *Disk) recover() error {
 	if err != nil {
 		return err
 	}
-	d.tombstoneFile.end = int64(tombstones.count+tombstones.damaged) * tombstoneSize
-	if tombstones.damaged > 0 {
+	d.tombstoneFile.end = tombstones.end
+	if tombstones.damaged > 0 && !tombstones.failures.any() {
 		d.log.Error("deletion records are damaged; deleted chunks may reappear until garbage collection frees them", "count", tombstones.damaged)
 	}
 	for number := range tombstones.bySegment {
@@ -51,11 +51,7 @@ func (d *Disk) recover() error {
 	if err != nil {
 		return err
 	}
-	var unverified []foundChunk
-	for _, s := range scans {
-		unverified, s.unverified = append(unverified, s.unverified...), nil
-	}
-	whole, err := d.intactChunks(unverified)
+	whole, err := d.intactChunks(scans)
 	if err != nil {
 		return err
 	}
@@ -65,6 +61,10 @@ func (d *Disk) recover() error {
 	var superseded []tombstone
 	d.index, superseded = found.finish()
 	d.countAll(scans)
+	d.keepUnread(scans, &tombstones)
+	if d.unread.Load() != nil || len(d.unusable) > 0 {
+		d.skipUnseenSequences()
+	}
 	if d.Fenced() != nil {
 		return nil
 	}
@@ -80,6 +80,9 @@ func (d *Disk) countAll(scans []*scan) {
 			// The final footer must not overwrite any interim footer. The interim footers are needed again if the
 			// store crashes before the final footer is complete.
 			s.segment.next = max(1, s.listed)
+		}
+		if s.failures.any() { // a new footer must not be written to the bad sector
+			s.segment.next = max(s.segment.next, uint32(s.info.Size/unitSize))
 		}
 	}
 	var last *segment
@@ -111,26 +114,33 @@ func (d *Disk) countAll(scans []*scan) {
 	}
 }
 
-// intactChunks reads the given chunks in full, and returns those that pass verification. A chunk that fails was
-// either interrupted by the crash, and so never acknowledged, or has been damaged since. It is treated as missing.
-func (d *Disk) intactChunks(unverified []foundChunk) ([]foundChunk, error) {
-	whole := make([]bool, len(unverified))
-	err := forEachParallel(len(unverified), func(_, i int) error {
-		err := d.verify(&unverified[i])
-		if errors.Is(err, ErrCorrupt) {
-			d.log.Info("ignoring an incomplete chunk found at startup", "chunk", unverified[i].id, "err", err)
-			return nil
+// intactChunks reads the chunks that no footer lists, and returns those that pass verification. A chunk with wrong
+// bytes was either interrupted by the crash, and so never acknowledged, or has been damaged since. It is treated as
+// missing. If a chunk cannot be read, the segment of its record is unread.
+func (d *Disk) intactChunks(scans []*scan) (whole []foundChunk, _ error) {
+	for _, s := range scans {
+		results := make([]error, len(s.unverified))
+		err := forEachParallel(len(results), func(_, i int) error {
+			results[i] = d.verify(&s.unverified[i])
+			if errors.Is(results[i], ErrCorrupt) {
+				return nil
+			}
+			return results[i]
+		})
+		if err != nil {
+			return nil, err
 		}
-		whole[i] = err == nil
-		return err
-	})
-	var kept []foundChunk
-	for i, c := range unverified {
-		if whole[i] {
-			kept = append(kept, c)
+		for i, c := range s.unverified {
+			switch err := s.failures.note(results[i]); {
+			case err == nil:
+				whole = append(whole, c)
+			case !errors.Is(err, ErrUnreadable):
+				d.log.Info("ignoring an incomplete chunk found at startup", "chunk", c.id, "err", err)
+			}
 		}
+		s.unverified = nil
 	}
-	return kept, err
+	return whole, nil
 }
 
 // prepareForWrites syncs what recover has found, seals the unsealed segments, and starts the background work.
@@ -149,30 +159,54 @@ func (d *Disk) prepareForWrites(scans []*scan, tombstones *tombstoneSummary, sup
 		if !s.unsealed || d.Fenced() != nil {
 			continue
 		}
-		if err := d.syncSegment(s.segment); err != nil {
+		// A file that cannot even be opened must not keep the drive from opening.
+		optional := s.failures.any() && len(s.segment.records) == 0
+		if err := d.syncSegment(s.segment); err != nil && (!optional || d.Fenced() != nil) {
 			return d.openError(err)
 		}
+	}
+	if tombstones.failures.any() {
+		// The newer record may have a tombstone that was not read, and the older one would then be the only copy.
+		d.deferTombstones(superseded...)
+		superseded = nil
 	}
 	if err := d.openTombstones(tombstones, superseded); err != nil {
 		return d.openError(d.writeOrSyncError(err))
 	}
-	for _, s := range scans {
-		if s.unsealed || s.segment.live == 0 {
-			d.seal(s.segment)
-		}
+	if d.unread.Load() != nil {
+		d.startCompaction()
+		return nil
 	}
-	d.reclaim()
+	segments := make([]*segment, len(scans))
+	for i, s := range scans {
+		segments[i] = s.segment
+	}
+	d.cleanUp(segments)
 	d.startCompaction()
-	d.saver.ready.Store(true)
-	d.noteSegmentChanges(0)
+	d.startIndexSaver()
 	return nil
 }
 
+// cleanUp seals the segments that were found when the store was opened, and frees everything in them that the index
+// does not reference. It must not be called while a file is unread.
+func (d *Disk) cleanUp(segments []*segment) {
+	for _, s := range segments {
+		d.mu.Lock()
+		s.kept = false
+		due := !s.sealed || s.live == 0
+		d.mu.Unlock()
+		if due {
+			d.seal(s)
+		}
+	}
+	d.reclaim(segments)
+}
+
 // openTombstones opens the tombstones file for writing, appends the tombstones in `more`, and syncs the file. If
-// the file has at most maxRewritten tombstones, it is rewritten without damaged entries and without the tombstones
-// of segments that no longer exist.
+// the file was read completely and has at most maxRewritten tombstones, it is rewritten without damaged entries and
+// without the tombstones of segments that no longer exist.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
-	if tombstones.count > maxRewritten {
+	if tombstones.count > maxRewritten || tombstones.failures.any() {
 		if err := d.syncDir(d.cfg.Dir); err != nil { // if the previous process replaced the tombstones file by a rename, that rename may not be durable yet
 			return err
 		}
@@ -223,6 +257,7 @@ type scan struct {
 	unusable   bool          // the file has data, but no usable header
 	headerLost bool          // the header is damaged, but the footer could be read without it
 	unverified []foundChunk  // records that no footer lists; only their headers have been verified
+	failures   readFailures  // if there are any, the segment is unread: it may have more records than were found
 }
 
 // known yields the chunks that the footers list.
@@ -306,30 +341,47 @@ func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *indexBuilder) (
 	return slices.DeleteFunc(scans, func(s *scan) bool { return s.unusable }), nil
 }
 
-// read finds the records of a segment.
+// read finds the records of a segment. It notes I/O errors in s.failures instead of returning them.
 func (s *scan) read() error {
 	s.segment.acquire()
 	defer s.segment.release()
-	err := s.readHeader()
+	err := s.failures.note(s.readHeader())
 	switch {
-	case errors.Is(err, ErrCorrupt) && !errors.Is(err, errOtherSegment) && s.readWithoutHeader() == nil:
-		s.headerLost, err = true, nil
+	case errors.Is(err, errOtherSegment):
+		s.unsealed, s.unusable = true, true
+		return nil
 	case errors.Is(err, ErrCorrupt):
-		// A segment's header is synced before anything else is written. So a file without a valid header is left
-		// over from an interrupted creation if it contains only zeros, and is damaged if it contains anything
-		// else.
-		s.unsealed = true
-		s.unusable, err = s.hasContent()
+		err = s.readAfterBadHeader()
 	case err == nil:
-		if err = s.readFooter(); errors.Is(err, ErrCorrupt) {
+		if err = s.failures.note(s.readFooter()); errors.Is(err, ErrCorrupt) {
 			s.unsealed = true
 			err = s.readRecords()
 		}
 	}
-	if err != nil {
+	if err = s.failures.note(err); err != nil && !errors.Is(err, ErrUnreadable) {
 		return fmt.Errorf("segment %s: %w", segmentName(s.segment.number), err)
 	}
 	return nil
+}
+
+// readAfterBadHeader reads a segment whose header is damaged or unreadable.
+func (s *scan) readAfterBadHeader() error {
+	err := s.failures.note(s.readWithoutHeader())
+	if err == nil {
+		s.headerLost = true
+		s.failures = readFailures{} // the footer lists all records
+	}
+	if !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	s.unsealed = true
+	if s.failures.any() {
+		return nil
+	}
+	// A segment's header is synced before anything else is written. So a file without a valid header is left
+	// over from an interrupted creation if it contains only zeros, and is damaged if it contains anything else.
+	s.unusable, err = s.hasContent()
+	return err
 }
 
 // readHeader reads the segment header, using the second copy if the first is damaged.
@@ -356,7 +408,7 @@ func (s *scan) readHeader() error {
 func (s *scan) units() (uint32, error) {
 	info, err := s.segment.fs.Stat(s.segment.path)
 	if err != nil {
-		return 0, err
+		return 0, readError(err, s.segment.path, 0, 0)
 	}
 	s.info = info
 	if units := info.Size / unitSize; units < 1<<32 {
@@ -434,9 +486,8 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 		bytes [headerSize]byte
 	}
 	var ends []unitEnd
-	err = s.eachUnit(start, end, func(unit uint32, b []byte) error {
+	err = s.eachUnit(start, end, func(unit uint32, b []byte) {
 		ends = append(ends, unitEnd{unit, [headerSize]byte(b[unitSize-headerSize:])})
-		return nil
 	})
 	if err != nil {
 		return 0, err
@@ -444,7 +495,7 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	for _, e := range slices.Backward(ends) {
 		interim, err := parseFooterEnd(interimMagic, e.bytes[:], s.segment.segmentHeader, e.unit+1)
 		if err == nil {
-			err = s.readFooterBody(interim, make([]byte, interim.body))
+			err = s.failures.note(s.readFooterBody(interim, make([]byte, interim.body)))
 		}
 		if err == nil {
 			s.listed = max(s.listed, e.unit+1)
@@ -470,45 +521,38 @@ func (s *scan) hasContent() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	err = s.eachUnit(0, units, func(_ uint32, b []byte) error {
+	err = s.eachUnit(0, units, func(_ uint32, b []byte) {
 		found = found || len(bytes.TrimLeft(b, "\x00")) > 0
-		return nil
 	})
 	return found, err
 }
 
-// eachUnit calls f for each unit from start up to but not including end. It skips units that are unreadable
-// because of damage.
-func (s *scan) eachUnit(start, end uint32, f func(unit uint32, b []byte) error) error {
+// eachUnit calls f for each unit from start up to but not including end. It skips the units that the drive cannot
+// read, and notes them in s.failures.
+func (s *scan) eachUnit(start, end uint32, f func(unit uint32, b []byte)) error {
 	buf := make([]byte, scanWindow)
 	for unit := start; unit < end; {
 		window := buf[:min(scanWindow, int64(end-unit)*unitSize)]
-		err := s.segment.readAt(window, int64(unit)*unitSize)
-		if errors.Is(err, ErrCorrupt) && len(window) > unitSize {
-			if err := s.eachUnit(unit, unit+1, f); err != nil {
+		windowErr := s.segment.readAt(window, int64(unit)*unitSize)
+		for b := range slices.Chunk(window, unitSize) {
+			err := windowErr
+			if errors.Is(err, ErrUnreadable) {
+				err = s.failures.note(s.segment.readAt(b, int64(unit)*unitSize))
+			}
+			if err == nil {
+				f(unit, b)
+			} else if !errors.Is(err, ErrUnreadable) {
 				return err
 			}
 			unit++
-			continue
-		}
-		if err != nil && !errors.Is(err, ErrCorrupt) {
-			return err
-		}
-		for ; len(window) > 0; window, unit = window[unitSize:], unit+1 {
-			if err != nil {
-				continue
-			}
-			if err := f(unit, window[:unitSize]); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
 // verify reads and verifies a whole chunk. It needs only the header and position of the record (found.entry), and
-// sets found.table to the positions of the chunk's pieces. An error that wraps ErrCorrupt means that the chunk is
-// damaged; other errors say nothing about the chunk.
+// sets found.table to the positions of the chunk's pieces. An error that wraps ErrCorrupt but not ErrUnreadable means
+// that the chunk is damaged; other errors say nothing about the chunk.
 func (d *Disk) verify(found *foundChunk) error {
 	c := chunk{entry: found.entry}
 	defer c.release()

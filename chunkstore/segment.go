@@ -109,6 +109,7 @@ type segment struct {
 	live       int64            // units that committed chunks occupy
 	records    []layout.ChunkID // chunks that were committed to this segment; nil once it is sealed
 	sealed     bool
+	kept       bool // the segment may hold data of unread records; see unread.go
 	compaction segmentCompaction
 	unpunched  []extent // deleted records whose holes have not been punched yet
 
@@ -242,7 +243,7 @@ func (f *openFiles) overLimit() bool { return f.count.Load() > f.limit }
 func (s *segment) readAt(b []byte, offset int64) error {
 	f, err := s.file()
 	if err != nil {
-		return readError(err)
+		return readError(err, s.path, offset, len(b))
 	}
 	n, err := f.ReadAt(b, offset)
 	switch {
@@ -251,7 +252,7 @@ func (s *segment) readAt(b []byte, offset int64) error {
 	case err == nil || errors.Is(err, io.EOF):
 		return fmt.Errorf("segment %s ends at %d: %w", segmentName(s.number), offset+int64(n), ErrCorrupt)
 	}
-	return readError(err)
+	return readError(err, s.path, offset, len(b))
 }
 
 // close closes the segment's open files.

@@ -181,7 +181,7 @@ func (w *diskWriter) unspill() error {
 	w.staging.free()
 	w.staging = all
 	if n, err := s.segment.writer.ReadAt(all.bytes[:s.written], s.at.offset()); n < s.written {
-		return readError(err)
+		return readError(err, w.spill.segment.path, w.spill.at.offset(), w.spill.written)
 	}
 	number := int64(w.pieces.count) * pieceBlocks
 	for frame := range slices.Chunk(all.bytes[:w.filled], MaxFrameSize) {

@@ -17,6 +17,9 @@ var (
 	ErrExists = errors.New("chunk exists")
 	// ErrCorrupt reports that a chunk's data failed verification. The damaged data was not returned.
 	ErrCorrupt = errors.New("chunk corrupt")
+	// ErrUnreadable accompanies ErrCorrupt if a local drive failed a read with an I/O error. Another copy should be
+	// used, but the data may be intact, so nothing may be deleted because of this error.
+	ErrUnreadable = errors.New("read failed")
 	// ErrFull reports that the store has no free space for the chunk.
 	ErrFull = errors.New("drive is full")
 	// ErrFenced reports that the store has stopped accepting writes, usually because a sync failed.

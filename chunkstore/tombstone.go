@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -76,43 +75,28 @@ const (
 	minObsolete = 4096
 )
 
-// eachTombstone passes each valid tombstone in the file to the callback, and returns the number of damaged
-// entries. Invalid entries after the last valid one are reserved space or an interrupted write, and do not count
-// as damaged.
-func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int, err error) {
-	f, err := fsys.Open(path.Join(dir, tombstonesName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
+var errTombstonesUnread = fmt.Errorf("%w: cannot read the tombstones", ErrUnavailable)
+
+// tombstoneWindow is how much of the file is read at a time. It is a multiple of both a tombstone and a unit.
+const tombstoneWindow = tombstoneSize * unitSize
+
+// readTombstones fills b from an offset of the tombstones file that is a multiple of unitSize. If the drive fails
+// that read, it reads each unit separately. A unit that fails too is passed to `skip`, and is filled with zeros if
+// that returns true.
+func readTombstones(f vfs.File, b []byte, at int64, skip func(unit int64, err error) bool) error {
+	if n, _ := f.ReadAt(b, at); n == len(b) {
+		return nil
 	}
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return 0, err
-	}
-	r := io.NewSectionReader(f, 0, size)
-	b := make([]byte, tombstoneSize<<12)
-	bad := 0
-	for {
-		n, err := io.ReadFull(r, b)
-		for at := 0; at+tombstoneSize <= n; at += tombstoneSize {
-			t, err := parseTombstone(b[at:][:tombstoneSize])
-			if err != nil {
-				bad++
-				continue
+	for unit := range slices.Chunk(b, unitSize) {
+		if n, err := f.ReadAt(unit, at); n < len(unit) {
+			if !skip(at/unitSize, err) {
+				return fmt.Errorf("%w: %w", errTombstonesUnread, err)
 			}
-			found(t)
-			damaged = bad
+			clear(unit)
 		}
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return damaged, nil
-		}
-		if err != nil {
-			return 0, err
-		}
+		at += unitSize
 	}
+	return nil
 }
 
 // rewrite replaces the file with a new one that contains the given tombstones.
@@ -120,16 +104,23 @@ func (g *tombstoneFile) rewrite(tombstones []tombstone) error {
 	return g.replace(func(fresh *tombstoneFile) error { return fresh.write(tombstones) })
 }
 
-// dropSegments replaces the file with a new one that omits the tombstones of the given segments. It copies the
-// other tombstones through a fixed-size buffer, so its memory use does not depend on their number.
-func (g *tombstoneFile) dropSegments(gone map[uint32]bool) error {
+// rewriteWithout replaces the file with a new one that omits the tombstones of the segments in `gone`, and those in
+// the given units of the file. It copies the others through a fixed-size buffer, so its memory use does not depend
+// on their number.
+func (g *tombstoneFile) rewriteWithout(gone map[uint32]bool, units []int64) error {
+	omitted := func(unit int64, _ error) bool { return slices.Contains(units, unit) }
 	return g.replace(func(fresh *tombstoneFile) error {
-		buffer := make([]byte, tombstoneSize<<15)
+		buffer := make([]byte, 8*tombstoneWindow)
 		var needed []tombstone
 		for at := int64(0); at < g.end; at += int64(len(buffer)) {
 			b := buffer[:min(int64(len(buffer)), g.end-at)]
-			if n, err := g.file.ReadAt(b, at); n < len(b) {
-				return fmt.Errorf("%w: read the tombstones: %w", ErrUnavailable, err)
+			if err := readTombstones(g.file, b, at, omitted); err != nil {
+				return err
+			}
+			for _, unit := range units {
+				if start := unit*unitSize - at; start >= 0 && start < int64(len(b)) {
+					clear(b[start:min(start+unitSize, int64(len(b)))])
+				}
 			}
 			needed = needed[:0]
 			for item := range slices.Chunk(b, tombstoneSize) {

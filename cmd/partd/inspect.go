@@ -46,7 +46,7 @@ with status 1 if any is damaged.`,
 func inspect(out io.Writer, name string, verify bool) error {
 	damaged := 0
 	store, err := chunkstore.Inspect(vfs.OS{}, name, verify, func(s chunkstore.InspectedSegment) error {
-		if s.Damaged {
+		if s.Damaged || s.ReadErr != nil {
 			damaged++
 		}
 		for _, c := range s.Chunks {
@@ -71,6 +71,8 @@ func inspect(out io.Writer, name string, verify bool) error {
 func printSegment(out io.Writer, s chunkstore.InspectedSegment) error {
 	state := "open or truncated"
 	switch {
+	case s.ReadErr != nil:
+		state = fmt.Sprintf("not completely readable (%v)", s.ReadErr)
 	case s.Damaged:
 		state = "damaged"
 	case s.Sealed:
