@@ -283,6 +283,7 @@ const (
 	Version8                 = txn.Version8
 	Version9                 = txn.Version9
 	Version10                = txn.Version10
+	Version11                = txn.Version11
 	VersioningEnabled        = objects.VersioningEnabled
 	VersioningSuspended      = objects.VersioningSuspended
 	WishGone                 = topology.WishGone

@@ -32,9 +32,10 @@ const (
 	Version9 Version = 9 // a slot that is reassigned repeatedly keeps a record of the drive that first held it
 
 	Version10 Version = 10 // the commands that merge a source's changes into a bucket
+	Version11 Version = 11 // the formats of release 0.7
 
 	// Known is the newest version that this binary supports.
-	Known = Version10
+	Known = Version11
 
 	// Never is higher than any real version. If a developer adds a kind of command and forgets to assign it a
 	// version, the command requires Never, and so cannot be proposed.
