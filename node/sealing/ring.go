@@ -10,10 +10,11 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/partstore/partstore/internal/sealheader"
 )
 
 // A Ring holds the key-encryption keys of a node. The first key encrypts, and all keys decrypt. To rotate keys,
@@ -21,18 +22,12 @@ import (
 type Ring []sealingKey
 
 type sealingKey struct {
-	id     [8]byte // the first bytes of its SHA-256
+	id     sealheader.KeyID
 	secret []byte
 	aead   cipher.AEAD
 }
 
-// What is sealed begins with a version and the key that sealed it. docs/design/formats.md has the
-// whole.
-const (
-	version    = 1
-	headerSize = 1 + len(sealingKey{}.id)
-	keySize    = 32
-)
+const keySize = 32
 
 var (
 	// ErrNoKey reports a key that is not in the ring.
@@ -53,7 +48,7 @@ func ParseRing(text string) (ring Ring, err error) {
 			return nil, err
 		}
 		sum := sha256.Sum256(raw)
-		ring = append(ring, sealingKey{[8]byte(sum[:]), raw, aead})
+		ring = append(ring, sealingKey{sealheader.KeyID(sum[:]), raw, aead})
 	}
 	return ring, nil
 }
@@ -92,7 +87,8 @@ func (r Ring) Open(accessKeyID string, sealed []byte) (string, error) {
 
 // SealedByFirst reports whether the first key of the ring sealed something.
 func (r Ring) SealedByFirst(sealed []byte) bool {
-	return len(r) > 0 && len(sealed) >= headerSize && [8]byte(sealed[1:]) == r[0].id
+	id, ok := sealheader.KeyOf(sealed)
+	return ok && len(r) > 0 && id == r[0].id
 }
 
 // First names the key that seals, as what it sealed does; "" if there is none.
@@ -100,7 +96,7 @@ func (r Ring) First() string {
 	if len(r) == 0 {
 		return ""
 	}
-	return hex.EncodeToString(r[0].id[:])
+	return r[0].id.String()
 }
 
 // Missing returns the ID of the key that sealed something if the ring lacks it, and else "".
@@ -108,32 +104,34 @@ func (r Ring) Missing(sealed []byte) string {
 	if _, err := r.find(sealed); !errors.Is(err, ErrNoKey) {
 		return ""
 	}
-	return hex.EncodeToString(sealed[1:headerSize])
+	id, _ := sealheader.KeyOf(sealed) // find has checked the header
+	return id.String()
 }
 
 // find returns the key that sealed something.
 func (r Ring) find(sealed []byte) (sealingKey, error) {
-	if len(sealed) < headerSize || sealed[0] != version {
+	id, ok := sealheader.KeyOf(sealed)
+	if !ok {
 		return sealingKey{}, errSealed
 	}
 	for _, k := range r {
-		if [8]byte(sealed[1:]) == k.id {
+		if id == k.id {
 			return k, nil
 		}
 	}
-	return sealingKey{}, fmt.Errorf("%w: encrypted with key %x, which is not in sealing_keys on this node", ErrNoKey, sealed[1:headerSize])
+	return sealingKey{}, fmt.Errorf("%w: encrypted with key %s, which is not in sealing_keys on this node", ErrNoKey, id)
 }
 
 // seal also authenticates what lies beside the text.
 func (k sealingKey) seal(aead cipher.AEAD, text, beside []byte) []byte {
 	nonce := make([]byte, aead.NonceSize())
 	_, _ = rand.Read(nonce) // never fails
-	b := append([]byte{version}, k.id[:]...)
+	b := sealheader.Encode(k.id)
 	return aead.Seal(append(b, nonce...), nonce, text, beside)
 }
 
 func open(aead cipher.AEAD, sealed, beside []byte) ([]byte, error) {
-	rest := sealed[headerSize:]
+	rest := sealed[sealheader.Size:]
 	if len(rest) < aead.NonceSize() {
 		return nil, errSealed
 	}

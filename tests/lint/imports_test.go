@@ -62,6 +62,9 @@ func checkImport(pkg, dep string) error {
 	if own, other := layerOf(pkg), layerOf(dep); other > own {
 		return fmt.Errorf("%s (%s) imports %s from a higher layer (%s)", pkg, layers[own].name, dep, layers[other].name)
 	}
+	if strings.HasPrefix(pkg+"/", "metadata/") && strings.HasPrefix(dep+"/", "node/") {
+		return fmt.Errorf("%s imports %s, but metadata must import nothing from node, in any layer", pkg, dep)
+	}
 	for _, pair := range independent {
 		for i := range pair {
 			if layerOf(pkg) == layerOf(dep) && layerOf(pkg) == layerOf(pair[0]) && longestPrefix(pair[i], pkg) > 0 && longestPrefix(pair[1-i], dep) > 0 {
@@ -137,6 +140,8 @@ func TestWrongImportsAreRecognized(t *testing.T) {
 		"cmd/partd":         "internal/test/testwait",
 
 		"internal/load/qsclient": "node/qingstor",
+		catalogDir + "/verify":   "node/sealing",
+		"metadata/metadatatest":  "node",
 	} {
 		if checkImport(pkg, dep) == nil {
 			t.Errorf("%s may import %s", pkg, dep)
