@@ -44,7 +44,8 @@ func (p *prefetcher) reach(ctx context.Context, position int) {
 		p.wait()
 		batch := p.nextBatch()
 		p.due, p.end, p.pending = p.end, p.end+len(batch), make(chan struct{})
-		go p.request(ctx, batch, p.pending)
+		sources := p.sources(batch)
+		go p.request(ctx, sources, p.pending)
 	}
 }
 
@@ -74,8 +75,9 @@ func (p *prefetcher) nextBatch() []healItem {
 	return rest[:n]
 }
 
-func (p *prefetcher) request(ctx context.Context, batch []healItem, done chan<- struct{}) {
-	defer close(done)
+// sources returns the chunks that healing a batch will read, by drive. It must run before that healing begins,
+// because the result depends on which chunks this drive has.
+func (p *prefetcher) sources(batch []healItem) map[layout.StoreID][]layout.ChunkID {
 	view, chunks := p.cfg.View(), map[layout.StoreID][]layout.ChunkID{}
 	for _, s := range batch {
 		l := s.part.Layout
@@ -95,6 +97,11 @@ func (p *prefetcher) request(ctx context.Context, batch []healItem, done chan<- 
 			}
 		}
 	}
+	return chunks
+}
+
+func (p *prefetcher) request(ctx context.Context, chunks map[layout.StoreID][]layout.ChunkID, done chan<- struct{}) {
+	defer close(done)
 	ctx, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
 	errs := fanout.Map(slices.Collect(maps.Keys(chunks)), func(id layout.StoreID) error { return p.cfg.Prefetch(ctx, id, chunks[id]) })
