@@ -116,6 +116,10 @@ func (l *Log) Run(ctx context.Context, path string) error {
 				l.log.Warn("cannot close the access log", "err", err)
 			}
 		}()
+		// Open the file now, because the first line may be days away: log collectors need it, and a wrong path should show.
+		if err := f.open(); err != nil {
+			l.log.Warn("cannot write the access log", "err", err)
+		}
 		out = f
 	}
 	for {

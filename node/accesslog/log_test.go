@@ -113,6 +113,21 @@ func TestWhatCameBeforeTheEndIsWritten(t *testing.T) {
 	}
 }
 
+func TestTheFileIsOpenedBeforeTheFirstLine(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, writable := range map[string]bool{"access.log": true, "missing/access.log": false} {
+		path := filepath.Join(t.TempDir(), name)
+		var warnings bytes.Buffer
+		if err := New(Choice{Fails: true}, slog.New(slog.NewTextHandler(&warnings, nil))).Run(ctx, path); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(path); (err == nil) != writable || (warnings.Len() == 0) != writable {
+			t.Errorf("%s: %v, with the warnings %q", name, err, &warnings)
+		}
+	}
+}
+
 func TestControlCharactersAreEscaped(t *testing.T) {
 	const key = "a\u009b2Jb\u202ec\u2066d\x7f größe"
 	l := New(Choice{Every: 1}, slog.New(slog.DiscardHandler))

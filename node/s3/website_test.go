@@ -2,7 +2,9 @@ package s3_test
 
 import (
 	"cmp"
+	"errors"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -81,6 +83,9 @@ func siteAccessLog(l *permissionLab, path string) {
 	var line string
 	testwait.Until(l.T, "the request is logged", func() (complete bool) {
 		text, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) { // no request waits for the log
+			return false
+		}
 		l.Must(err)
 		_, rest, _ := strings.Cut(string(text), id)
 		line, _, complete = strings.Cut(rest, "\n")
