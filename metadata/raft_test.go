@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
@@ -257,56 +258,76 @@ func (l gatedLog) StoreLogs(logs []*raft.Log) error {
 // A new leader has every acknowledged entry in its log, but may not know that the last ones are committed. It must
 // serve no reads until it has applied its fence, the empty entry that it proposes after its election.
 func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
-	t.Parallel()
-	gates := map[layout.NodeID]*gate{}
-	c := newCluster(t, 3, func(cfg *Config) {
-		g := &gate{through: make(chan struct{})}
-		gates[cfg.Node] = g
-		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // prevent all other log entries
-		cfg.openLog = func(path string, create bool) (journal.File, error) {
-			l, err := journal.OpenFile(path, create)
-			return gatedLog{l, g}, err
+	testbubble.Run(t, func(t *testing.T) { // in real time, a busy machine causes elections, whose entries stop at the gates too
+		w, gates := newWorld(t, 1, 1), map[layout.NodeID]*gate{}
+		w.tune = func(cfg *Config) {
+			g, open := &gate{through: make(chan struct{})}, cfg.openLog
+			gates[cfg.Node] = g
+			cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // prevent all other log entries
+			cfg.openLog = func(path string, create bool) (journal.File, error) {
+				l, err := open(path, create)
+				return gatedLog{l, g}, err
+			}
+		}
+		w.form(3)
+		defer w.close()
+		release := sync.OnceFunc(func() {
+			for _, g := range gates {
+				close(g.through)
+			}
+		})
+		defer release() // otherwise Close would wait for the blocked append
+		ref := acknowledgeAndCrash(w, gates)
+
+		survivors := w.running()
+		elected := func(p *process) bool { return p.raft.State() == raft.Leader && gates[p.node.id].waiting.Load() == 1 }
+		if !w.within(time.Minute, "leader that commits nothing yet", func() bool { return slices.ContainsFunc(survivors, elected) }) {
+			return
+		}
+		next := survivors[slices.IndexFunc(survivors, elected)]
+		if s := next.Status(); s.CommitIndex >= s.LastIndex {
+			t.Fatalf("the new leader knows that the upload is committed; the test shows nothing: %+v", s)
+		}
+		for range 5 {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			if _, err := next.Upload(ctx, ref); !errors.Is(err, ErrUnavailable) {
+				t.Errorf("an acknowledged upload, on a leader without a fence: %v, want ErrUnavailable", err)
+			}
+			cancel()
+		}
+		release()
+		if _, err := next.Upload(t.Context(), ref); err != nil {
+			t.Errorf("the upload afterwards: %v", err)
 		}
 	})
-	setUpRegistry(t, c.nodes[0])
-	c.sameState()
-	old, next := c.leader(), c.follower()
-	voter := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != old && n != next })]
-	release := sync.OnceFunc(func() { close(gates[next.id].through) })
-	defer release() // otherwise Close would wait for the blocked append
-	for _, n := range []*testNode{next, voter} {
-		gates[n.id].shut.Store(true)
+}
+
+// acknowledgeAndCrash creates an upload, and kills the leader. Every follower has the entry, but none has learned that
+// it is committed, so it does not matter which one is elected. Their gates stay shut.
+func acknowledgeAndCrash(w *world, gates map[layout.NodeID]*gate) UploadRef {
+	time.Sleep(10 * time.Second) // until the nodes have registered
+	old := w.leaders()[0]
+	followers := slices.DeleteFunc(w.running(), func(p *process) bool { return p == old })
+	for _, p := range followers {
+		gates[p.node.id].shut.Store(true)
 	}
 	ref := UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
 	created := make(chan error, 1)
-	go func() { created <- old.CreateUpload(t.Context(), Upload{UploadRef: ref, Created: time.Unix(1, 0)}) }()
-	c.eventually("the entry on its way into both logs", func() bool {
-		return gates[next.id].waiting.Load() == 1 && gates[voter.id].waiting.Load() == 1
-	})
-	c.net.separate(old.id, next.id, cutRaft) // next never learns that the entry is committed
-	close(gates[voter.id].through)
-	if err := <-created; err != nil {
-		t.Fatalf("CreateUpload: %v", err)
-	}
-	c.net.mu.Lock()
-	c.net.cut[[2]layout.NodeID{voter.id, next.id}] = cutRaft // voter cannot win the election
-	c.net.mu.Unlock()
-	c.stop(old)
-	gates[next.id].through <- struct{}{}
-	c.eventually("a leader that commits nothing yet", func() bool {
-		return next.raft.State() == raft.Leader && gates[next.id].waiting.Load() == 1
-	})
-	for range 5 {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		if _, err := next.Upload(ctx, ref); !errors.Is(err, ErrUnavailable) {
-			t.Errorf("an acknowledged upload, on a leader without a fence: %v, want ErrUnavailable", err)
+	go func() { created <- old.CreateUpload(w.t.Context(), Upload{UploadRef: ref, Created: time.Unix(1, 0)}) }()
+	for _, p := range followers {
+		if !w.within(time.Second, "entry on its way into the log", func() bool { return gates[p.node.id].waiting.Load() == 1 }) {
+			w.t.FailNow()
 		}
-		cancel()
+		w.net.block(direction{old.node.id, p.node.id})
 	}
-	release()
-	if _, err := next.Upload(t.Context(), ref); err != nil {
-		t.Errorf("the upload afterwards: %v", err)
+	for _, p := range followers {
+		gates[p.node.id].through <- struct{}{}
 	}
+	if err := <-created; err != nil {
+		w.t.Fatalf("CreateUpload: %v", err)
+	}
+	w.crash(old, 0, 0, 0)
+	return ref
 }
 
 // TransferLeadership also works while a voter is offline. It chooses a responsive voter, even if more entries were
