@@ -79,9 +79,9 @@ func (k *kubelet) checkStatus(scheme string) {
 	}
 }
 
-// previousImage builds the image of release 0.5. With -short, it gives the current image another tag.
+// previousImage builds the image of release 0.6. With -short, it gives the current image another tag.
 func previousImage(t *testing.T, current string) string {
-	const commit = "6bc6c3e2"
+	const commit = "06733bcf"
 	tag := strings.Replace(version, "test", "previous", 1)
 	if testing.Short() {
 		run(t, "docker", "tag", current, "partstore:"+tag)

@@ -41,7 +41,7 @@ func TestBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
 	for _, r := range releases(t)[nodeBackupsSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {
 			archive := filepath.Join("testdata", fmt.Sprintf("backups-%d.tar.gz", r.Version))
-			if *update == r.Version && !t.Run("record", func(t *testing.T) { recordBackups(t, programsOf(t, r), archive) }) {
+			if *update == r.Version && !t.Run("record", func(t *testing.T) { recordNodeBackups(t, programsOf(t, r), archive) }) {
 				return
 			}
 			t.Run("full", func(t *testing.T) {
@@ -103,7 +103,7 @@ func growAndBackUp(t *testing.T, backups string, newest int) {
 func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
-		if r.Version < int(nodeBackupsSince) || r.Version >= int(metadata.Version10) {
+		if r.Version < int(nodeBackupsSince) || r.Version >= int(clusterBackupsSince) {
 			continue
 		}
 		t.Run(r.String(), func(t *testing.T) {
@@ -130,9 +130,13 @@ func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
 	}
 }
 
-// recordBackups backs up a node twice. In between, objects are added, replaced and deleted.
-func recordBackups(t *testing.T, p programs, archive string) {
-	dir, c := t.TempDir(), startAlone(t, p.partd, t.TempDir())
+func recordNodeBackups(t *testing.T, p programs, archive string) {
+	startAlone(t, p.partd, t.TempDir()).recordBackups(p, archive)
+}
+
+// recordBackups makes two backups. In between, objects are added, replaced and deleted.
+func (c *cluster) recordBackups(p programs, archive string) {
+	dir := c.T.TempDir()
 	c.rises(p.knows)
 	objects := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
 	s := &sites{cluster: c, recorded: newRecorded()}
@@ -146,7 +150,7 @@ func recordBackups(t *testing.T, p programs, archive string) {
 		c.Must(os.WriteFile(backedUpFile(dir, number), b, 0o600))
 	}
 
-	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	c.Must(c.Client(1).CreateBucket(c.T.Context(), bucket))
 	objects.fill()
 	maps.Copy(s.Main, c.fillS3())
 	backUp(fullBackup, "1.registry")
@@ -187,25 +191,36 @@ func unpackBackups(t *testing.T, archive string) string {
 
 func restoreUnpacked(t *testing.T, dir string, number int) (_ *sites, backups string) {
 	t.Helper()
+	c, backups := startFromBackup(t, dir, number)
+	return c.checkRestored(dir, number), backups
+}
+
+func startFromBackup(t *testing.T, dir string, number int) (_ *cluster, backups string) {
+	t.Helper()
 	backups = filepath.Join(dir, "backups")
 	verifyBackup(t, backups, number)
 	onBackup(t, number, "restore", backups, "--data-dir", filepath.Join(dir, "node1"))
 	c := startAlone(t, today.partd, dir)
 	c.rises(today.knows)
+	return c, backups
+}
 
+// checkRestored releases the restore hold, and compares the objects and the open upload with the record of a backup.
+func (c *cluster) checkRestored(dir string, number int) *sites {
+	c.T.Helper()
 	was := backedUp{Ledger: &ledger{}}
 	b, err := os.ReadFile(backedUpFile(dir, number))
 	c.Must(err)
 	c.Must(json.Unmarshal(b, &was))
 	if len(was.Ledger.Objects) == 0 || len(was.Ledger.Open) == 0 || len(was.S3.Main) == 0 {
-		t.Fatalf("the record of backup %d is incomplete: %s", number, b)
+		c.T.Fatalf("the record of backup %d is incomplete: %s", number, b)
 	}
 	c.obey(today.partctl, "registry release", "gc run")
 	c.sameResponses(was.S3.Main)
 	objects := &shelf{cluster: c, ledger: was.Ledger}
 	objects.complete(was.Ledger.Open[0])
 	objects.checkEach()
-	return &sites{cluster: c, recorded: was.S3}, backups
+	return &sites{cluster: c, recorded: was.S3}
 }
 
 func verifyBackup(t *testing.T, backups string, number int) {

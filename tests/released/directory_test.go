@@ -169,32 +169,36 @@ func (c *cluster) sameAnswers(partctl string, want map[string]json.RawMessage) {
 			c.T.Errorf("partctl %s ends with %d: %s", list, status, out)
 			continue
 		}
-		keepCommonReasons(was, is)
+		keepCommonReasons("reasons", was, is)
+		keepCommonReasons("causes", was, is)
 		for _, missing := range lacks("partctl "+list, was, is, i >= sameLists) {
 			c.T.Error(missing)
 		}
 	}
 }
 
-// keepCommonReasons pairs the findings of two responses by their code, and drops the others. Which
+// keepCommonReasons pairs the findings in a field of two responses by their code, and drops the others. Which
 // findings there are, and whether they are old enough to have "since", depends on the host.
-func keepCommonReasons(was, is any) {
+func keepCommonReasons(field string, was, is any) {
 	before, _ := was.(map[string]any)
 	now, _ := is.(map[string]any)
-	reasonsBefore, had := before["reasons"].([]any)
-	reasonsNow, has := now["reasons"].([]any)
+	reasonsBefore, had := before[field].([]any)
+	reasonsNow, has := now[field].([]any)
 	if !had || !has {
 		return
 	}
 	var commonBefore, commonNow []any
 	for _, r := range reasonsBefore {
 		old := r.(map[string]any)
+		if old["code"] == nil { // a cause that is not itself a finding
+			continue
+		}
 		if i := slices.IndexFunc(reasonsNow, func(r any) bool { return r.(map[string]any)["code"] == old["code"] }); i >= 0 {
 			delete(old, "since")
 			commonBefore, commonNow = append(commonBefore, old), append(commonNow, reasonsNow[i])
 		}
 	}
-	before["reasons"], now["reasons"] = commonBefore, commonNow
+	before[field], now[field] = commonBefore, commonNow
 }
 
 // checkEach reads every object through every node.

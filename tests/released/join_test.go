@@ -14,9 +14,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-func TestRelease05IsToldThatItCannotJoin(t *testing.T) {
+func TestAnOlderReleaseIsToldThatItCannotJoin(t *testing.T) {
 	t.Parallel()
-	old := programsOf(t, releases(t)[metadata.Version9-1])
+	for _, r := range runnableReleases(t) {
+		if r.Version >= int(metadata.Version9) && r.Version < int(today.knows) {
+			t.Run(r.String(), func(t *testing.T) { refusesJoin(t, programsOf(t, r)) })
+		}
+	}
+}
+
+func refusesJoin(t *testing.T, old programs) {
 	env := []string{"PARTSTORE_PEER_TLS=on", "PARTSTORE_ADMIN_TOKEN=the-token-of-the-join-test"}
 	c := start(t, testprocess.Config{Partd: today.partd, Dir: t.TempDir(), Nodes: 1, Env: env})
 	c.rises(today.knows)

@@ -352,10 +352,13 @@ func (c *cluster) metrics() []string {
 
 // changing are fields of partctl's answers whose values may be others tomorrow; their
 // names and types may not.
-var changing = []string{"arriving", "capacity_bytes", "chunks", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "scrub", "slots", "volume"}
+var changing = []string{
+	"arriving", "capacity_bytes", "chunks", "dir", "free_bytes", "freed", "heal", "healing_nodes", "leaving", "rebuilds", "scrub",
+	"serial", "slots", "volume", "work",
+}
 
-// occasional are fields that are present only at some moments.
-var occasional = []string{"limited_by"}
+// occasional are fields that are present only at some moments, or on some hosts.
+var occasional = []string{"freeing", "limited_by", "narrow_parts", "rebuilds", "serial", "work"}
 
 // lacks says what of a JSON value of before is not in the one of now, whatever that
 // has besides. Items of lists are compared in order. Without values, only names and

@@ -23,6 +23,9 @@ import (
 // takeoversSince is the cluster version of the first release that starts on a MinIO volume.
 const takeoversSince = metadata.Version9
 
+// inventoriesSince is the cluster version of the first release that keeps the digests of each bucket in a file of its own.
+const inventoriesSince = metadata.Version10
+
 // importedUser is both the ID and the secret of a user in the MinIO volume.
 const importedUser = "alice1234"
 
@@ -59,7 +62,23 @@ func TestDirectoriesOfAnUnfinishedTakeoverAreCompleted(t *testing.T) {
 
 // recordTakeover lets a release copy one bucket, and kills it while a bandwidth limit holds up a second one.
 func recordTakeover(t *testing.T, p programs, archive string) {
-	w := volumetest.New(t, volumetest.Options{})
+	v := copyHalf(t, p, volumetest.New(t, volumetest.Options{}), admin.TakeoverCopied)
+	// The archive has no modification times, so the next start needs the digests to see that MinIO has changed nothing.
+	testwait.Until(t, "both buckets have a digest", func() bool {
+		if p.knows >= inventoriesSince {
+			files, err := os.ReadDir(filepath.Join(v.dir, ".partstore", ".takeover-inventory"))
+			return err == nil && len(files) == 2
+		}
+		state, err := os.ReadFile(filepath.Join(v.dir, ".partstore", datadir.TakeoverNote))
+		return err == nil && strings.Count(string(state), `"contents"`) == 2
+	})
+	v.process.Stop(syscall.SIGKILL)
+	v.must(pack(v.dir, archive))
+}
+
+// copyHalf adds what checkTakenOver expects to a volume, and leaves a server running on it. The bucket "pending" is added
+// once the copy of the others has reached the given state, and a bandwidth limit holds it up.
+func copyHalf(t *testing.T, p programs, w *volumetest.Writer, state string) *volume {
 	w.PutConfig("config/iam/users/"+importedUser+"/identity.json",
 		fmt.Appendf(nil, `{"version":1,"credentials":{"accessKey":%q,"secretKey":%[1]q,"status":"on"}}`, importedUser))
 	w.PutConfig("config/iam/policydb/users/"+importedUser+".json", []byte(`{"version":1,"policy":"readonly"}`))
@@ -67,7 +86,7 @@ func recordTakeover(t *testing.T, p programs, archive string) {
 	w.Put("finished", "small", volumetest.Object{Data: []byte("copied"), Inline: true})
 	v := &volume{t: t, dir: w.Dir}
 	v.start(p)
-	v.awaitTakeover(admin.TakeoverCopied)
+	v.awaitTakeover(state)
 	v.ctl("target", "update", admin.TakeoverTarget, "--bandwidth", "1KiB")
 	v.stop()
 
@@ -78,22 +97,21 @@ func recordTakeover(t *testing.T, p programs, archive string) {
 	v.start(p)
 	v.expect(http.StatusNoContent, "DELETE", "/pending/deleted", "")
 	v.expect(http.StatusOK, "PUT", "/pending/overwritten", "by a client")
-	// The archive has no modification times, so the next start needs the digests to see that MinIO has changed nothing.
-	testwait.Until(t, "both buckets have a digest", func() bool {
-		state, err := os.ReadFile(filepath.Join(v.dir, ".partstore", datadir.TakeoverNote))
-		return err == nil && strings.Count(string(state), `"contents"`) == 2
-	})
-	v.process.Stop(syscall.SIGKILL)
-	v.must(pack(v.dir, archive))
+	return v
 }
 
 func (v *volume) awaitTakeover(state string) {
 	v.t.Helper()
+	v.awaitStatus("the takeover is "+state, func(s admin.Takeover) bool { return s.State == state })
+}
+
+func (v *volume) awaitStatus(what string, ok func(admin.Takeover) bool) {
+	v.t.Helper()
 	client, err := admin.NewClient(v.admin, "")
 	v.must(err)
-	testwait.For(v.t, "the takeover is "+state, func() error {
+	testwait.For(v.t, what, func() error {
 		got, err := admin.ShowTakeover.Call(v.t.Context(), client, admin.None{})
-		if err == nil && got.State != state {
+		if err == nil && !ok(got) {
 			err = fmt.Errorf("%+v", got)
 		}
 		return err
