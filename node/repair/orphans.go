@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -333,8 +334,19 @@ func (o *Orphans) freeCollectable(ctx context.Context, suspects []chunkstore.Inf
 	return nil
 }
 
-// free deletes a confirmed orphan, unless OrphansConfig.Needs returns true for it.
+// free deletes a confirmed orphan, unless OrphansConfig.Needs returns true for it. It also keeps an orphan whose label
+// the drive fails to read, because only the label tells whether the orphan is needed.
 func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) error {
+	if chunk.Size < 0 {
+		switch info, err := o.cfg.Store.Stat(ctx, chunk.ID); {
+		case err == nil:
+			chunk = info
+		case errors.Is(err, syscall.EIO), errors.Is(err, chunkstore.ErrNotFound):
+			return nil
+		case !errors.Is(err, chunkstore.ErrCorrupt):
+			return err
+		}
+	}
 	if needed, err := o.cfg.Needs(ctx, chunk); err != nil {
 		return err
 	} else if needed {

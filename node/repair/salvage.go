@@ -212,7 +212,7 @@ func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.
 			defer s.mu.Unlock()
 			s.lastFoundOn[slot] = id
 			return store, nil
-		case !errors.Is(err, chunkstore.ErrNotFound) && !errors.Is(err, chunkstore.ErrCorrupt):
+		case !errors.Is(err, chunkstore.ErrNotFound): // ErrCorrupt may be a read error that passes
 			missing = err
 		}
 	}
