@@ -27,8 +27,8 @@ func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	}
 	return r.propose(ctx, cmd)
 }
-func (r replica) Freeable(ctx context.Context) error { return r.freeable(ctx) }
-func (r replica) InService() error                   { return r.inService() }
+
+func (r replica) InService() error { return r.inService() }
 
 // AwaitCopy waits until a second server has stored the log up to index. A follower need not wait: it received its
 // entries from the leader, so two servers already have them.

@@ -174,7 +174,7 @@ func (r *Raft) secondCopyOverdue() bool {
 	return missing && since > r.cfg.Timeout
 }
 
-// freeable returns nil if this copy's rows (the state machine's key-value pairs) may be used to decide which
+// Freeable returns nil if this copy's rows (the state machine's key-value pairs) may be used to decide which
 // chunks to delete. There are two conditions:
 //
 //   - The last consistency check of the rows (see audit.go) found no problem that could make a referenced chunk
@@ -182,7 +182,7 @@ func (r *Raft) secondCopyOverdue() bool {
 //   - If this node leads, another server has stored the applied entries. If only the leader had the entry that
 //     removed a record, and the leader's drive were lost, the surviving copy would still reference the deleted
 //     chunks.
-func (r *Raft) freeable(ctx context.Context) error {
+func (r *Raft) Freeable(ctx context.Context) error {
 	if err := r.auditAllowsFreeing(); err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ type core struct {
 	view         *view.Tracker
 	loadMonitor  *clientload.Monitor
 	clusterHolds *holds.Cluster
+	gate         *holds.Gate
 	background   *background.Work
 	census       *census.Counter
 	driveManager *drives.Manager
@@ -128,11 +129,14 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 		Self: c.id, DataDir: cfg.DataDir, Ask: holds.AskWith(c.calls), Lifetime: c.servers.Lifetime, Logger: c.log,
 		Servers: func() []metadata.Server { return c.registry.Status().Servers },
 	})
+	c.gate = holds.NewGate(c.clusterHolds, holds.GateConfig{
+		Registry: c.registry, Diverged: c.member.Diverged, Nodes: c.view.Nodes, AskRestore: holds.AskRestoreWith(c.calls),
+	})
 	c.background = background.New(background.Config{
 		Self: c.id, Registry: c.registry, Dir: c.dir, Member: c.member, Drives: c.drives, View: c.view, Holds: c.clusterHolds, Suspects: suspects,
 		Load: c.loadMonitor, Calls: c.calls, Events: c.events, Engine: c.engine, Attempts: c.attempts, Memory: c.memory, Now: cfg.Now, Logger: c.log,
 		DataDir: cfg.DataDir, GCGrace: cfg.GCGrace, GCInterval: cfg.GCInterval, OrphanInterval: cfg.OrphanInterval, HealInterval: cfg.HealInterval,
-		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory,
+		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory, Gate: c.gate,
 	})
 	c.census = census.NewCounter(census.Config{
 		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval,
@@ -182,11 +186,10 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.carriers = c.newCarriers()
 	c.migrator = c.newMigrator(c.objects)
 	c.carrier = c.newCarrier()
-	restore := holds.Restore{Own: c.holds, Registry: c.registry, View: c.view, Calls: c.calls}
 	c.lifecycle = &object.Lifecycle{
 		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
 		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
-		Held: restore.Held,
+		Held: c.gate.KeepsObjects,
 	}
 	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)
 	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
@@ -227,7 +230,7 @@ func (c *core) createManagement() {
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events, Carriers: c.carriers, Carrier: c.carrier,
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
-		GCGrace: cfg.GCGrace,
+		GCGrace: cfg.GCGrace, Gate: c.gate,
 	})
 	c.planner = &plan.Planner{
 		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
@@ -244,7 +247,7 @@ func (c *core) createManagement() {
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
 		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
-		Holds: c.clusterHolds,
+		Holds: c.clusterHolds, Gate: c.gate,
 		BackupSender: &backupsend.Sender{
 			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,
 		},

@@ -71,7 +71,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Backups:         calls.Handler(c.status.HandleBackups),
 		calls.Clients:         calls.Handler(c.loadMonitor.HandleClients),
 		calls.Hold:            calls.Handler(c.background.HandleHold),
-		calls.BackupHolds:     calls.Handler(c.clusterHolds.HandleBackups),
+		calls.BackupHolds:     calls.Handler(c.gate.HandleBackups),
 		calls.Describe:        calls.Handler(c.operator.HandleDescribe),
 		calls.Drop:            calls.Handler(c.background.HandleDrop),
 		calls.Sweep:           calls.Handler(c.background.HandleSweep),

@@ -398,6 +398,15 @@ groups:
           summary: "A migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source."
           description: "Impact: if the source cannot be read, clients get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, or partctl migrate volume for a MinIO volume, and fix the cause that it names."
           runbook: docs/reference/health-codes.md#migration_failing
+      - alert: PartstoreDeletionBlocked
+        expr: max by (job) (max_over_time(partstore_finding{code="deletion_blocked",severity="warning"}[2m])) > 0
+        for: 60m
+        labels:
+          severity: warning
+        annotations:
+          summary: "For 5 minutes, the named nodes could not confirm that it is safe to delete data, or a backup has held their chunks for a day."
+          description: "Impact: deleted and expired objects keep using space, and drives fill up. Fix: fix the cause that the message names. Deletion then resumes automatically."
+          runbook: docs/reference/health-codes.md#deletion_blocked
       - alert: PartstoreRestoreHold
         expr: max by (job) (max_over_time(partstore_finding{code="restore_hold",severity="warning"}[2m])) > 0
         for: 720m

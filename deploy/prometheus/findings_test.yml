@@ -794,6 +794,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
+  - name: deletion_blocked, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="deletion_blocked",severity="warning",job="partstore",instance="node1"}'
+        values: '1x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 1}]
+  - name: deletion_blocked, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="deletion_blocked",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 0}]
   - name: restore_hold, warning, lasts
     interval: 1m
     input_series:

@@ -87,6 +87,7 @@ const (
 	ReasonTaskOverdue         = "task_overdue"
 	ReasonRestoreHold         = "restore_hold"
 	ReasonGCPaused            = "gc_paused"
+	ReasonDeletionBlocked     = "deletion_blocked"
 	ReasonKeyMissing          = "encryption_key_missing"
 	ReasonKMSUnavailable      = "kms_unavailable"
 	ReasonVaultTokenExpires   = "vault_token_expires"
@@ -620,6 +621,15 @@ var findings = []finding{
 		do:    "run `partctl migrate status --bucket BUCKET`, or `partctl migrate volume` for a MinIO volume, and [fix the cause](migration.md#failures) that it names",
 		found: func(s *Status) string { return s.migrating(true) },
 		cure:  migrationStatusCommands,
+	},
+	{
+		code: ReasonDeletionBlocked, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
+		means: "for 5 minutes, the named nodes could not confirm that it is safe to delete data, or a backup has held their chunks for a day",
+		risk:  "deleted and expired objects keep using space, and drives fill up",
+		do:    "fix the [cause](background-work.md#when-nothing-is-deleted) that the message names. Deletion then resumes automatically",
+		found: func(s *Status) string { return s.Upkeep.DeletionsBlocked.message("deletion is blocked") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DeletionsBlocked.nodes() },
+		cure:  func(*Status) [][]string { return commands("partctl", "gc", "status") },
 	},
 	{
 		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, alertAfter: 12 * time.Hour,

@@ -114,6 +114,8 @@ type Node struct {
 	// VaultWarning says why the node will be left without a token for Vault or OpenBao.
 	VaultWarning string `json:"vault_warning,omitempty"`
 
+	// DeletionBlocked says why the node has long refused to free chunks or to apply lifecycle rules.
+	DeletionBlocked string `json:"deletion_blocked,omitempty"`
 	// OverdueTasks names the background tasks that are far behind their schedule.
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 

@@ -16,6 +16,7 @@ type Upkeep struct {
 	BackupsOld           Lapses `json:"backups_old,omitempty"`
 	RestoreHolds         Lapses `json:"restore_holds,omitempty"`
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
+	DeletionsBlocked     Lapses `json:"deletions_blocked,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
 	KMSUnavailable       Lapses `json:"kms_unavailable,omitempty"`
 	VaultExpiring        Lapses `json:"vault_expiring,omitempty"`
@@ -50,6 +51,7 @@ func (u *Upkeep) Add(n Node) {
 	}
 	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
+	u.DeletionsBlocked.addIf(n.DeletionBlocked != "", n, n.DeletionBlocked)
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.KMSUnavailable.addIf(n.KMSProblems != "", n, n.KMSProblems)
 	u.VaultExpiring.addIf(n.VaultWarning != "", n, n.VaultWarning)

@@ -84,9 +84,9 @@ type seenUpload struct {
 func (w *IdleUploads) Run(ctx context.Context) error {
 	interval := min(w.MaxIdle/4, lifecycleInterval)
 	for pause := min(interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = interval {
-		if l := w.Lifecycle; !l.Leads() || l.Held != nil && l.Held(ctx) {
+		if l := w.Lifecycle; !l.Leads() || l.isHeld(ctx) {
 			w.seen = nil
-		} else if err := w.Pass(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errNotLeading) {
+		} else if err := w.Pass(ctx); err != nil && ctx.Err() == nil && !endsPass(err) {
 			l.Logger.WarnContext(ctx, "cannot abort idle uploads; will retry", "err", err)
 		}
 	}

@@ -66,8 +66,8 @@ type Lifecycle struct {
 	// Awaited reports whether replication has yet to deliver a version. Such a version is not deleted. Optional.
 	Awaited func(*metadata.Object) (bool, error)
 
-	// Held reports whether deletion is suspended because the registry was restored from a backup. No pass starts
-	// while it returns true. Optional.
+	// Held reports whether deletion is suspended, for example because the registry was restored from a backup. While
+	// it returns true, no pass starts, and a running pass ends before its next deletion. Optional.
 	Held func(context.Context) bool
 
 	// Schedule persists the time of the next pass across restarts. Optional.
@@ -136,7 +136,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 		if tick.Sleep(ctx, pause) != nil {
 			return nil
 		}
-		if pause = schedule.StartDelay; !w.Leads() || w.Held != nil && w.Held(ctx) {
+		if pause = schedule.StartDelay; !w.Leads() || w.isHeld(ctx) {
 			w.Schedule.Skip()
 			continue
 		}
@@ -147,7 +147,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 			w.Logger.WarnContext(ctx, "cannot apply lifecycle rules; will retry", "err", err)
 		}
 		switch took := time.Since(began); {
-		case errors.Is(err, errNotLeading):
+		case endsPass(err):
 		case err != nil && len(p.failed) == 0: // the pass could not start, for example because other nodes are still starting
 			pause, retry = retry, backoff.Next(retry)
 		default:
@@ -168,6 +168,13 @@ func passPeriod(worked time.Duration) time.Duration {
 
 // errNotLeading ends a pass. The new leader runs the next one.
 var errNotLeading = errors.New("this node is no longer the leader")
+
+// errHeld ends a pass. The next one starts when Held returns false.
+var errHeld = errors.New("deletion is on hold; run partctl health")
+
+func endsPass(err error) bool { return errors.Is(err, errNotLeading) || errors.Is(err, errHeld) }
+
+func (w *Lifecycle) isHeld(ctx context.Context) bool { return w.Held != nil && w.Held(ctx) }
 
 // Pass applies every rule once. An error in one bucket does not stop the processing of the others.
 func (w *Lifecycle) Pass(ctx context.Context) error { return w.newPass(0).run(ctx) }
@@ -210,8 +217,13 @@ func (p *lifecyclePass) run(ctx context.Context) (err error) {
 		return err
 	}
 	p.note(func(s *LifecycleStatus) { s.Locked = p.locked })
-	if err := errors.Join(p.abortOldUploads(ctx), p.abortIdleContent(ctx)); err != nil {
-		p.failed = append(p.failed, err)
+	for _, abort := range []func(context.Context) error{p.abortOldUploads, p.abortIdleContent} { // neither depends on the other
+		switch err := abort(ctx); {
+		case endsPass(err):
+			return err
+		case err != nil:
+			p.failed = append(p.failed, err)
+		}
 	}
 	if err := errors.Join(p.failed...); err != nil {
 		return err
@@ -238,7 +250,7 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 		queue[0], queue = nil, queue[1:]
 		p.at(scan.bucket, len(p.failed))
 		switch more, err := scan.turn(ctx); {
-		case ctx.Err() != nil, errors.Is(err, errNotLeading):
+		case ctx.Err() != nil, endsPass(err):
 			return errors.Join(err, ctx.Err())
 		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, metadata.ErrFeedFull),
 			errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrReplicaBucket), errors.Is(err, metadata.ErrNotReplica), errors.Is(err, errRulesChanged):
@@ -295,7 +307,7 @@ func (p *lifecyclePass) abortInAllBuckets(ctx context.Context, due func(*metadat
 	buckets, _, err := p.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	for _, b := range buckets {
 		failed := p.abort(ctx, b.Name, "", p.checkLeader, due)
-		if ctx.Err() != nil || errors.Is(failed, errNotLeading) {
+		if ctx.Err() != nil || endsPass(failed) {
 			return failed
 		}
 		if !errors.Is(failed, metadata.ErrBucketNotFound) && !errors.Is(failed, metadata.ErrBucketRestoring) {
@@ -314,11 +326,15 @@ func (p *lifecyclePass) checkLeader(ctx context.Context) error {
 }
 
 // wait pauses for at least Pace before a registry command. After a batch of deletes, it pauses at least as long as
-// the batch took, which leaves at least half of the registry's time to clients. It then returns the result of
-// checkLeader.
+// the batch took, which leaves at least half of the registry's time to clients. It then returns an error if the
+// command must not be proposed.
 func (p *lifecyclePass) wait(ctx context.Context) error {
 	began := time.Now()
 	_ = tick.Sleep(ctx, max(p.Pace, p.busy))
+	held := p.isHeld(ctx)
 	p.paused, p.busy = p.paused+time.Since(began), 0
+	if held {
+		return errHeld
+	}
 	return p.checkLeader(ctx)
 }

@@ -75,7 +75,11 @@ func (s *bucketScan) turn(ctx context.Context) (more bool, err error) {
 		}
 		pages, err = s.scanGroup(ctx, pages)
 	}
-	return false, errors.Join(err, s.abortUploads(ctx))
+	if endsPass(err) {
+		return false, err
+	}
+	abortErr := s.abortUploads(ctx) // it makes its own checks, so objects that cannot be expired do not keep uploads open
+	return false, errors.Join(err, abortErr)
 }
 
 func (s *bucketScan) start(ctx context.Context) error {

@@ -76,8 +76,11 @@ func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 		return err
 	}
 	for _, s := range confirmed {
-		if !a.mayDelete(topology, s) || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
+		if !a.mayDelete(topology, s) {
 			continue
+		}
+		if a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
+			return nil // a refusal can take seconds, and healing is blocked; the next walk finds the rest again
 		}
 		switch err := a.cfg.Store.Delete(ctx, s.id()); {
 		case err == nil:

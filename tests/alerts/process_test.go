@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
@@ -107,6 +109,7 @@ var inProcess = []scenario{
 	{"a replica has objects that its source lacks", "ReplicaDiverged!", divergedReplica},
 	{"notifications are not resumed after a recovery", "FeedPaused", pausedFeed},
 	{"the source of a migration stops responding", "MigrationFailing", failingMigration},
+	{"a backup never ends", "DeletionBlocked", endlessBackup},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 }
@@ -439,6 +442,30 @@ func otherCertificate(x *trial, bad testcert.Pair) func() {
 	x.nodes(1, func(cfg *node.Config) { cfg.ClientTLSCert, cfg.ClientTLSKey = good.Write(x, dir) })
 	bad.Write(x, dir)
 	return func() { good.Write(x, dir) }
+}
+
+func endlessBackup(x *trial) func() {
+	var ahead atomic.Int64
+	operator := x.nodes(1, func(cfg *node.Config) {
+		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	}).Admin(1)
+	backup, err := admin.BeginBackup.Call(x.Context(), operator, admin.None{})
+	x.must(err)
+	if _, err := admin.SkipGrace.Call(x.Context(), operator, admin.None{}); err == nil {
+		x.Fatal("garbage was freed during a backup")
+	}
+	ahead.Store(int64(25 * time.Hour))
+	var renewing sync.WaitGroup
+	x.Cleanup(renewing.Wait)
+	renewing.Go(func() {
+		for tick.Sleep(x.Context(), 10*time.Second) == nil {
+			_, _ = admin.RenewBackup.Call(x.Context(), operator, backup.Hold) // refused after the end
+		}
+	})
+	return func() {
+		_, err := admin.EndBackup.Call(x.Context(), operator, backup.Hold)
+		x.must(err)
+	}
 }
 
 func blockedBackups(x *trial) func() {

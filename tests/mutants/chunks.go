@@ -50,8 +50,8 @@ var chunkMutants = []mutant{
 		tests: "TestPowerLossWhileADamagedChunkIsMoved", in: chunkstore,
 	}, {
 		name: "moved chunks are deleted despite KeepsChunks", file: "node/repair/movedchunks.go",
-		old:   " || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks()",
-		new:   "",
+		old:   "a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks()",
+		new:   "false",
 		tests: "TestFormerHolderDeletesItsChunks", in: repair,
 	}, {
 		name: "moved chunks are deleted although the slot is back", file: "node/repair/movedchunks.go",

@@ -24,7 +24,7 @@ import (
 // no record.
 //
 // The reports are kept only in memory. A node that starts while the quarantined node is down does not learn about
-// the divergence.
+// the divergence. It still frees no chunks while the other voters know; see holds.Gate.HandleBackups.
 
 // divergedNodes records the other nodes that have reported a diverged registry, each with the generation of its
 // diverged copy. A generation is a number that rises each time a node discards its copy of the registry.
@@ -92,7 +92,8 @@ func (mb *Member) Diverged() error {
 	}
 	servers := mb.registry.Status().Servers
 	for node, generation := range mb.diverged.generations {
-		if slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == node && s.Generation == generation }) {
+		listed := slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == node && s.Generation == generation })
+		if listed || len(servers) == 0 { // a node that is still resyncing knows no configuration
 			return fmt.Errorf("%w: on node %s", metadata.ErrOtherHistory, node)
 		}
 		delete(mb.diverged.generations, node)

@@ -131,6 +131,7 @@ type OpenConfig struct {
 	GCGrace     time.Duration
 
 	Holds        *holds.Cluster
+	Gate         *holds.Gate
 	BackupSender *backupsend.Sender
 
 	Manager *manage.Operator

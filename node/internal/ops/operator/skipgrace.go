@@ -23,7 +23,7 @@ const (
 func (o *Operator) SkipGraceEndpoint() admin.Binding { return admin.SkipGrace.Handle(o.skipGrace) }
 
 func (o *Operator) skipGrace(ctx context.Context, _ admin.None) (admin.GarbageSwept, error) {
-	if err := o.cfg.Holds.ClusterReason(o.open.Status.Nodes(ctx)); err != nil {
+	if err := o.open.Gate.KnownHold(o.open.Status.Nodes(ctx)); err != nil {
 		return admin.GarbageSwept{}, fmt.Errorf("%w: nothing was freed, because the override does not end a hold: %w", admin.ErrRefused, err)
 	}
 	leader := o.open.Registry.Status().Leader

@@ -116,6 +116,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.RegistryStalled = s.RegistryStalled
 	node.DataDir = s.DataDir
 	node.OverdueTasks = s.OverdueTasks
+	node.DeletionBlocked = s.DeletionBlocked
 	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault

@@ -14,7 +14,6 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/internal/storage/drives"
-	"github.com/partstore/partstore/node/internal/storage/holds"
 )
 
 // Report is a node's description of its own state. Nodes request it from each other as JSON, and combine the
@@ -73,6 +72,8 @@ type Report struct {
 
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 
+	DeletionBlocked string `json:"deletion_blocked,omitempty"`
+
 	UntrustedProxies []netip.Addr `json:"untrusted_proxies,omitempty"`
 
 	RegistryStalled bool `json:"registry_stalled,omitempty"` // see admin.Node
@@ -120,7 +121,10 @@ func (cl *Cluster) Own() Report {
 	if errors.Is(reg.Failed, metadata.ErrEarlierCopy) {
 		s.Damage = reg.Failed.Error()
 	}
-	s.RestoreHold = s.RestoreHold || holds.VersionsHeld(cl.open.Registry)
+	if held, err := cl.open.Registry.VersionsHeld(); err == nil && held { // only for display: each gate reads its own registry
+		s.RestoreHold = true
+	}
+	s.DeletionBlocked = cl.open.Gate.Blocked()
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
 	s.Activity = cl.ownActivity()

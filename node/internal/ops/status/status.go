@@ -33,6 +33,7 @@ import (
 	"github.com/partstore/partstore/node/internal/storage/census"
 	"github.com/partstore/partstore/node/internal/storage/clientload"
 	"github.com/partstore/partstore/node/internal/storage/drives"
+	"github.com/partstore/partstore/node/internal/storage/holds"
 	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/sealing"
@@ -80,6 +81,7 @@ type ClusterConfig struct {
 	View       *view.Tracker
 	Drives     *drives.Manager
 	Background *background.Work
+	Gate       *holds.Gate
 	Census     *census.Counter
 	Load       *clientload.Monitor
 	Clock      *clock.Clock

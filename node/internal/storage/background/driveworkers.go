@@ -39,7 +39,7 @@ func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
 		Store: d,
 
 		// These keep the healer from deleting chunks that may still be needed.
-		KeepsChunks: w.cfg.Holds.KeepsChunks,
+		KeepsChunks: w.cfg.Gate.KeepsChunks,
 		RestoreHold: w.cfg.Member.RestoreHold,
 		Grace:       w.cfg.GCGrace,
 		Now:         w.cfg.Registry.RunningTime,
@@ -82,8 +82,8 @@ func (w *Work) newOrphans(d *drives.Drive, healer *repair.Healer) *repair.Orphan
 		Store:   d,
 		Owner:   object.Owner,
 
-		// No orphan is deleted while the metadata has diverged, during a hold, or if a part can be recovered from it.
-		Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged},
+		// No orphan is deleted if the gate refuses, or if a part can be recovered from it.
+		Records: w.cfg.Registry,
 		Needs:   w.keepDuringHold(salvage.Needs),
 
 		Interval: w.cfg.OrphanInterval,

@@ -1,7 +1,6 @@
 package background
 
 import (
-	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -28,7 +27,7 @@ const (
 // Freeing returns how much space garbage collection is about to free. It reports the holds of this node, and of the
 // given ones.
 func (w *Work) Freeing(nodes []admin.Node) admin.Freeing {
-	hold := cmp.Or(w.cfg.Holds.ClusterReason(nodes), w.cfg.Member.Diverged())
+	hold := w.cfg.Gate.KnownHold(nodes)
 	view := w.cfg.View.Current()
 	forecast := w.forecastGarbage(hold == nil && !allDrivesDelete(view))
 	if forecast.Bytes == 0 {

@@ -17,10 +17,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// This file connects garbage collection to the node's drives and to other nodes. Two conditions stop a node from
-// deleting chunks. The first is a hold, which is a pause of all deletions after a restore, during a backup, or at
-// an operator's request (see package holds). The second is diverged metadata: two copies of the registry each have
-// changes that the other lacks, so neither copy knows all the chunks that are in use.
+// This file connects garbage collection to the node's drives and to other nodes. Every deletion first asks
+// holds.Gate.
 
 // chunkHolders implements repair.Stores for garbage collection. The collector runs on the Raft leader, and works
 // through the registry's queue of deleted parts. It uses chunkHolders to find the drive that holds each chunk, and
@@ -98,13 +96,13 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 }
 
 // drop deletes chunks from a drive of this node, and reports for each chunk whether it is gone. It deletes nothing
-// during a hold, or while the metadata has diverged.
+// if the gate refuses.
 func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
 	if len(chunks) == 0 { // the collector only checks that the drive responds
 		return gone
 	}
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Confirm()); err != nil { // The leader checks both conditions too, but may not know that they apply to this node.
+	if err := w.cfg.Gate.MayFree(ctx); err != nil { // the leader may not know of this node's holds
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
 		return gone
 	}
@@ -157,9 +155,10 @@ func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }
 const sweepTime = 3 * time.Second
 
 // HandleSweep serves calls.Sweep, with which an operator runs garbage collection immediately. It refuses during a
-// hold, and sets Unfinished in the result if it stops after sweepTime.
+// hold, and sets Unfinished in the result if it stops after sweepTime. With diverged metadata, the drives refuse, and
+// the result counts the garbage as waiting.
 func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
-	if err := w.refuseDuringHold(); err != nil {
+	if err := w.refuseDuringHold(ctx); err != nil && !errors.Is(err, metadata.ErrOtherHistory) {
 		return admin.GarbageSwept{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)
@@ -177,10 +176,7 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 // HandleSkipGrace serves calls.SkipGrace. It is like HandleSweep, but first ends the grace period of all data that
 // has been deleted so far.
 func (w *Work) HandleSkipGrace(ctx context.Context, from layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
-	if err := w.cfg.Member.Diverged(); err != nil {
-		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
-	}
-	if err := w.refuseDuringHold(); err != nil {
+	if err := w.refuseDuringHold(ctx); err != nil {
 		return admin.GarbageSwept{}, err
 	}
 	if _, err := w.cfg.Registry.Topology(ctx); err != nil { // a new leader may not have applied every acknowledged delete yet
@@ -191,12 +187,12 @@ func (w *Work) HandleSkipGrace(ctx context.Context, from layout.NodeID, _ struct
 }
 
 // refuseDuringHold returns the error for an operator who wants to free chunks now, or nil if that is allowed.
-func (w *Work) refuseDuringHold() error {
-	err := w.cfg.Holds.Confirm()
-	if err == nil || errors.Is(err, metadata.ErrUnavailable) {
-		return err
+func (w *Work) refuseDuringHold(ctx context.Context) error {
+	err := w.cfg.Gate.MayFree(ctx)
+	if holds.IsPlanned(err) || errors.Is(err, metadata.ErrOtherHistory) {
+		return fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
-	return fmt.Errorf("%w: %w", admin.ErrRefused, err)
+	return err
 }
 
 // keepDuringHold wraps the function `needs`, which reports whether an orphan (a chunk that no record references)
@@ -208,11 +204,11 @@ func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool
 		if needed, err := needs(ctx, info); needed || err != nil {
 			return needed, err
 		}
-		hold := w.cfg.Holds.Confirm()
-		if errors.Is(hold, metadata.ErrUnavailable) { // the scan tries again soon
-			return true, hold
+		err := w.cfg.Gate.MayFree(ctx)
+		if holds.IsPlanned(err) {
+			return true, nil
 		}
-		return hold != nil, nil
+		return err != nil, err // after an error, the scan tries again soon
 	}
 }
 
@@ -226,19 +222,4 @@ func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.
 		}
 	}
 	return struct{}{}, err
-}
-
-// orphanRecords wraps the registry so that no chunk is deleted as an orphan while the metadata has diverged. A
-// chunk that has no record in this node's copy of the registry may then have a record in another node's copy.
-type orphanRecords struct {
-	*metadata.Raft
-	diverged func() error // returns an error while the metadata has diverged
-}
-
-// Collectable implements repair.Records. It returns an error while the metadata has diverged.
-func (r orphanRecords) Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error) {
-	if err := r.diverged(); err != nil {
-		return nil, err
-	}
-	return r.Raft.Collectable(ctx, attempts)
 }

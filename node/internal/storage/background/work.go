@@ -39,6 +39,7 @@ type Config struct {
 	Drives   *drives.Set
 	View     *view.Tracker
 	Holds    *holds.Cluster
+	Gate     *holds.Gate
 	Suspects *Suspects
 	Load     *clientload.Monitor
 	Calls    *calls.Client
@@ -75,12 +76,13 @@ func New(cfg Config) *Work {
 	w.Tasks = schedule.New(w.cfg.Now, statefile.Load[map[string]schedule.State](w.cfg.Logger, filepath.Join(w.cfg.DataDir, tasksFile)))
 	w.lostParts = w.openLostParts()
 	w.Garbage = repair.NewCollector(repair.CollectorConfig{
-		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w}, Leads: func() bool { return w.cfg.Registry.Leads() && w.cfg.Member.Diverged() == nil && !w.cfg.Holds.Active() },
+		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w},
+		Leads: func() bool { return w.cfg.Registry.Leads() && w.cfg.Gate.KnownHold(nil) == nil },
 		Grace: w.cfg.GCGrace, Interval: w.cfg.GCInterval, CommitsAtOnce: 8, Logger: w.cfg.Logger,
 		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.StoreID{}, reason) },
 	})
 	w.walker = repair.NewWalker(repair.WalkerConfig{
-		Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged}, Garbage: w.cfg.Registry, View: w.cfg.View.Current, Now: w.cfg.Registry.Now,
+		Records: w.cfg.Registry, Garbage: w.cfg.Registry, View: w.cfg.View.Current, Now: w.cfg.Registry.Now,
 		Owner: object.Owner, Interval: w.cfg.HealInterval, Logger: w.cfg.Logger,
 		CatchUp: func(ctx context.Context) error {
 			_, err := w.cfg.Registry.Topology(ctx)
@@ -95,6 +97,7 @@ func New(cfg Config) *Work {
 func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("garbage", w.Garbage.Run)
 	spawn("backup holds", w.cfg.Holds.CatchUp)
+	spawn("deletion gate", w.cfg.Gate.Run)
 	spawn("schedule", w.saveTasks)
 	spawn("lost parts", w.lostParts.Run)
 	spawn("drive audit", w.walker.Run)

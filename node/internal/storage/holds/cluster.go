@@ -30,7 +30,10 @@ const (
 	confirmedFor    = exchangeTimeout + time.Second
 )
 
-var errNoMajority = fmt.Errorf("%w: too few nodes responded to agree on whether a backup is running", metadata.ErrUnavailable)
+var (
+	errNoMajority  = fmt.Errorf("%w: too few nodes responded to agree on whether a backup is running", metadata.ErrUnavailable)
+	errUnconfirmed = fmt.Errorf("%w: too few voters confirmed that data may be deleted", metadata.ErrUnavailable)
+)
 
 // ClusterConfig holds the dependencies of a Cluster. All fields are required.
 type ClusterConfig struct {
@@ -110,8 +113,8 @@ func (c *Cluster) End(ctx context.Context, name string) {
 	c.announce(ctx, name)
 }
 
-// Confirm is like Reason, but also covers the backups that this node has not heard of yet. Call it right before
-// freeing chunks. If it cannot tell, the error wraps metadata.ErrUnavailable.
+// Confirm is like Reason, but also covers the backups that this node has not heard of yet. It is a step of
+// Gate.MayFree. If it cannot tell, the error wraps metadata.ErrUnavailable.
 func (c *Cluster) Confirm() error {
 	if err := c.Reason(); err != nil {
 		return err
@@ -121,7 +124,7 @@ func (c *Cluster) Confirm() error {
 	if began := time.Now(); !began.Before(c.askAgain) {
 		c.unconfirmed, c.askAgain = nil, began.Add(confirmedFor)
 		if c.exchange(c.cfg.Lifetime(), nil) == minority || time.Now().After(c.askAgain) {
-			c.unconfirmed, c.askAgain = errNoMajority, time.Now().Add(calls.StartRetry)
+			c.unconfirmed, c.askAgain = errUnconfirmed, time.Now().Add(calls.StartRetry)
 		}
 	}
 	if err := c.Reason(); err != nil {
@@ -129,9 +132,6 @@ func (c *Cluster) Confirm() error {
 	}
 	return c.unconfirmed
 }
-
-// KeepsChunks reports whether Confirm forbids freeing chunks.
-func (c *Cluster) KeepsChunks() bool { return c.Confirm() != nil }
 
 // CatchUp learns which backups began or ended while this node was offline.
 func (c *Cluster) CatchUp(ctx context.Context) error {
@@ -180,12 +180,17 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 		c.adopt(theirs, began)
 		return err == nil || errors.Is(err, peer.ErrUnknownService) // an older release has no holds to tell of
 	})
+	return reachOf(servers, func(i int) bool { return responded[i] })
+}
+
+// reachOf counts the servers that responded, by their index.
+func reachOf(servers []metadata.Server, responded func(int) bool) reach {
 	result, lead := everyNode, 0
 	for i, s := range servers {
-		if !responded[i] {
+		if !responded(i) {
 			result = majority
 		}
-		if s.Voter && responded[i] {
+		if s.Voter && responded(i) {
 			lead++
 		} else if s.Voter {
 			lead--

@@ -119,7 +119,7 @@ func TestAnyNodeRenewsAHoldWhileAnotherHangs(t *testing.T) {
 		c.frozen[0] = true
 		for range 4 {
 			time.Sleep(nodebackup.HoldTime / 2)
-			if err := c.nodes[1].Renew(c.Context(), name); err != nil || !c.nodes[2].Active() {
+			if err := c.nodes[1].Renew(c.Context(), name); err != nil || !c.nodes[2].Backups.Active() {
 				c.Fatalf("the hold has ended: %v", err)
 			}
 		}

@@ -1,5 +1,5 @@
-// Package holds decides when a node must not delete any chunk, even one that is garbage. Such a period is called a
-// hold. There are three kinds of hold on chunks:
+// Package holds decides when background work must not delete anything, even garbage. Such a period is called a
+// hold. Every worker that deletes asks the node's Gate. There are three kinds of planned hold on chunks:
 //
 //   - The restore hold begins when the registry (the metadata store) is restored from a backup, because a newer
 //     backup may reference chunks that the restored registry does not. It lasts until an operator releases it.
@@ -12,14 +12,20 @@
 // A restore also starts the version hold, which is stored in the registry and concerns object versions instead of
 // chunks. It prevents the deletion of versions in buckets with S3 Object Lock.
 //
-// While the version hold or any node's restore hold is in effect, automatic deletions stop too: lifecycle rules
-// expire nothing, and uploads older than the setting max_upload_age are not aborted.
+// The Gate refuses under these conditions. An error never counts as the absence of a hold.
+//
+//	Condition                                      MayFree   MayExpire
+//	restore hold on this node                      refuses   refuses
+//	restore hold on another node; version hold               refuses
+//	pause; backup                                  refuses
+//	failed audit; no second copy of the registry   refuses
+//	diverged metadata                              refuses   refuses
+//	unreadable registry; no majority of voters     refuses   refuses
 package holds
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,7 +33,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
@@ -62,25 +67,6 @@ func (h *Holds) Reason() error {
 	}
 	return nil
 }
-
-// ClusterReason is like Reason, but also covers the holds that the given nodes have reported.
-func (h *Holds) ClusterReason(nodes []admin.Node) error {
-	if err := h.Reason(); err != nil {
-		return err
-	}
-	for _, node := range nodes {
-		switch {
-		case node.RestoreHold:
-			return fmt.Errorf("on node %s, %w", node.Name, errRestoreHold)
-		case h.now().Before(node.GCPausedUntil):
-			return fmt.Errorf("on node %s, %w", node.Name, errGCPaused)
-		}
-	}
-	return nil
-}
-
-// Active reports whether any hold is in effect on this node.
-func (h *Holds) Active() bool { return h.Reason() != nil }
 
 // Change is a request to change a node's holds. If Release is true, it ends the restore hold. Otherwise it pauses
 // garbage collection for the duration Pause, or ends the pause if Pause is zero.
@@ -126,7 +112,10 @@ func (h *Holds) HoldVersions(ctx context.Context, registry *metadata.Raft) error
 		return len(servers) > 0 && !slices.ContainsFunc(servers, otherVoter)
 	}
 	for h.dir.Identity().RestoreHold && soleVoter() {
-		err := errors.Join(registry.HoldVersions(ctx), h.pauseFeeds(ctx, registry))
+		err := registry.HoldVersions(ctx)
+		if err == nil {
+			err = h.pauseFeeds(ctx, registry)
+		}
 		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
 			return err
 		}
@@ -147,14 +136,4 @@ func (h *Holds) pauseFeeds(ctx context.Context, registry *metadata.Raft) error {
 		return err
 	}
 	return h.dir.Update(func(id *datadir.Identity) { id.PauseFeeds = false })
-}
-
-// VersionsHeld reports whether the registry's version hold is in effect. It returns false if the registry cannot
-// be read.
-//
-// The version hold can be in effect although no node has a restore hold. That happens if an operator's release
-// reached the nodes but not the registry, or if all nodes that had a restore hold have been replaced.
-func VersionsHeld(registry *metadata.Raft) bool {
-	held, err := registry.VersionsHeld()
-	return err == nil && held
 }

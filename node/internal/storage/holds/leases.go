@@ -2,6 +2,9 @@ package holds
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -18,8 +21,18 @@ type savedLeases struct {
 	Leases []nodebackup.Lease `json:"leases"`
 }
 
+// load adopts the saved holds. If it cannot read them, it starts a hold that outlasts any of them.
 func (c *Cluster) load() {
-	saved := statefile.Load[savedLeases](c.cfg.Logger, filepath.Join(c.cfg.DataDir, leasesFile))
+	var saved savedLeases
+	b, err := os.ReadFile(filepath.Join(c.cfg.DataDir, leasesFile))
+	if err == nil {
+		err = json.Unmarshal(b, &saved)
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		c.cfg.Logger.Warn("cannot read the holds of backups; assuming that a backup is running", "for", nodebackup.HoldTime, "err", err)
+		_, _ = c.Backups.BeginCluster() // it fails only if there are holds already
+		return
+	}
 	age := max(0, time.Since(saved.Saved)) // the clock may have been set back
 	c.Backups.Adopt(saved.Leases, time.Now().Add(-age))
 }
@@ -39,7 +52,7 @@ func (c *Cluster) adopt(leases []nodebackup.Lease, asOf time.Time) {
 	}
 }
 
-// HandleBackups serves calls.BackupHolds. It adopts the given leases, and returns all that this node has.
+// HandleBackups adopts the given leases, and returns all that this node has.
 func (c *Cluster) HandleBackups(_ context.Context, _ layout.NodeID, leases []nodebackup.Lease) ([]nodebackup.Lease, error) {
 	c.adopt(leases, time.Now())
 	return c.Backups.Leases(), nil
