@@ -13,15 +13,11 @@ import (
 	"github.com/partstore/partstore/node/replica"
 )
 
-// clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. It adds a
-// step before two kinds of change are acknowledged to the client:
-//
-//   - When object data is written, the embedded redundancy.Registry checks that the data is stored with enough
-//     redundancy.
-//   - When a bucket's default encryption is enabled, ChangeSetting sleeps until no other node can still be using
-//     the previous setting.
+// clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. When a
+// bucket's default encryption is enabled, its ChangeSetting sleeps until no other node can still be using the
+// previous setting.
 type clientRegistry struct {
-	*redundancy.Registry
+	*metadata.Raft
 	member *membership.Member
 }
 
@@ -40,11 +36,14 @@ var _ interface {
 } = clientRegistry{}
 
 // forClients returns the registry through which client requests must make their changes.
-func (c *core) forClients() clientRegistry {
+func (c *core) forClients() clientRegistry { return clientRegistry{c.registry, c.member} }
+
+// redundancyGuard returns the checks that the object service makes before it acknowledges data.
+func (c *core) redundancyGuard() *redundancy.Guard {
 	healer := repair.HealerConfig{
 		Records: c.registry, Engine: c.engine, View: c.view.Current, Stores: c.view.Holders, Attempt: c.attempts.Next, Relabel: object.Relabel, Logger: c.log,
 	}
-	return clientRegistry{&redundancy.Registry{Raft: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}, c.member}
+	return &redundancy.Guard{Registry: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}
 }
 
 // ChangeSetting stores the document of a bucket setting, or deletes the setting if document is nil. It implements

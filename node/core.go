@@ -181,7 +181,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
-		DefaultEncryption: cfg.DefaultEncryption,
+		DefaultEncryption: cfg.DefaultEncryption, Redundancy: c.redundancyGuard(),
 	})
 	c.carriers = c.newCarriers()
 	c.migrator = c.newMigrator(c.objects)

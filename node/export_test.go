@@ -36,7 +36,8 @@ func (n *Node) RegistryForClients() *metadata.Raft { return n.core.Load().forCli
 // CommitForClient calls propose in place of the command that commits part p. It runs the same redundancy checks
 // before and after the call as for a client's upload.
 func (n *Node) CommitForClient(ctx context.Context, upload layout.UploadID, p metadata.Part, propose func() error) error {
-	return n.core.Load().forClients().CommitContent(ctx, metadata.Content{ID: upload, Part: p}, propose)
+	staged := object.Staged{Content: metadata.Content{ID: upload, Part: p}}
+	return n.core.Load().objects.CommitStaged(ctx, object.ContentDraft{}, staged, func(metadata.Content) error { return propose() })
 }
 
 // SurvivesAfterCensus counts the stored parts now, and returns two fault tolerances. groups follows from the

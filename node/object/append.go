@@ -63,10 +63,16 @@ func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64,
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	err = s.record(ctx, part, func(is metadata.Part) (err error) {
-		a.Part, a.Part.Number = is, number
+	return s.commitAppend(ctx, a, part)
+}
+
+// commitAppend adds a stored part to an object, under the number in its label.
+func (s *Service) commitAppend(ctx context.Context, a metadata.AppendObject, part stored) (o metadata.Object, err error) {
+	c := s.beginCommit(part)
+	for c.prepare(ctx) {
+		a.Part = c.part.Part
 		o, err = s.cfg.Registry.AppendObject(ctx, a)
-		return err
-	}, sameOwner)
-	return o, err
+		c.settle(ctx, err)
+	}
+	return o, c.err
 }

@@ -114,11 +114,7 @@ func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft,
 	if a.PublicRead = d.PublicRead; continues {
 		a.Checksum = sum.OfParts([]checksum.Part{{Sum: sum.Sum, Size: o.Size}, {Sum: part.Checksum.Sum, Size: part.Size}})
 	}
-	err = s.record(ctx, part, func(is metadata.Part) (err error) {
-		a.Part, a.Part.Number = is, number
-		extended, err = s.cfg.Registry.AppendObject(ctx, a)
-		return err
-	}, sameOwner)
+	extended, err = s.commitAppend(ctx, a, part)
 	if errors.Is(err, metadata.ErrNotAppendable) {
 		err = errChangedDuringAppend
 	}

@@ -3,10 +3,12 @@ package object
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -19,72 +21,105 @@ type stored struct {
 	full  fullDrives
 }
 
-// record commits a stored part by calling the function `propose`, which sends a command to the registry.
+var errOutdatedPlacement = fmt.Errorf("%w: the cluster has grown since the upload began", metadata.ErrUnavailable)
+
+// partCommit takes a stored part through steps 7 and 8 of "Writing a part" in docs/design/architecture.md. Every
+// command that records a part is proposed in this loop:
 //
-// A part record locates each chunk by its slot in a placement group. The registry refuses the part with
-// metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. This method then
-// writes the part again from its existing chunks, so the client does not have to resend it, and calls propose
-// again.
+//	c := s.beginCommit(part)
+//	for c.prepare(ctx) {
+//		c.settle(ctx, registry.Command(ctx, c.part.Part))
+//	}
+//	return c.err
 //
-// Before each rewrite, this method calls the function `renew` with the label, the metadata that is stored with
-// each chunk. A caller that needs a new upload ID for the next command sets that ID in the label.
-func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
-	for try := 1; ; try++ {
-		if err := checkCommit(ctx); err != nil {
-			// The request failed its last checks, such as the repeated authorization. Deleting the chunks is safe,
-			// because this attempt was never proposed.
-			s.drop(ctx, p)
-			return err
+// The loop repeats only if the part must be placed again.
+type partCommit struct {
+	service    *Service
+	part       stored // the current attempt
+	placements int
+	settled    bool           // outcome and err are set for the current attempt
+	outcome    commit.Outcome // alone decides whether the chunks are deleted
+	err        error
+}
+
+func (s *Service) beginCommit(p stored) *partCommit {
+	p.Number = p.label.number
+	return &partCommit{service: s, part: p, placements: 1}
+}
+
+// prepare reports whether c.part is to be proposed. If so, the request is still authorized, and the part has the
+// redundancy of one that is placed now. Otherwise the commit has ended with c.err.
+func (c *partCommit) prepare(ctx context.Context) bool {
+	for {
+		if !c.settled && c.check(ctx) {
+			return true
 		}
-		err := propose(p.Part)
-		if !errors.Is(err, metadata.ErrSlotsMoved) || try == maxPlacements {
-			s.dropRefused(ctx, p, err)
-			return err
+		if c.outcome != commit.PlaceAgain || c.placements == maxPlacements {
+			if c.outcome.FreesChunks() {
+				c.service.drop(ctx, c.part)
+			}
+			return false
 		}
-		again := p
-		renewErr := renew(&again.label)
-		if renewErr == nil {
-			again, renewErr = s.storeAgain(ctx, again)
+		if err := c.placeAgain(ctx); err != nil {
+			c.err = errors.Join(c.err, err)
+			return false
 		}
-		s.dropRefused(ctx, p, err)
-		if renewErr == nil {
-			again, renewErr = s.reachQuorum(ctx, again)
-		}
-		if renewErr != nil {
-			return errors.Join(err, renewErr)
-		}
-		s.cfg.Logger.InfoContext(ctx, "part written again because its placement changed during the upload", "upload", p.label.ref.ID, "part", p.label.number)
-		p = again
 	}
 }
 
-// sameOwner can be passed to Service.record as `renew`. It leaves the label, and so the upload ID, unchanged.
-func sameOwner(*label) error { return nil }
-
-// dropRefused deletes the chunks of p if err is a final refusal by the registry.
-//
-// A command can be sent more than once, so a duplicate may still be in flight after the registry has refused the
-// command. A refusal is final if the registry is certain to refuse such a duplicate too. That is certain if the
-// upload has ended, because upload IDs are never reused. It is also certain if the registry stores the refusal and
-// returns it for every duplicate. Examples of stored refusals are an append at an outdated position, reassigned
-// slots and a failed precondition.
-//
-// After any other error, such as a timeout, the record may exist or may still be committed, so the chunks must
-// stay. This is safety rule 4 in docs/design/architecture.md: an unreferenced chunk is deleted only when the
-// registry can no longer accept a record for it.
-func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
-	final := func(refusal error) bool { return errors.Is(err, refusal) }
-	if slices.ContainsFunc([]error{
-		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
-		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
-		metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled, metadata.ErrPartChanged,
-		// The following errors are final too. Of the commands that commit a part, only PutObject and AppendObject
-		// fail with them, and the registry stores every refusal of those two commands.
-		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
-		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
-	}, final) {
-		s.drop(ctx, p)
+// check reports whether a new attempt may be proposed. If not, it sets the outcome.
+func (c *partCommit) check(ctx context.Context) bool {
+	if err := checkCommit(ctx); err != nil {
+		c.refuse(err)
+	} else if c.service.cfg.Redundancy.Outdated(c.part.Layout) {
+		c.setOutcome(commit.PlaceAgain, errOutdatedPlacement)
 	}
+	return !c.settled
+}
+
+// settle takes the result of the proposal. A committed part fails the request if its redundancy cannot be confirmed.
+func (c *partCommit) settle(ctx context.Context, result error) {
+	c.setOutcome(commit.OutcomeOf(result, c.part.Layout.Attempt), result)
+	if result == nil {
+		c.err = c.service.cfg.Redundancy.Confirm(ctx, c.part.label.ref.ID, c.part.Part)
+	}
+}
+
+// refuse ends the commit of an attempt that was never proposed, or whose outcome is commit.PlaceAgain.
+func (c *partCommit) refuse(err error) { c.setOutcome(commit.Refused, err) }
+
+func (c *partCommit) setOutcome(o commit.Outcome, err error) {
+	c.settled, c.outcome, c.err = true, o, err
+}
+
+// renewID gives the next attempt a new upload ID, because the registry would refuse the old one again. A data key is
+// stored in an encrypted form that is bound to the ID, so renewID also returns key, encrypted for the new one.
+func (c *partCommit) renewID(ctx context.Context, mode sse.Mode, key *CustomerKey) (layout.UploadID, []byte) {
+	id := layout.NewUploadID()
+	c.part.label.ref.ID = id
+	dataKey, err := c.service.sealDataKey(ctx, mode, id, key)
+	if err != nil {
+		c.refuse(errors.Join(c.err, err))
+	}
+	return id, dataKey
+}
+
+// placeAgain writes the part as a new attempt from its chunks, so that the client does not have to resend it. It
+// deletes the old chunks even if it fails.
+func (c *partCommit) placeAgain(ctx context.Context) error {
+	s := c.service
+	again, err := s.storeAgain(ctx, c.part)
+	s.drop(ctx, c.part)
+	if err != nil {
+		return err
+	}
+	if again, err = s.reachQuorum(ctx, again); err != nil {
+		return err
+	}
+	s.cfg.Logger.InfoContext(ctx, "part written again because its placement changed during the upload",
+		"upload", again.label.ref.ID, "part", again.Number)
+	*c = partCommit{service: s, part: again, placements: c.placements + 1}
+	return nil
 }
 
 // drop deletes the chunks of an attempt that can never be committed. It skips the chunks that did not become
@@ -105,3 +140,12 @@ func (s *Service) drop(ctx context.Context, p stored) {
 		}
 	}
 }
+
+// fixedCluster is the default of Config.Redundancy. While the drives and the scheme stay the same, the write quorum that
+// the registry enforces is enough.
+type fixedCluster struct{}
+
+func (fixedCluster) Outdated(layout.Layout) bool                                   { return false }
+func (fixedCluster) Confirm(context.Context, layout.UploadID, metadata.Part) error { return nil }
+func (fixedCluster) ReinforceObject(context.Context, metadata.Object)              {}
+func (fixedCluster) ReinforceCopy(context.Context, metadata.Object)                {}

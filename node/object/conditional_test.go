@@ -33,8 +33,8 @@ func (r contested) Object(context.Context, string, string) (metadata.Object, err
 	return *r.there, nil
 }
 
-func (contested) PutObject(context.Context, metadata.PutObject) (metadata.Object, error) {
-	return metadata.Object{}, metadata.ErrPrecondition
+func (contested) PutObject(_ context.Context, x metadata.PutObject) (metadata.Object, error) {
+	return metadata.Object{}, refused(x.Part, metadata.ErrPrecondition)
 }
 
 // The body of a conditional PUT is read only if the condition holds at the start. If the condition then fails at

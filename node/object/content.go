@@ -27,8 +27,7 @@ type ContentDraft struct {
 }
 
 // ContentCommitter is implemented by a Registry that supports PutContent and AppendContent. adopt proposes the
-// command that adopts c. CommitContent calls adopt at most once, and checks before and after the call that the
-// part in c is stored with enough redundancy.
+// command that adopts c. CommitContent calls adopt at most once, and returns its error.
 type ContentCommitter interface {
 	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
 }
@@ -43,8 +42,8 @@ const maxContentIdle = 24 * time.Hour
 // If the part's slots were reassigned to other drives during the write, PutContent stores the part again, and
 // calls adopt again with the new content.
 //
-// If adopt fails with an error that rules out a later commit, the chunks are deleted immediately. After any other
-// error they are left to garbage collection.
+// adopt must propose one command, and return or wrap its error. If the registry has refused the part permanently, the
+// chunks are deleted immediately. After any other error they are left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
 	if s.optional.committer == nil {
 		return s.registryLacks("CommitContent")
@@ -54,6 +53,10 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 		return err
 	}
 	return s.CommitStaged(ctx, d, staged, adopt)
+}
+
+func (s *Service) proposeContent(ctx context.Context, c metadata.Content, adopt func(metadata.Content) error) error {
+	return s.optional.committer.CommitContent(ctx, c, func() error { return adopt(c) })
 }
 
 // BeginContent starts a hidden upload, u. Add n parts with PutContentPart, and then propose a command that adopts

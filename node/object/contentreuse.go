@@ -54,9 +54,9 @@ func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payloa
 	if err != nil {
 		return err
 	}
-	return s.record(ctx, part, func(is metadata.Part) error {
-		c := metadata.Content{ID: o.ID, Part: is}
-		c.Part.Number = number
-		return s.optional.committer.CommitContent(ctx, c, func() error { return adopt(c) })
-	}, sameOwner)
+	c := s.beginCommit(part)
+	for c.prepare(ctx) {
+		c.settle(ctx, s.proposeContent(ctx, metadata.Content{ID: o.ID, Part: c.part.Part}, adopt))
+	}
+	return c.err
 }

@@ -2,7 +2,9 @@ package object
 
 import (
 	"context"
+	"errors"
 
+	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
@@ -39,21 +41,20 @@ func (s *Service) CommitStaged(ctx context.Context, d ContentDraft, p Staged, ad
 		return s.registryLacks("CommitContent")
 	}
 	content := p.Content
-	return s.record(ctx, p.stored(d.Bucket, d.Key, layout.MinPartNumber), func(is metadata.Part) error {
-		content.Part = is
-		numbered := content
-		numbered.Part.Number = layout.MinPartNumber
-		return s.optional.committer.CommitContent(ctx, numbered, func() error { return adopt(content) })
-	}, func(l *label) error {
-		key, err := s.openDataKey(ctx, content.ID, content.DataKey)
-		if err != nil {
-			return err
+	c := s.beginCommit(p.stored(d.Bucket, d.Key, layout.MinPartNumber))
+	for c.prepare(ctx) {
+		content.Part = c.part.Part
+		c.settle(ctx, s.proposeContent(ctx, content, adopt))
+		if c.outcome != commit.PlaceAgain {
+			continue
 		}
-		content.ID = layout.NewUploadID()
-		l.ref.ID = content.ID
-		content.DataKey, err = s.sealDataKey(ctx, sse.Of(content.DataKey), content.ID, key)
-		return err
-	})
+		if key, err := s.openDataKey(ctx, content.ID, content.DataKey); err != nil {
+			c.refuse(errors.Join(c.err, err))
+		} else {
+			content.ID, content.DataKey = c.renewID(ctx, sse.Of(content.DataKey), key)
+		}
+	}
+	return c.err
 }
 
 // StagePart is the first half of PutContentPart.

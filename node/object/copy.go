@@ -106,13 +106,22 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 		if optional.DataKey, err = s.reseal(ctx, source, mode); err != nil {
 			return source, err
 		}
-		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
+		return s.shareParts(ctx, metadata.CopyObject{
 			// SourceByID needs cluster version 7. Before that, every object has only one version, so the field can
 			// stay false.
 			Source: source, SourceByID: c.SourceByID && s.hasVersions(),
 			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
+}
+
+// shareParts commits a copy that shares the parts of its source.
+func (s *Service) shareParts(ctx context.Context, c metadata.CopyObject) (metadata.Object, error) {
+	o, err := s.cfg.Registry.CopyObject(ctx, c)
+	if err == nil {
+		s.cfg.Redundancy.ReinforceCopy(ctx, o)
+	}
+	return o, err
 }
 
 // SSEOfCopy returns the server-side encryption that a copy of source gets.

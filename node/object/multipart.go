@@ -62,7 +62,11 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	if err := checkCommit(ctx); err != nil { // authorize again, because the API may have spent minutes verifying the parts' checksums
 		return metadata.Object{}, err
 	}
-	return s.editor().CompleteUpload(ctx, c)
+	o, err := s.editor().CompleteUpload(ctx, c)
+	if err == nil {
+		s.cfg.Redundancy.ReinforceObject(ctx, o)
+	}
+	return o, err
 }
 
 // Abort discards a multipart upload. It also succeeds if the upload does not exist.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
@@ -16,7 +17,7 @@ import (
 
 // This file implements the write path; see "Writing a part" in docs/design/architecture.md. A Payload is the body
 // of a write. storePayload writes it to the drives as chunks, and returns a `stored` struct, which holds the part
-// record. Service.record (in commit.go) then commits that record to the registry.
+// record. A partCommit (in commit.go) then commits that record to the registry.
 //
 // Every chunk is stored with a label, which says to which upload and part number the chunk belongs.
 
@@ -84,12 +85,12 @@ func (s *Service) addPart(ctx context.Context, upload metadata.UploadRef, p Payl
 }
 
 // commitPart commits a stored part to an upload, under the number in its label.
-func (s *Service) commitPart(ctx context.Context, upload metadata.UploadRef, stored stored) (part metadata.Part, err error) {
-	err = s.record(ctx, stored, func(is metadata.Part) error {
-		part, part.Number = is, stored.label.number
-		return s.cfg.Registry.CommitPart(ctx, upload, part)
-	}, sameOwner)
-	return part, err
+func (s *Service) commitPart(ctx context.Context, upload metadata.UploadRef, part stored) (metadata.Part, error) {
+	c := s.beginCommit(part)
+	for c.prepare(ctx) {
+		c.settle(ctx, s.cfg.Registry.CommitPart(ctx, upload, c.part.Part))
+	}
+	return c.part.Part, c.err
 }
 
 // Draft describes an object or a multipart upload that a client wants to create.
@@ -146,27 +147,21 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 }
 
 // commitPut creates an object from one stored part. key is the key that the part is encrypted with, or nil.
-//
-// If the registry refuses the part because its slots were reassigned, Service.record writes the part again and
-// retries. Before each retry, it calls the second callback below, which gives the object a new upload ID. The
-// data key is stored in an encrypted form that is bound to the upload ID, so the callback also encrypts the
-// data key again for the new ID.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
-	err = s.record(ctx, part, func(is metadata.Part) (err error) {
-		put.Part, put.Checksum = is, is.Checksum
+	c := s.beginCommit(part)
+	for c.prepare(ctx) {
+		put.Part, put.Checksum = c.part.Part, c.part.Checksum
 		o, err = s.cfg.Registry.PutObject(ctx, put)
-		return err
-	}, func(l *label) (err error) {
-		put.ID = layout.NewUploadID() // the registry remembers that it refused the old ID, and would refuse it again
-		l.ref.ID = put.ID
-		put.DataKey, err = s.sealDataKey(ctx, sse.Of(put.DataKey), put.ID, key)
-		return err
-	})
-	return o, err
+		c.settle(ctx, err)
+		if c.outcome == commit.PlaceAgain {
+			put.ID, put.DataKey = c.renewID(ctx, sse.Of(put.DataKey), key)
+		}
+	}
+	return o, c.err
 }
 
 // storePayload writes a payload durably to the drives of a placement group, and returns the part record. The part
-// exists only once the caller has committed that record to the registry; see Service.record. storePayload itself
+// exists only once the caller has committed that record to the registry; see partCommit. storePayload itself
 // never changes the registry.
 func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part stored, err error) {
 	if err := s.admitChecksum(p.Checksum); err != nil {

@@ -19,16 +19,16 @@ type overQuota struct {
 
 func (r overQuota) CheckQuota(context.Context, metadata.PlannedWrite) error { return r.early }
 
-func (overQuota) PutObject(context.Context, metadata.PutObject) (metadata.Object, error) {
-	return metadata.Object{}, &metadata.QuotaError{}
+func (overQuota) PutObject(_ context.Context, x metadata.PutObject) (metadata.Object, error) {
+	return metadata.Object{}, refused(x.Part, &metadata.QuotaError{})
 }
 
-func (overQuota) AppendObject(context.Context, metadata.AppendObject) (metadata.Object, error) {
-	return metadata.Object{}, &metadata.QuotaError{}
+func (overQuota) AppendObject(_ context.Context, x metadata.AppendObject) (metadata.Object, error) {
+	return metadata.Object{}, refused(x.Part, &metadata.QuotaError{})
 }
 
-func (overQuota) CommitPart(context.Context, metadata.UploadRef, metadata.Part) error {
-	return &metadata.QuotaError{}
+func (overQuota) CommitPart(_ context.Context, _ metadata.UploadRef, p metadata.Part) error {
+	return refused(p, &metadata.QuotaError{})
 }
 
 func TestAWriteOverQuotaLeavesNothing(t *testing.T) {

@@ -35,10 +35,14 @@ func (s *Service) RestorePart(ctx context.Context, p metadata.OwnedPart, chunkLa
 		return err
 	}
 	old := metadata.PartRef{Upload: p.Upload, Number: p.Number, Attempt: p.Layout.Attempt}
-	return s.record(ctx, part, func(is metadata.Part) error {
+	c := s.beginCommit(part)
+	for c.prepare(ctx) {
 		if !needed() {
-			return metadata.ErrPartChanged
+			c.refuse(metadata.ErrPartChanged)
+			continue
 		}
-		return s.optional.restorer.RestorePart(ctx, metadata.RestoredPart{PartRef: old, ID: p.BackupRef(p.Upload).ID, Layout: is.Layout})
-	}, sameOwner)
+		restored := metadata.RestoredPart{PartRef: old, ID: p.BackupRef(p.Upload).ID, Layout: c.part.Layout}
+		c.settle(ctx, s.optional.restorer.RestorePart(ctx, restored))
+	}
+	return c.err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/sealing"
 )
@@ -30,7 +31,12 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, optional: optionalMethodsOf(cfg.Registry)} }
+func New(cfg Config) *Service {
+	if cfg.Redundancy == nil {
+		cfg.Redundancy = fixedCluster{}
+	}
+	return &Service{cfg: cfg, optional: optionalMethodsOf(cfg.Registry)}
+}
 
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
@@ -45,6 +51,9 @@ type Config struct {
 	Engine   *erasure.Engine
 	Holders  *holders.Lookup
 	Attempts *Attempts
+
+	// Redundancy checks every part before and after its commit. Leave it nil only if the drives and the scheme never change.
+	Redundancy capability.Redundancy
 
 	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while.
 	//

@@ -65,8 +65,10 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 	}
 	if err != nil {
 		s.abortSplit(u.UploadRef) //nolint:contextcheck // abortSplit must not use the request's context
+		return o, err
 	}
-	return o, err
+	s.cfg.Redundancy.ReinforceObject(ctx, o)
+	return o, nil
 }
 
 // storeRest commits the first part to the hidden upload, and then stores and commits the others. A hidden upload

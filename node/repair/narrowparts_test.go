@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
@@ -18,7 +19,8 @@ import (
 type rewrites struct {
 	allowed  bool
 	attempts int
-	fail     error // if set, the registry rejects proposals with this error
+	fail     error          // if set, the registry rejects proposals with this error
+	outcome  commit.Outcome // of the rejected proposals
 	proposed []metadata.WidenedPart
 	old      []layout.Layout // the layouts that were replaced
 }
@@ -56,11 +58,11 @@ func (b *healBench) Widen(ctx context.Context, x metadata.WidenedPart) error {
 	}
 	b.rewrites.proposed = append(b.rewrites.proposed, x)
 	if b.rewrites.fail != nil {
-		return b.rewrites.fail
+		return commit.WithOutcome(b.rewrites.fail, x.Layout.Attempt, b.rewrites.outcome)
 	}
 	i := slices.IndexFunc(b.parts, func(p metadata.OwnedPart) bool { return p.Upload == x.Upload && p.Layout.Attempt == x.Attempt })
 	if i < 0 {
-		return metadata.ErrPartChanged
+		return commit.WithOutcome(metadata.ErrPartChanged, x.Layout.Attempt, commit.Refused)
 	}
 	for j := range x.Layout.Slots { // safety rule 1: a record references only durable chunks
 		if err := b.check(ctx, x.Layout, j); err != nil {
@@ -179,18 +181,18 @@ func TestNothingIsReencodedWithoutAWritableGroup(t *testing.T) {
 }
 
 // If the registry permanently refuses a re-encoded attempt, its chunks are deleted immediately. The part's
-// original chunks stay.
+// original chunks stay. The same error with an unknown outcome deletes nothing.
 func TestARefusedReencodingLeavesNothing(t *testing.T) {
-	for _, refusal := range []error{metadata.ErrPartChanged, metadata.ErrSlotsMoved} {
+	for refusal, left := range map[commit.Outcome]int{commit.Refused: 0, commit.PlaceAgain: 0, commit.Unknown: 6} {
 		r := testrand.New(t)
 		b := newRewriteBench(t)
 		p := b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, 300_000)
-		b.rewrites.fail = refusal
+		b.rewrites.fail, b.rewrites.outcome = metadata.ErrPartChanged, refusal
 		b.sweep(0)
 		if len(b.rewrites.proposed) != 1 {
 			t.Fatalf("%d proposals", len(b.rewrites.proposed))
 		}
-		if n := b.chunks(b.rewrites.proposed[0].Layout.Attempt); n != 0 {
+		if n := b.chunks(b.rewrites.proposed[0].Layout.Attempt); n != left {
 			t.Errorf("%v: %d chunks are left", refusal, n)
 		}
 		if n := b.chunks(p.Layout.Attempt); n != 4 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -57,7 +58,7 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 // without re-encoding p if the outcome is still unknown, or if the earlier switch was itself for p.
 func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSource) (moved int64, err error) {
 	if x := w.unrecorded; x != nil {
-		if err := w.commit(ctx, *x); outcomeUnknown(err) || x.Attempt == p.Layout.Attempt {
+		if err := w.commit(ctx, *x); w.unrecorded != nil || x.Attempt == p.Layout.Attempt {
 			return 0, err
 		}
 	}
@@ -134,25 +135,22 @@ func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	}
 }
 
-// commit proposes the switch to a layout whose chunks are durable. If the outcome is unknown, it keeps the
-// proposal in w.unrecorded, so that rewriter.store repeats it before re-encoding anything else.
+// commit proposes the switch to a layout whose chunks are durable. If the outcome is unknown and the registry may
+// decide later, it keeps the proposal in w.unrecorded, so that rewriter.store repeats it before re-encoding anything else.
 func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
-	w.unrecorded = &x
-	err := w.swap(ctx, x)
-	if outcomeUnknown(err) {
-		return err
-	}
 	w.unrecorded = nil
-	if errors.Is(err, metadata.ErrPartChanged) || errors.Is(err, metadata.ErrSlotsMoved) {
-		w.drop(ctx, x.Layout) // the registry has refused the switch permanently, so the new chunks are unused
+	err := w.swap(ctx, x)
+	switch commit.OutcomeOf(err, x.Layout.Attempt) {
+	case commit.Committed:
+		return nil
+	case commit.Refused, commit.PlaceAgain:
+		w.drop(ctx, x.Layout)
+	case commit.Unknown:
+		if errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, metadata.ErrNotYet) {
+			w.unrecorded = &x
+		}
 	}
 	return err
-}
-
-// outcomeUnknown reports whether a proposal that failed with err may have been applied, or may still be.
-func outcomeUnknown(err error) bool {
-	return err != nil && !errors.Is(err, metadata.ErrPartChanged) && !errors.Is(err, metadata.ErrSlotsMoved) &&
-		!errors.Is(err, metadata.ErrAttemptFenced) && !errors.Is(err, metadata.ErrInvalid)
 }
 
 // dropTime is the timeout for drop. Any chunks that remain are later deleted as orphans.

@@ -33,7 +33,7 @@ func (x *WidenedPart) Code(c *codec.Coder) {
 // chunks may be on the wrong drive, because its slot in the group was reassigned after the attempt began. After
 // either error, the new attempt is not recorded and never will be.
 func (r *Catalog) Widen(ctx context.Context, w WidenedPart) error {
-	return r.db.Do(ctx, &WidenPart{w})
+	return objects.ProposeReplacement(ctx, r.db, &WidenPart{w}, w.PartRef, w.Layout.Attempt)
 }
 
 // WidenPart is the command that Widen proposes. It needs no request ID to detect a duplicate, because the ID of
@@ -104,7 +104,7 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 // layout must be in a group that uses the current scheme. The caller may have read the data from the chunks that
 // the record references, or from orphan chunks with the same content. Reencode needs cluster version 3.
 func (r *Catalog) Reencode(ctx context.Context, w WidenedPart) error {
-	return r.db.Do(ctx, &ReencodePart{w})
+	return objects.ProposeReplacement(ctx, r.db, &ReencodePart{w}, w.PartRef, w.Layout.Attempt)
 }
 
 // ReencodePart is the command that Reencode proposes. It detects a duplicate in the same way as WidenPart.

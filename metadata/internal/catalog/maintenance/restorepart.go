@@ -25,7 +25,7 @@ type RestoredPart struct {
 // It returns ErrPartChanged if the record is gone, or has another attempt or content. It returns ErrSlotsMoved if too
 // many slots were reassigned during the write. After either error, the new attempt is not recorded and never will be.
 func (r *Catalog) RestorePart(ctx context.Context, p RestoredPart) error {
-	return r.db.Do(ctx, &RestorePart{p})
+	return objects.ProposeReplacement(ctx, r.db, &RestorePart{p}, p.PartRef, p.Layout.Attempt)
 }
 
 // RestorePart is the command that Catalog.RestorePart proposes. It detects a duplicate in the same way as WidenPart.

@@ -179,5 +179,8 @@ func AppendedETag(before string, part ETag, parts int) string {
 // AppendObject adds a part to an object and returns the updated object.
 func (r *Catalog) AppendObject(ctx context.Context, a AppendObject) (Object, error) {
 	a.Optional = r.dropUnsupported(a.Optional)
-	return ProposeObject(ctx, r.db, &AppendObjectCommand{Request: layout.NewRequestID(), AppendObject: a})
+	request := layout.NewRequestID()
+	o, err := ProposeObject(ctx, r.db, &AppendObjectCommand{Request: request, AppendObject: a})
+	proposed := ProposedPart{PartRef: PartRef{a.ID, a.Part.Number, a.Part.Layout.Attempt}, ResultKey: txn.RequestKey(request)}
+	return o, proposed.WithOutcome(ctx, r.db, err)
 }

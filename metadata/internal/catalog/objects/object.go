@@ -232,7 +232,9 @@ func ObjectResult(o *Object, errs ...error) (txn.Result, error) {
 // PutObject creates or replaces an object that has a single part.
 func (r *Catalog) PutObject(ctx context.Context, p PutObject) (Object, error) {
 	p.Optional = r.dropUnsupported(p.Optional)
-	return ProposeObject(ctx, r.db, &PutObjectCommand{p})
+	o, err := ProposeObject(ctx, r.db, &PutObjectCommand{p})
+	proposed := ProposedPart{PartRef: PartRef{p.ID, layout.MinPartNumber, p.Part.Layout.Attempt}, ResultKey: txn.RefusalKey(p.ID)}
+	return o, proposed.WithOutcome(ctx, r.db, err)
 }
 
 // ProposeObject proposes a command whose result is an Object.

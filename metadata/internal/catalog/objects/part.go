@@ -285,7 +285,10 @@ func (r *Catalog) CommitPart(ctx context.Context, ref UploadRef, p Part) error {
 	if !r.db.Replica.Knows(txn.Version2) {
 		p.Checksum = Checksum{}
 	}
-	return r.db.Do(ctx, &CommitPart{Upload: ref.ID, Key: DigestKey(ref.Bucket, ref.Key), Part: p})
+	err := r.db.Do(ctx, &CommitPart{Upload: ref.ID, Key: DigestKey(ref.Bucket, ref.Key), Part: p})
+	attempt := p.Layout.Attempt
+	proposed := ProposedPart{PartRef: PartRef{ref.ID, p.Number, attempt}, ResultKey: txn.AttemptRefusalKey(attempt), NeedsUpload: true}
+	return proposed.WithOutcome(ctx, r.db, err)
 }
 
 // PartPage is one page of the parts of an upload, by number.

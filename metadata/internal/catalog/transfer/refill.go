@@ -62,5 +62,6 @@ func replaceContent(b *objects.BucketState, old *objects.VersionRow, content *ob
 // RefillVersion gives o new data, which the caller has verified, and keeps all its metadata. It returns
 // ErrObjectChanged if the bucket no longer has o. It needs cluster version 10.
 func (r *Catalog) RefillVersion(ctx context.Context, o objects.Object, content objects.Content) error {
-	return r.db.Do(ctx, &RefillVersion{layout.NewRequestID(), refOfStub(&o), o.ID, content})
+	x := &RefillVersion{layout.NewRequestID(), refOfStub(&o), o.ID, content}
+	return objects.ProposeAdoption(ctx, r.db, x, x.Request, &x.Content)
 }

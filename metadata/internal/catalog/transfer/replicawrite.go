@@ -327,5 +327,5 @@ func (r *Catalog) WriteReplica(ctx context.Context, w ReplicaWrite) (err error) 
 			return fmt.Errorf("%w: %w", txn.ErrInvalid, err)
 		}
 	}
-	return r.db.Do(ctx, x)
+	return objects.ProposeAdoption(ctx, r.db, x, x.Request, x.Content)
 }

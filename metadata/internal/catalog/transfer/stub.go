@@ -178,15 +178,14 @@ func (x *FillStub) fill(m *objects.Machine) (txn.Result, error) {
 // FillStub turns a stub into an ordinary version with the same ID, ETag and time. If a client has deleted or
 // overwritten the stub, FillStub does not attach the content and returns ErrStubGone.
 func (r *Catalog) FillStub(ctx context.Context, stub objects.Object, f Fill) error {
-	return r.db.Do(ctx, &FillStub{layout.NewRequestID(), refOfStub(&stub), f})
+	x := &FillStub{layout.NewRequestID(), refOfStub(&stub), f}
+	return objects.ProposeAdoption(ctx, r.db, x, x.Request, &x.Content)
 }
 
 // CommitContent only calls adopt. That function proposes a command, such as FillStub, that attaches stored data to
 // a version. The command checks that enough chunks are durable.
 //
-// The method exists to implement the interface ContentCommitter of package node/object. A running node uses a
-// wrapper around this method, which also checks that the data is redundant enough for the current state of the
-// drives.
+// The method exists to implement the interface ContentCommitter of package node/object.
 func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func() error) error {
 	return adopt()
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -127,6 +128,19 @@ func Refuse(err error) Result {
 		}
 	}
 	panic(fmt.Sprintf("metadata: refusal without a code: %v", err))
+}
+
+// IsRefusal reports whether err has a result code, unlike a timeout or the lack of a leader.
+func IsRefusal(err error) bool {
+	if err == nil {
+		return false
+	}
+	for _, row := range resultErrors {
+		if errors.Is(err, row.err) {
+			return true
+		}
+	}
+	return false
 }
 
 // FullResult returns the result of a command that is refused because the registry has too little free space.
