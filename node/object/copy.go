@@ -92,7 +92,9 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 		sourceMode := sse.Of(source.DataKey)
 		sameSeal := mode == sourceMode && !mode.IsKMS() // with SSE-KMS, a copy gets the newest version of the key
 		summed := c.Checksum == 0 || c.Checksum == source.Checksum.Algorithm
-		if itself && sameSeal && summed && maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead {
+		sameMetadata := maps.Equal(a, Attributes(source.Headers)) && maps.Equal(tags, source.Tags) && c.PublicRead == source.PublicRead
+		replaces := c.Attributes != nil // renews the date even if all else stays, which is how applications postpone expiry
+		if itself && sameSeal && summed && sameMetadata && !replaces {
 			if versioned, err := s.isVersioned(ctx, c.Bucket); !versioned {
 				return source, cmp.Or(err, c.If.Judge(&source)) // nothing would change
 			}

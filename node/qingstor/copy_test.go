@@ -69,7 +69,7 @@ func TestCopyToItself(t *testing.T) {
 		{"of the same class", []string{"x-qs-storage-class: STANDARD_IA"}, 0, "text/plain", "STANDARD_IA"},
 		{"of another class", []string{"x-qs-storage-class: STANDARD"}, 1, "text/plain", "STANDARD"},
 		{"replaced", []string{"x-qs-metadata-directive: REPLACE", "Content-Type: image/png"}, 1, "image/png", "STANDARD"},
-		{"replaced by the same", []string{"x-qs-metadata-directive: REPLACE", "Content-Type: image/png"}, 0, "image/png", "STANDARD"},
+		{"replaced by the same", []string{"x-qs-metadata-directive: REPLACE", "Content-Type: image/png"}, 1, "image/png", "STANDARD"},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
