@@ -36,14 +36,13 @@ func (c *core) serveClients() {
 	c.bucketLog.Attach(c.registry, objects)
 	fetcher := fetch.New(fetch.Config{Hosts: c.cfg.FetchHosts, Public: c.cfg.FetchPublic, Lifetime: c.servers.Lifetime(), QueueTimeout: c.cfg.QueueTimeout})
 	replication := &replicate.Settings{Registry: c.registry, Targets: c.targets}
-	clockUsable := func() error { return c.clock.Usable(c.cfg.Now()) }
 	qingStorAPI := qingstor.NewHandler(qingstor.Config{
 		Notifications: c.notifications, Fetcher: fetcher, TrustedProxies: c.proxies,
 		Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam,
 		Replication:   replication,
 		CustomDomains: c.cfg.CustomDomains, OwnNames: c.ownNames,
 		BaseDomains: c.cfg.BaseDomains, Zone: c.cfg.QingStorZone, Region: c.cfg.S3Region, Now: c.cfg.Now,
-		ClockUsable: clockUsable, Logger: c.log, Observer: c.observe,
+		ClockUsable: c.clock.Verify, Logger: c.log, Observer: c.observe,
 	})
 	sessions, stsAPI := c.newSTS()
 	s3Config := s3.Config{
@@ -54,7 +53,7 @@ func (c *core) serveClients() {
 		ACLHeaders: c.cfg.S3ACLHeaders, MaxPutSize: int64(c.cfg.S3MaxPutSize),
 		Fetcher:     fetcher,
 		Region:      c.cfg.S3Region,
-		ClockUsable: clockUsable, Logger: c.log, Observer: c.observe,
+		ClockUsable: c.clock.Verify, Logger: c.log, Observer: c.observe,
 	}
 	s3API := s3.NewHandler(s3Config)
 	c.servers.ServeClients(servers.ClientAPIs{

@@ -165,7 +165,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	cfg := c.cfg
 	c.iam = &iam.Service{
 		Registry: c.registry, Ring: c.ring, RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
-		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(cfg.Now()) },
+		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(c.clock.Read()) },
 	}
 	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume, DialS3: cfg.DialS3}
 	c.onClose(closeData, func() error { c.targets.Close(); return nil })
@@ -180,7 +180,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
-		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
+		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: c.clock.Now, Logger: c.log,
 		DefaultEncryption: cfg.DefaultEncryption, Redundancy: c.redundancyGuard(),
 	})
 	c.carriers = c.newCarriers()

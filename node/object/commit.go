@@ -52,6 +52,7 @@ func (s *Service) beginCommit(p stored) *partCommit {
 func (c *partCommit) prepare(ctx context.Context) bool {
 	for {
 		if !c.settled && c.check(ctx) {
+			c.part.Modified = c.service.cfg.Now() // the clock may have been corrected since the part was stored
 			return true
 		}
 		if c.outcome != commit.PlaceAgain || c.placements == maxPlacements {

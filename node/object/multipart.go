@@ -49,7 +49,7 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 	return u, s.cfg.Registry.CreateUpload(ctx, u)
 }
 
-// Complete turns a multipart upload into an object.
+// Complete turns a multipart upload into an object. If c.Modified is zero, the object gets the time of the commit.
 func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
 	if err == nil {
@@ -61,6 +61,9 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	}
 	if err := checkCommit(ctx); err != nil { // authorize again, because the API may have spent minutes verifying the parts' checksums
 		return metadata.Object{}, err
+	}
+	if c.Modified.IsZero() {
+		c.Modified = s.cfg.Now()
 	}
 	o, err := s.editor().CompleteUpload(ctx, c)
 	if err == nil {

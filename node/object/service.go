@@ -88,6 +88,6 @@ type Config struct {
 	// DefaultEncryption encrypts new objects and uploads in every bucket.
 	DefaultEncryption bool
 
-	Now    func() time.Time // the wall clock; data safety never depends on it
+	Now    func() time.Time // dates writes; on a node it is the cluster time, and may wait for a comparison of clocks
 	Logger *slog.Logger
 }

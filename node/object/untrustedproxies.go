@@ -58,10 +58,10 @@ func (f *forwarders) recent(now time.Time) []netip.Addr {
 
 func (j *Judge) noteForwarder(who Subject, r *policy.Ruling) {
 	if r.DoubtsAddress() && who.From.IsValid() {
-		j.service.forwarders.add(who.From, j.service.Now())
+		j.service.forwarders.add(who.From, time.Now())
 	}
 }
 
 // UntrustedProxies returns the addresses that s.forwarders has recorded in the last hour. They are probably
 // proxies that should be added to trusted_proxies. The list may be incomplete; see maxForwarders.
-func (s *Service) UntrustedProxies() []netip.Addr { return s.forwarders.recent(s.Now()) }
+func (s *Service) UntrustedProxies() []netip.Addr { return s.forwarders.recent(time.Now()) }

@@ -21,3 +21,11 @@ func TestPublicClientsCannotEvictAProxy(t *testing.T) {
 		t.Errorf("after two hours: %v", got)
 	}
 }
+
+// The list is part of the report from which nodes read each other's clocks, and Config.Now may be waiting for those.
+func TestUntrustedProxiesDoNotWaitForTheClusterTime(t *testing.T) {
+	New(Config{Now: func() time.Time {
+		t.Error("the cluster time was read")
+		return time.Now()
+	}}).UntrustedProxies()
+}

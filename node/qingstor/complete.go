@@ -29,7 +29,7 @@ func (c *call) completeUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	complete := metadata.CompleteUpload{UploadRef: ref, Headers: metadata.Headers{}, Modified: c.Now()}
+	complete := metadata.CompleteUpload{UploadRef: ref, Headers: metadata.Headers{}}
 	if complete.ETag, err = givenETag(c.r.Header.Get("ETag")); err != nil {
 		return err
 	}

@@ -71,6 +71,7 @@ type Config struct {
 	Now func() time.Time
 
 	// ClockUsable returns an error if that clock is known to be wrong, so that clients are not blamed for the skew.
+	// Writes are then refused.
 	// Optional.
 	ClockUsable func() error
 

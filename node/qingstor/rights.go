@@ -32,8 +32,11 @@ func (c *call) need() policy.Need {
 	return policy.Need{Action: c.route.action, All: c.route.names}.ForVersion(c.version())
 }
 
-// reauthorize repeats the checks of the request with the present key, policies and bucket.
+// reauthorize repeats the checks of the request with the present clock, key, policies and bucket.
 func (c *call) reauthorize(ctx context.Context) error {
+	if err := c.checkClock(ctx); err != nil {
+		return err
+	}
 	return c.authorizer.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
 }
 

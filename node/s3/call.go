@@ -70,13 +70,22 @@ func (c *call) run(ctx context.Context) error {
 		ctx = dialect.GuardWrites(ctx, c.authorizer, c.reauthorize)
 	}
 	defer c.body.Release()
-	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums, c.afterDocument); err != nil {
+	err = dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums, c.checkClock, c.afterDocument)
+	if err != nil {
 		return err
 	}
 	if err := dialect.ReserveListing(ctx, c.route.action, c.body.Body, c.Memory); err != nil {
 		return err
 	}
 	return c.hideKey(c.route.serve(c, ctx))
+}
+
+// checkClock refuses a write that could get a wrong date.
+func (c *call) checkClock(context.Context) error {
+	if !dialect.Reads(c.r) && c.ClockUsable != nil && c.ClockUsable() != nil {
+		return errOwnClock
+	}
+	return nil
 }
 
 // share tells the node's shared resources, its KMS keys and the change feed whose request this is.

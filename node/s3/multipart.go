@@ -158,7 +158,7 @@ func (c *call) completeUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	complete := metadata.CompleteUpload{UploadRef: ref, Modified: c.Now()}
+	complete := metadata.CompleteUpload{UploadRef: ref}
 	if complete.Parts, said.parts, err = parseComplete(text); err != nil {
 		return err
 	}

@@ -33,8 +33,11 @@ func (c *call) authorise(ctx context.Context) error {
 	return c.check(c, c.need(), c.bucket, key)
 }
 
-// reauthorize repeats the checks of the request with the present key, policies and bucket.
+// reauthorize repeats the checks of the request with the present clock, key, policies and bucket.
 func (c *call) reauthorize(ctx context.Context) error {
+	if err := c.checkClock(ctx); err != nil {
+		return err
+	}
 	return c.authorizer.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
 }
 

@@ -16,7 +16,7 @@ func TestComplianceLockOutlastsClocksAYearAhead(t *testing.T) {
 	inDays := func(n int) string { return c.now().AddDate(0, 0, n).UTC().Format(time.RFC3339) }
 	locked := c.put("locked", http.Header{"X-Amz-Object-Lock-Mode": {"COMPLIANCE"}, "X-Amz-Object-Lock-Retain-Until-Date": {inDays(30)}})
 
-	c.Must(c.Stop(1)) // a running node would go by its last comparison of clocks for a while
+	c.Must(c.Stop(1))
 	c.ahead.Store(int64(365 * 24 * time.Hour))
 	c.Must(c.Start(1))
 	c.WaitReady()

@@ -23,27 +23,34 @@ import (
 //
 // Request signatures contain a timestamp, so a node whose own clock is far off would reject all of them as
 // expired. Clock lets the node detect this. The node then reports that it is not ready, and responds to those
-// requests with 503. If no majority agrees, no clock is considered wrong. If most clocks are wrong by the same
-// amount, the correct clocks are considered wrong; the cluster cannot detect that case.
+// requests and to all writes with 503. If no majority agrees, no clock is considered wrong. If most clocks are wrong by
+// the same amount, the correct clocks are considered wrong; the cluster cannot detect that case.
 //
 // Three other ways to handle a wrong clock would be worse:
-//   - The node could verify signatures against the cluster time. That would hide the fault, while the wrong clock
-//     would still set the timestamps of objects.
+//   - The node could verify signatures against the cluster time. That would hide the fault.
 //   - The node could compare its clock with the timestamps of clients. Anyone with an access key could then take
 //     nodes out of service by sending wrong timestamps.
 //   - The node could refuse to start. Its chunks would then be unavailable, although they are valid. Also, the
 //     first node to start has no other clock to compare with.
 type Clock struct {
-	now func() time.Time // this node's own wall clock
+	now    func() time.Time // this node's own wall clock
+	wanted chan struct{}    // asks Watch for a comparison
 
 	mu       sync.Mutex
 	agreed   time.Time // the cluster time according to the last comparison in which a majority of the clocks agreed
 	agreedAt time.Time // local time of that comparison, with a monotonic reading; zero if there was none
 	differ   bool      // true if a majority responded in the latest comparison, but no majority agreed
+	compared sample    // taken when the latest comparison began
+
+	next chan struct{} // closed after the next comparison that Watch begins; nil unless Watch runs
 }
 
 // New returns a Clock that has made no comparison yet. The argument reads this node's own wall clock.
-func New(now func() time.Time) *Clock { return &Clock{now: now} }
+func New(now func() time.Time) *Clock {
+	c := &Clock{now: now, wanted: make(chan struct{}, 1)}
+	c.compared = c.sample()
+	return c
+}
 
 // Peers provides access to the wall clocks of the reference nodes, which may include this node.
 type Peers struct {
@@ -121,13 +128,13 @@ func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 
 // compare reads the clocks of the nodes, and stores the cluster time if a majority agrees.
 func (c *Clock) compare(ctx context.Context, peers Peers) {
-	began := time.Now()
-	agreed, err := peers.agreeAt(ctx, began)
+	began := c.sample()
+	agreed, err := peers.agreeAt(ctx, began.at)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.differ = errors.Is(err, errClocksDiffer)
+	c.compared, c.differ = began, errors.Is(err, errClocksDiffer)
 	if err == nil {
-		c.agreed, c.agreedAt = agreed, began
+		c.agreed, c.agreedAt = agreed, began.at
 	}
 }
 
@@ -159,10 +166,11 @@ func (c *Clock) Usable(reading time.Time) error {
 
 // Trusted is like Usable, but also returns an error if the clocks differ and no majority agrees.
 func (c *Clock) Trusted() error {
+	reading := c.Read()
 	if c.Undecided() {
 		return errClocksDiffer
 	}
-	return c.Usable(c.now())
+	return c.Usable(reading)
 }
 
 // Corrected returns the cluster time, given the current reading of this node's clock. If the cluster time is
@@ -178,26 +186,42 @@ func (c *Clock) Corrected(reading time.Time) (time.Time, error) {
 	return reading.Round(0).Add(-ahead), nil
 }
 
-// Watch compares the clocks every compareInterval until ctx ends. Until the first comparison succeeds, it compares
-// ten times as often.
+// Watch compares the clocks regularly and on demand, until ctx ends.
 func (c *Clock) Watch(ctx context.Context, peers Peers) error {
+	c.replaceNext(make(chan struct{}))
+	defer func() { close(c.replaceNext(nil)) }()
 	for {
+		done := c.replaceNext(make(chan struct{}))
 		c.compare(ctx, peers)
-		c.mu.Lock()
-		pause := compareInterval
-		if c.agreedAt.IsZero() {
-			pause /= 10
+		close(done)
+		due := time.After(c.interval())
+		if tick.Sleep(ctx, minComparePause) != nil {
+			return nil
 		}
-		c.mu.Unlock()
-		if tick.Sleep(ctx, pause) != nil {
+		select {
+		case <-due:
+		case <-c.wanted:
+		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// Now returns the cluster time if it is known, and otherwise the time on this node's clock.
+// interval returns the time until the next regular comparison. It is shorter until the first one succeeds, and while
+// this node's clock differs from the cluster time.
+func (c *Clock) interval() time.Duration {
+	differs := c.Ahead(c.now()).Abs() > Tolerance
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if differs || c.agreedAt.IsZero() {
+		return compareInterval / 10
+	}
+	return compareInterval
+}
+
+// Now returns the cluster time if it is known, and otherwise the time on this node's clock. It may wait as Read does.
 func (c *Clock) Now() time.Time {
-	reading := c.now()
+	reading := c.Read()
 	return reading.Round(0).Add(-c.Ahead(reading))
 }
 
@@ -212,7 +236,7 @@ func (c *Clock) Check(ctx context.Context, peers Peers) error {
 		defer cancel()
 		c.compare(ctx, peers)
 	}
-	return c.Usable(c.now())
+	return c.Usable(c.Read())
 }
 
 // Reference returns the nodes whose clocks determine the cluster time. These are the Raft voters. With fewer than

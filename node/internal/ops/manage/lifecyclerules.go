@@ -109,7 +109,7 @@ func (o *Operator) writeLifecycle(ctx context.Context, e bucketEdit, remove []st
 			warnings = append(warnings, "versioning is off, so the bucket has no noncurrent versions or delete markers")
 		}
 	}
-	if e.setting.Document, err = s3.EditLifecycle(was, before, remove, add, o.Now()); err != nil {
+	if e.setting.Document, err = s3.EditLifecycle(was, before, remove, add, o.ClusterTime()); err != nil {
 		return nil, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
 	}
 	return warnings, nil

@@ -36,6 +36,9 @@ func (cl *Cluster) Try(ctx context.Context, id layout.NodeID) *Report {
 // ClockOf returns the current time on the wall clock of a node. The time is zero if the node runs an old release
 // that does not report it.
 func (cl *Cluster) ClockOf(ctx context.Context, node layout.NodeID) (time.Time, error) {
+	if node == cl.cfg.Self { // a whole report takes locks, whose holders may be waiting for the time
+		return cl.cfg.Now(), nil
+	}
 	s, err := cl.Of(ctx, node)
 	return s.Clock, err
 }

@@ -103,7 +103,7 @@ func (rp *Reporter) Own() Report {
 	return s
 }
 
-// Own returns this node's complete Report.
+// Own returns this node's complete Report. It must not call Clock.Now, which may wait for the reports of other nodes.
 func (cl *Cluster) Own() Report {
 	reg, freed := cl.open.Registry.Status(), cl.freed()
 	s := cl.Reporter.Own()
