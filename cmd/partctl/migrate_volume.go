@@ -79,7 +79,11 @@ func (s volumeServer) run(cmd *cobra.Command, e *env, dir string) error {
 	if err != nil {
 		return err
 	}
-	if miniovolume.IsPartlyFreed(dir) {
+	partlyFreed, err := miniovolume.ReadPartlyFreed(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // Open explains a missing file
+		return err
+	}
+	if partlyFreed {
 		return fmt.Errorf("cannot serve %s: it is partly freed, so some of its objects are only in Partstore; "+
 			"start \"partd server\" on it, and migrate from that server", terminal.Word(dir))
 	}

@@ -68,3 +68,6 @@ func nameFailure(bucket, key, versionID string, err error) *UnreadableError {
 	}
 	return named
 }
+
+// IsIOError reports whether a read failed with ReasonIO, which says nothing about the stored bytes.
+func IsIOError(err error) bool { return err != nil && nameFailure("", "", "", err).Reason == ReasonIO }

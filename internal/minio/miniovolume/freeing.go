@@ -2,6 +2,7 @@ package miniovolume
 
 import (
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"slices"
 	"time"
@@ -42,25 +43,38 @@ func minioFormat(data []byte) (original []byte, partlyFreed bool) {
 	return f.Original, true
 }
 
-// IsPartlyFreed reports whether the volume in dir has the format of PartlyFreedFormat.
-func IsPartlyFreed(dir string) bool {
+// ReadPartlyFreed reports whether the volume in dir has the format of PartlyFreedFormat.
+func ReadPartlyFreed(dir string) (bool, error) {
 	v := &Volume{dir: dir}
 	defer func() { _ = v.Close() }()
-	return v.openDir() == nil && v.isPartlyFreed()
+	if err := v.openDir(); err != nil {
+		return false, err
+	}
+	return v.isPartlyFreed()
+}
+
+// IsPartlyFreed is ReadPartlyFreed for messages and estimates. It returns true if the format cannot be read, so that
+// nobody is sent back to MinIO on a doubt.
+func IsPartlyFreed(dir string) bool {
+	partlyFreed, err := ReadPartlyFreed(dir)
+	return partlyFreed || err != nil && !isAbsent(err)
 }
 
 // isPartlyFreed reads the file each time, because freeing begins while the volume is open.
-func (v *Volume) isPartlyFreed() bool {
-	data, _ := v.readFile(formatFile, maxFormatSize) // Open reports the error
+func (v *Volume) isPartlyFreed() (bool, error) {
+	data, err := v.readFile(formatFile, maxFormatSize)
+	if err != nil {
+		return false, fmt.Errorf("read %s: %w", formatFile, err)
+	}
 	_, partlyFreed := minioFormat(data)
-	return partlyFreed
+	return partlyFreed, nil
 }
 
 // emptiedByFreeing reports whether an empty folder has lost its last entry since freeing began.
-func (v *Volume) emptiedByFreeing(folder fs.FileInfo) bool {
+func (v *Volume) emptiedByFreeing(folder fs.FileInfo) (bool, error) {
 	format, err := v.statFile(formatFile)
 	if err != nil || folder.ModTime().Before(format.ModTime()) || folder.ModTime().After(time.Now()) {
-		return false
+		return false, err
 	}
 	return v.isPartlyFreed()
 }

@@ -58,7 +58,10 @@ func (v *Volume) loadEmptyFolder(folder string) ([]*storedVersion, error) {
 		return nil, err
 	}
 	info, err := v.stat(folder)
-	if err != nil || v.emptiedByFreeing(info) {
+	if err != nil {
+		return nil, err
+	}
+	if emptied, err := v.emptiedByFreeing(info); err != nil || emptied {
 		return nil, err
 	}
 	metadata := map[string]string{"etag": emptyETag, "content-type": defaultType}

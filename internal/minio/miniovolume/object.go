@@ -93,7 +93,7 @@ func (v *Volume) loadXL(bucket, key string) (Object, error) {
 	}
 	f, info, err := v.openFile(folder + "/" + xlMeta)
 	if errors.Is(err, ErrNotFound) {
-		if _, err := v.statFile(folder + "/xl.json"); err == nil {
+		if _, err = v.statFile(folder + "/xl.json"); err == nil {
 			return Object{}, errLegacy
 		}
 	}

@@ -75,7 +75,10 @@ func (t *Takeover) objectsChanged(ctx context.Context, bucket string) (changed b
 		return false, err
 	}
 	defer inventory.close()
-	partlyFreed := miniovolume.IsPartlyFreed(t.cfg.Dir)
+	partlyFreed, err := miniovolume.ReadPartlyFreed(t.cfg.Dir)
+	if err != nil {
+		return false, err
+	}
 	err = t.join(ctx, bucket, inventory, func(it *item) error {
 		freed := partlyFreed && len(it.versions) == 0
 		changed = changed || !freed && !it.isUnchanged()

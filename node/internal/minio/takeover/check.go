@@ -33,7 +33,11 @@ func Check(cfg Config, environ []string) (warnings []string, err error) {
 	if isRetired(cfg.Dir) {
 		return nil, fmt.Errorf("the objects of %s were moved to %s, which holds no node now; restore it from a backup, or empty %[1]s to start over", cfg.Dir, cfg.DataDir)
 	}
-	if miniovolume.IsPartlyFreed(cfg.Dir) && datadir.LacksIdentity(cfg.DataDir) {
+	partlyFreed, err := miniovolume.ReadPartlyFreed(cfg.Dir)
+	if ignoreMissing(err) != nil { // Open explains a missing file
+		return nil, err
+	}
+	if partlyFreed && datadir.LacksIdentity(cfg.DataDir) {
 		return nil, fmt.Errorf("some objects of %s were moved to %s, which holds no node now; restore it from a backup", cfg.Dir, cfg.DataDir)
 	}
 	if err := refuseRunningMinIO(cfg.Dir); err != nil {

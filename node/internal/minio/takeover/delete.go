@@ -59,8 +59,12 @@ func (t *Takeover) finishDeletion() error {
 	if err != nil {
 		return ignoreMissing(err)
 	}
+	partlyFreed, err := miniovolume.ReadPartlyFreed(t.cfg.Dir)
+	if err != nil {
+		return err
+	}
 	var all []keyFiles
-	if gob.NewDecoder(bytes.NewReader(journal)).Decode(&all) != nil || !miniovolume.IsPartlyFreed(t.cfg.Dir) {
+	if gob.NewDecoder(bytes.NewReader(journal)).Decode(&all) != nil || !partlyFreed {
 		return os.Remove(name) // what stays is reported as kept
 	}
 	root, err := os.OpenRoot(t.cfg.Dir)
@@ -72,11 +76,15 @@ func (t *Takeover) finishDeletion() error {
 		if len(files) == 0 {
 			continue
 		}
-		if _, missing := root.Lstat(files[0]); errors.Is(missing, fs.ErrNotExist) {
-			err = errors.Join(err, files.delete(root))
+		_, err := root.Lstat(files[0])
+		if errors.Is(err, fs.ErrNotExist) {
+			err = files.delete(root)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // delete also removes the folders that become empty, but not that of the bucket.

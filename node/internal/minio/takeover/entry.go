@@ -114,7 +114,10 @@ func (e entry) isFinding() bool {
 
 // setOutcome also forgets that a previous finding was reported, so that an agreement never covers another one.
 func (e *entry) setOutcome(o outcome, reason string) {
-	if o != e.Outcome && o != copied {
+	// For an unverified copy, the text before the colon says which side is readable.
+	before, _, _ := strings.Cut(e.Reason, ":")
+	now, _, _ := strings.Cut(reason, ":")
+	if o != e.Outcome && o != copied || o == unverified && now != before {
 		e.Report = 0
 	}
 	e.Outcome, e.Reason = o, reason

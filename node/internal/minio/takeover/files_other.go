@@ -3,7 +3,7 @@
 package takeover
 
 // isLocked cannot tell on this system.
-func isLocked(string) bool { return false }
+func isLocked(string) (bool, error) { return false, nil }
 
 // checkWritable cannot tell on this system.
 func checkWritable(string) error { return nil }

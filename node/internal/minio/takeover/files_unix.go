@@ -11,13 +11,13 @@ import (
 )
 
 // isLocked reports whether another process holds a lock on a file.
-func isLocked(path string) bool {
+func isLocked(path string) (bool, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return false
+		return false, ignoreMissing(err)
 	}
 	defer f.Close() // this releases the lock
-	return errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK)
+	return errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK), nil
 }
 
 // checkWritable returns an error if this process may not delete the entries of a folder.

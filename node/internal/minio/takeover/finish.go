@@ -48,6 +48,9 @@ func (t *Takeover) followMigration(ctx context.Context, bucket string) error {
 // endMigrations ends the migrations that are still open when no original is left.
 func (t *Takeover) endMigrations(ctx context.Context) error {
 	rows, err := t.migrations()
+	if err != nil {
+		return err
+	}
 	for _, row := range rows {
 		if isOpenMigration(row) {
 			err = errors.Join(err, t.finish(ctx, row))

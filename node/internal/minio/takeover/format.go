@@ -27,9 +27,23 @@ func writeFormat(dir, text string) error {
 	return vfs.OS{}.SyncDir(systemPath(dir))
 }
 
+func readRetired(dir string) (bool, error) {
+	text, err := os.ReadFile(systemPath(dir, "format.json"))
+	return string(text) == retiredFormat, err
+}
+
+// isRetired is readRetired for a caller that goes on to open the volume, which fails if it is retired or unreadable.
 func isRetired(dir string) bool {
-	text, _ := os.ReadFile(systemPath(dir, "format.json")) // opening the volume reports the error
-	return string(text) == retiredFormat
+	retired, _ := readRetired(dir)
+	return retired
+}
+
+// freeingHasBegun reports whether the volume is partly freed or retired. It checks in the order in which that happens.
+func freeingHasBegun(dir string) (bool, error) {
+	if partlyFreed, err := miniovolume.ReadPartlyFreed(dir); err != nil || partlyFreed {
+		return partlyFreed, err
+	}
+	return readRetired(dir)
 }
 
 // markPartlyFreed makes MinIO and release 0.5 refuse the volume, which stays readable for this release.

@@ -141,7 +141,13 @@ func (r *freeRun) prepare(ctx context.Context) error {
 	if err := r.registry.Require(metadata.Version10); err != nil {
 		return err
 	}
-	if err := errors.Join(r.finishDeletion(), r.startNewBuckets(ctx), r.CopySettings(ctx)); err != nil {
+	if err := r.finishDeletion(); err != nil {
+		return err
+	}
+	if err := r.startNewBuckets(ctx); err != nil {
+		return err
+	}
+	if err := r.CopySettings(ctx); err != nil {
 		return err
 	}
 	if err := r.mayFree(r.FreeRequest); err != nil {
@@ -233,8 +239,8 @@ func (t *Takeover) beginDeleting(ctx context.Context) error {
 	if t.minioHasRun() {
 		return errMinIORan
 	}
-	if miniovolume.IsPartlyFreed(t.cfg.Dir) {
-		return nil
+	if partlyFreed, err := miniovolume.ReadPartlyFreed(t.cfg.Dir); err != nil || partlyFreed {
+		return err
 	}
 	format, err := os.ReadFile(systemPath(t.cfg.Dir, "format.json"))
 	if err == nil {

@@ -103,6 +103,9 @@ func (t *Takeover) writeInventory(bucket string, fill func(add func(record) erro
 		if err := fill(func(r record) error { return encoder.Encode(r) }); err != nil {
 			return err
 		}
-		return errors.Join(encoder.Encode(record{}), compressor.Close())
+		if err := encoder.Encode(record{}); err != nil {
+			return err
+		}
+		return compressor.Close()
 	})
 }

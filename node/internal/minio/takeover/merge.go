@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
@@ -125,8 +126,8 @@ func (s *survey) mergeAbsent(ctx context.Context, c *comparison, unreadableKey b
 		return err
 	}
 	// The one stub of an unreadable key stands for all its versions, so only an overwrite in a bucket without versioning
-	// shows that a client wants none of them.
-	mayBeSettled := !unreadableKey || s.first.Versioning == metadata.Unversioned && c.here != nil
+	// shows that a client wants none of them. That of an unreadable folder stands for other keys too.
+	mayBeSettled := !unreadableKey || s.first.Versioning == metadata.Unversioned && c.here != nil && !strings.HasSuffix(c.key, "/")
 	overwritten := (c.Outcome == pending || c.Outcome == dropped) && c.here != nil
 	switch {
 	case c.Outcome != settled && c.Original.hasContentOf(c.here) && !s.isOutdatedImport(c):

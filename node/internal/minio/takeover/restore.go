@@ -13,14 +13,25 @@ import (
 // resumePhase brings the phase in the state in line with the volume, since either can come from a backup.
 func (t *Takeover) resumePhase() error {
 	s := t.snapshot()
+	if s.Phase == phaseFreed {
+		return nil
+	}
+	retired, err := readRetired(t.cfg.Dir)
+	if ignoreMissing(err) != nil {
+		return err
+	}
 	_, errSettings := os.Stat(systemPath(t.cfg.Dir, "buckets"))
-	if s.Phase == phaseDeleting && s.Cluster == "" && isRetired(t.cfg.Dir) && errSettings == nil {
+	if ignoreMissing(errSettings) != nil {
+		return errSettings
+	}
+	if s.Phase == phaseDeleting && s.Cluster == "" && retired && errSettings == nil {
 		// Release 0.5 was interrupted while it deleted objects, and its list proves nothing.
 		if err := reopenRetired(t.cfg.Dir, s.FS); err != nil {
 			return err
 		}
+		retired = false
 	}
-	switch retired := isRetired(t.cfg.Dir); {
+	switch {
 	case s.Phase == "" && retired:
 		return t.update(func(s *state) { s.Phase, s.request = phaseFreed, request{} })
 	case s.Phase == phaseDeleting && !retired:

@@ -42,7 +42,11 @@ func (s state) isOutdated(dir string) bool { return s.Phase == "" && activity(di
 // refuseRunningMinIO returns an error if it can tell that MinIO is running on the volume. In FS mode, MinIO locks
 // format.json. Otherwise only its process shows, which is not visible from another container.
 func refuseRunningMinIO(dir string) error {
-	if isLocked(systemPath(dir, "format.json")) {
+	locked, err := isLocked(systemPath(dir, "format.json"))
+	if err != nil {
+		return err
+	}
+	if locked {
 		return fmt.Errorf("MinIO is still running on %s, because its format.json is locked; stop it first", dir)
 	}
 	processes, _ := filepath.Glob("/proc/[0-9]*") // none outside Linux

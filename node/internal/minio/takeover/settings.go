@@ -93,6 +93,9 @@ func (t *Takeover) copySettings(ctx context.Context, name string, first bool, du
 	if err = errors.Join(err, errThere); err != nil {
 		return false, err
 	}
+	if there.Unreadable != nil && miniovolume.IsIOError(there.Unreadable) {
+		return false, there.Unreadable
+	}
 	rules, quota := notificationRules(there), quotaOf(there)
 	copyRules := first && len(rules) > 0 || slices.Contains(due, metadata.SettingNotification)
 	copyQuota := first && quota > 0 || slices.Contains(due, settingQuota)

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/migrate"
@@ -92,11 +91,11 @@ func (t *Takeover) Source() *migrate.Local {
 		Reserve:   func(size int64) (func(), error) { return t.space.reserve(spaceFor(size), clientShare) },
 		Suspended: func() bool { return t.snapshot().AsCopied },
 		Freed: func(ctx context.Context, name string) (bool, error) {
-			if !miniovolume.IsPartlyFreed(t.cfg.Dir) && !isRetired(t.cfg.Dir) {
-				return false, nil
-			}
 			source, err := t.registry.Target(ctx, name)
-			return source.URL == target.VolumeURL(t.cfg.Dir), err
+			if err != nil || source.URL != target.VolumeURL(t.cfg.Dir) {
+				return false, err
+			}
+			return freeingHasBegun(t.cfg.Dir)
 		},
 	}
 }

@@ -161,10 +161,12 @@ func (t *Takeover) startNewBuckets(ctx context.Context) error {
 
 // startMerge prepares a bucket that both sides have created. Its empty inventory makes every original a new one.
 func (t *Takeover) startMerge(bucket string) error {
-	if _, err := os.Stat(t.inventoryPath(bucket)); errors.Is(err, fs.ErrNotExist) {
-		if err := t.writeInventory(bucket, func(func(record) error) error { return nil }); err != nil {
-			return err
-		}
+	_, err := os.Stat(t.inventoryPath(bucket))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = t.writeInventory(bucket, func(func(record) error) error { return nil })
+	}
+	if err != nil {
+		return err
 	}
 	return t.warn("bucket %q was created both here and in MinIO; compare its policy and other settings yourself", bucket)
 }

@@ -82,7 +82,10 @@ func (s *survey) compare(ctx context.Context) (err error) {
 		return err
 	}
 	defer previous.close()
-	s.inventoried, s.partlyFreed = previous.exists(), miniovolume.IsPartlyFreed(s.cfg.Dir)
+	s.inventoried = previous.exists()
+	if s.partlyFreed, err = miniovolume.ReadPartlyFreed(s.cfg.Dir); err != nil {
+		return err
+	}
 	if err := s.followVersioning(ctx); err != nil {
 		return err
 	}

@@ -145,8 +145,11 @@ func (t *Takeover) step(ctx context.Context) error {
 		return t.carryOut(ctx, s.request)
 	}
 	rows, err := t.migrations()
+	if err != nil {
+		return err
+	}
 	t.indexTime.observe(ctx, t.volume, rows, time.Now())
-	err = errors.Join(err, t.CopySettings(ctx))
+	err = t.CopySettings(ctx)
 	if len(t.snapshot().Changes) > 0 || t.Ready() != nil { // clients are waiting for the index
 		return err
 	}

@@ -94,11 +94,12 @@ func (t *Takeover) copyStub(ctx context.Context, row metadata.Migration, stub me
 	}
 }
 
-// verifyDropped treats an original as given up only if it is unreadable. The operator was shown only those.
+// verifyDropped treats an original as given up only if it is unreadable. The operator was shown only those. An I/O
+// error does not prove that, so it needs an agreement of its own.
 func (s *survey) verifyDropped(ctx context.Context, e *entry, there miniovolume.Version) {
 	if _, err := s.digestOriginal(ctx, there); err == nil {
 		e.setOutcome(absent, "")
-	} else if s.first.Canceled {
+	} else if s.first.Canceled || miniovolume.IsIOError(err) {
 		e.setOutcome(absent, err.Error())
 	} else {
 		e.Reason = err.Error()
