@@ -16,7 +16,8 @@ import (
 func newMigrate(e *env) *cobra.Command {
 	return group("migrate", "Move buckets here from another S3 store",
 		newMigrateStart(e), newMigrateStatus(e), newMigratePause(e), newMigrateCatchUp(e), newMigrateFinish(e), newMigrateCancel(e),
-		newMigrateServeVolume(e), newMigrateVolume(e), newMigrateResync(e), newMigrateResolve(e), newMigrateAcknowledge(e), newMigrateFree(e))
+		newMigrateServeVolume(e), newMigrateExtract(e),
+		newMigrateVolume(e), newMigrateResync(e), newMigrateResolve(e), newMigrateAcknowledge(e), newMigrateFree(e))
 }
 
 // onBucket gives cmd the flag --bucket, and runs f with its value.

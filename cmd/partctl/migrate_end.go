@@ -29,7 +29,8 @@ they do not differ, end the migration. Lifecycle rules, replication and bucket
 restores then work in the bucket.
 
 If they differ, the differences are listed and the migration stays open. Resolve
-them with "partctl migrate catch-up".
+them with "partctl migrate catch-up". On the MinIO volume that the node runs on,
+--drop-failed also works before the copy has ended; the migration stays open.
 
 The exit status is 0 only if the state is finished. It is 3 if there are
 differences, if versions were dropped, and with --skip-check. With --all, it is 0
@@ -61,6 +62,9 @@ only if every bucket that the source has now is finished.`,
 				fmt.Fprintf(w, "The migration had already ended, so nothing was compared now. To compare, run:\n  %s\n", verifyCommandFor(m))
 			}))
 		}
+		if *drop && m.Target == admin.TakeoverTarget && m.Failed > 0 && m.Left.Versions > m.Failed {
+			return e.dropFailedEarly(ctx, c, m, *yes)
+		}
 		if err = refuseToFinish(m, *drop); err == nil {
 			err = e.askToFinish(ctx, m, o.SkipCheck, *yes)
 		}
@@ -77,6 +81,25 @@ only if every bucket that the source has now is finished.`,
 		return degradedIf(result.Migration.State != admin.MigrationFinished,
 			e.print(newFinishedMigration(result, !o.SkipCheck), func(w io.Writer) { printFinished(w, result, !o.SkipCheck) }))
 	})
+}
+
+// dropFailedEarly leaves the migration open. On a full MinIO volume, the copy cannot end before the volume is freed,
+// and the failed versions prevent that.
+func (e *env) dropFailedEarly(ctx context.Context, c *admin.Client, m admin.Migration, yes bool) error {
+	will := fmt.Sprintf("This removes from %s %s that could not be copied.", terminal.Word(m.Bucket), countOf(m.Failed, "version"))
+	err := e.askFirst(ctx, yes, will)
+	for m.Failed > 0 && err == nil {
+		m, err = c.DropFailed(ctx, m.Bucket)
+	}
+	if err != nil {
+		return err
+	}
+	return degradedIf(true, e.print(finishedMigration{Migration: m}, func(w io.Writer) {
+		printMigrationFacts(w, m)
+		fmt.Fprintln(w, "The failed versions are dropped, and the migration stays open for the others.")
+		fmt.Fprintln(w, "To free a full volume, and permanently delete MinIO's files of the dropped versions too, run:")
+		fmt.Fprintln(w, "  partctl migrate free --as-copied --discard-uncopied")
+	}))
 }
 
 // askToFinish asks on a terminal before a migration ends without versions that the source may have.

@@ -50,8 +50,9 @@ overwritten or deleted here, back up the registry and delete MinIO's files.
 MinIO then no longer starts on the volume. MinIO's identity files are kept, and
 so are files that belong to no object.
 
-If the volume is too full for a second copy, add --as-copied. That ends the way
-back to MinIO at once.
+If the volume is too full for a second copy, add --as-copied. It first reads
+all objects, and refuses if one cannot be copied or will not fit. Otherwise it
+ends the way back to MinIO before the copy is complete.
 
 The node continues if you press Ctrl-C, and after a restart. The exit status is
 3 if it has not deleted all the files.`,
@@ -66,7 +67,7 @@ The node continues if you press Ctrl-C, and after a restart. The exit status is
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 		will := "This verifies the copy, and then permanently deletes MinIO's files. You cannot go back to MinIO afterwards."
 		if q.AsCopied {
-			will = "This permanently deletes MinIO's files as their copies are verified. From now on, you cannot go back to MinIO."
+			will = "This permanently deletes MinIO's files as their copies are verified. After the first deletion, you cannot go back to MinIO."
 		}
 		if q.DiscardUncopied {
 			will += "\nThe versions that an earlier run listed are lost, including MinIO's side of each conflict."

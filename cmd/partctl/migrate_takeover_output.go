@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,10 +117,17 @@ func printTakeoverStatus(w io.Writer, t admin.Takeover) {
 		fmt.Fprintln(w, "The last request failed:", t.Refusal)
 	}
 	printTakeoverChoices(w, t)
-	fmt.Fprintf(w, "Status: %s.\n", admin.DescribeTakeover(t.State))
+	fmt.Fprintf(w, "Status: %s.\n", cmp.Or(t.Advice, admin.DescribeTakeover(t.State)))
 }
 
 func printTakeoverChoices(w io.Writer, t admin.Takeover) {
+	if t.PartlyFreed && (t.Failed > 0 || len(t.Uncopied) > 0) {
+		fmt.Fprintf(w, "To recover versions that only MinIO can read, such as SSE-C ones, copy their remaining files to a new volume:\n  %s\n",
+			terminal.Command([]string{"partctl", "migrate", "extract", t.Dir, "NEW_DIR"}))
+	}
+	if t.Failed > 0 {
+		fmt.Fprintln(w, "To give up the failed versions of a bucket: partctl migrate finish --bucket BUCKET --drop-failed")
+	}
 	if t.Findings == 0 {
 		return
 	}
@@ -129,6 +137,10 @@ func printTakeoverChoices(w io.Writer, t admin.Takeover) {
 	}
 	if len(t.Uncopied) > 0 {
 		fmt.Fprintln(w, "  To copy those that are not here: partctl migrate resync --copy-missing")
-		fmt.Fprintln(w, "  To give up those that \"partctl migrate free\" has listed: partctl migrate free --discard-uncopied")
+		discard := "partctl migrate free --discard-uncopied"
+		if t.SpaceMissing > 0 {
+			discard += " --as-copied"
+		}
+		fmt.Fprintln(w, "  To give up those that \"partctl migrate free\" has listed:", discard)
 	}
 }

@@ -98,3 +98,13 @@ func TestRestoreNamesTheCommandThatRunsOnAVolume(t *testing.T) {
 		t.Errorf("without drives: %q, want %q", got, want[3:])
 	}
 }
+
+func TestOnlyAPartlyFreedVolumeWithFailuresOffersExtraction(t *testing.T) {
+	for i, state := range []admin.Takeover{{PartlyFreed: true, Failed: 1}, {PartlyFreed: true}, {Failed: 1}} {
+		state.Dir, state.State, state.Advice = "/data", admin.TakeoverPaused, "enlarge it"
+		_, out := runWithAnswers(t, "migrate volume", func(*http.Request) any { return state })
+		if strings.Contains(out, "partctl migrate extract /data") != (i == 0) || !strings.HasSuffix(out, "Status: enlarge it.\n") {
+			t.Errorf("%+v:\n%s", state, out)
+		}
+	}
+}

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/node/admin"
@@ -121,6 +123,44 @@ func TestAnInterruptedFreeOfRelease05IsVerifiedAgain(t *testing.T) {
 	s.want("/photos/absent", "data")
 }
 
+func (s volumeServer) wantFreeAsCopiedRefused(w *volumetest.Writer, named string) {
+	s.Helper()
+	before := minioFiles(s.T, w.Dir)
+	_, err := admin.FreeVolume.Call(s.Context(), s.admin, admin.FreeRequest{AsCopied: true})
+	s.must(err)
+	got := s.await(admin.TakeoverIncomplete)
+	if !strings.Contains(fmt.Sprint(got.Refusal, got.Uncopied), named) || !maps.Equal(before, minioFiles(s.T, w.Dir)) {
+		s.Fatalf("want a refusal with %q, and unchanged files: %+v", named, got)
+	}
+}
+
+func TestFreeingAsCopiedRefusesUntilNothingIsInItsWay(t *testing.T) {
+	t.Parallel()
+	w := volumetest.New(t, volumetest.Options{})
+	w.Bucket("photos", volumetest.Settings{})
+	w.Put("photos", "repaired", volumetest.Object{Data: []byte("data")})
+	w.Put("photos", "rots", volumetest.Object{Data: []byte("data")})
+	w.DamageData("photos", "repaired")
+	s := startOnVolume(t, w.Dir)
+	s.await(admin.TakeoverIncomplete)
+	s.wantFreeAsCopiedRefused(w, "photos/repaired")
+
+	_, err := s.admin.PauseMigration(t.Context(), "photos")
+	s.must(err)
+	w.DamageData("photos", "repaired") // this changes the byte back
+	s.wantFreeAsCopiedRefused(w, "is paused")
+
+	_, err = s.admin.StartMigration(t.Context(), "photos", "")
+	s.must(err)
+	w.DamageData("photos", "rots")
+	s.wantFreeAsCopiedRefused(w, "photos/rots")
+
+	_, err = admin.FreeVolume.Call(t.Context(), s.admin, admin.FreeRequest{AsCopied: true, DiscardUncopied: true})
+	s.must(err)
+	s.await(admin.TakeoverFreed)
+	s.want("/photos/repaired", "data")
+}
+
 func TestFreeingAsCopiedKeepsAKeyUntilAllItsVersionsAreProven(t *testing.T) {
 	t.Parallel()
 	w := volumetest.New(t, volumetest.Options{})
@@ -129,6 +169,14 @@ func TestFreeingAsCopiedKeepsAKeyUntilAllItsVersionsAreProven(t *testing.T) {
 	w.Put("photos", "mixed", volumetest.Object{Data: []byte("plain"), VersionID: volumetest.ID(2)})
 	w.Put("photos", "plain", volumetest.Object{Data: []byte("plain"), VersionID: volumetest.ID(3)})
 	s := startOnVolume(t, w.Dir)
+	s.wantFreeAsCopiedRefused(w, "photos/mixed")
+
+	s = s.afterMinIO(w, func() { // release 0.6 did not refuse
+		const name = ".minio.sys/format.json"
+		format, err := miniovolume.PartlyFreedFormat([]byte(minioFiles(t, w.Dir)[name]))
+		s.must(err)
+		w.WriteFile(name, format)
+	})
 	_, err := admin.FreeVolume.Call(t.Context(), s.admin, admin.FreeRequest{AsCopied: true})
 	s.must(err)
 	s.await(admin.TakeoverIncomplete)
@@ -164,4 +212,19 @@ func TestFreeingInFSModeCreatesNoFolderObjects(t *testing.T) {
 		t.Errorf("kept %q, and the bucket has %s", got.Kept, listing)
 	}
 	s.want("/photos/a/b/c", "data")
+}
+
+// A folder that cannot be listed is indexed like this key, and stands for all the objects in it.
+func TestCreatingAFolderDoesNotGiveUpAnUnreadableOne(t *testing.T) {
+	t.Parallel()
+	w := volumetest.New(t, volumetest.Options{})
+	w.Bucket("photos", volumetest.Settings{})
+	putAll(w, "photos", "", "folder/")
+	w.DamageMetadata("photos", "folder/")
+	s := startOnVolume(t, w.Dir)
+	s.await(admin.TakeoverIncomplete)
+	s.do("PUT", "/photos/folder/", "")
+	s.wantFreeAsCopiedRefused(w, "photos/folder/")
+	s.must(s.free(true))
+	s.await(admin.TakeoverFreed)
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -276,7 +277,7 @@ func (s *Status) migrating(failing bool) string {
 		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
 	}
 	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing && !s.Takeover.awaitsFree() {
-		text := DescribeTakeover(s.Takeover.State)
+		text := cmp.Or(s.Takeover.Advice, DescribeTakeover(s.Takeover.State))
 		if s.Takeover.State == TakeoverCopied { // and yet it needs attention
 			text = "the MinIO volume is copied, but some access was lost or a step has failed"
 		}

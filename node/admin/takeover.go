@@ -30,6 +30,7 @@ type Takeover struct {
 	State   string `json:"state"`
 	Problem string `json:"problem,omitempty"` // the node keeps trying
 	Refusal string `json:"refusal,omitempty"` // why the last free or resync failed
+	Advice  string `json:"advice,omitempty"`  // if set, it replaces the text of DescribeTakeover
 
 	Buckets    int      `json:"buckets"`
 	Finished   int      `json:"finished_buckets"`
@@ -98,6 +99,7 @@ func DescribeIndexTime(seconds int64) string {
 type OpenTakeover struct {
 	State          string `json:"state"`
 	NeedsAttention bool   `json:"needs_attention"`
+	Advice         string `json:"advice,omitempty"` // see Takeover
 }
 
 // awaitsFree reports whether all that is left to do is to free MinIO's files.

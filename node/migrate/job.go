@@ -214,6 +214,9 @@ func (j *job) start(ctx context.Context, at place, retry bool) {
 				return // the next pass reports it, unless only other copies held the space
 			}
 			defer release()
+			if j.m.Local.suspends(j.Target) { // checked last, so that whoever suspends can wait for the reservations
+				return
+			}
 			j.note(ctx, j.copy(j.slots.copies.With(ctx), found[0]), false)
 		}
 	})

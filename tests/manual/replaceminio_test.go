@@ -35,3 +35,14 @@ func replaceMinIO(t *testing.T, howToFree string) {
 	m.run("test ! -e data/photos")
 	m.wantStatus(200, "GET /photos/cat.jpg", signedAsRoot)
 }
+
+func TestRecoverObjectsFromAPartlyFreedVolume(t *testing.T) {
+	t.Parallel()
+	m, w := machines(t, 1)[0], volumetest.New(t, volumetest.Options{})
+	w.Bucket("photos", volumetest.Settings{})
+	w.Put("photos", "secret", volumetest.Object{Data: []byte("meow"), SSEC: true})
+	m.run("cp -a " + w.Dir + " data")
+	m.set("VOLUME", "data")
+	m.follow("guides/replace-minio.md#recover-objects-from-a-partly-freed-volume")
+	m.run("diff -r data/photos extracted/photos")
+}

@@ -4,7 +4,8 @@ package takeover
 
 import (
 	"net/http"
-	"slices"
+	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -29,14 +30,67 @@ func TestVolumeThatIs85PercentFullIsFreedAsItIsCopied(t *testing.T) {
 	r.clientAdds(r.ledger.buckets[0].newKey(), http.MethodPut, r.data(largeSize))
 	r.do((*run).clientsWrite)
 	r.node.expect(r.beginFree(nil), exitRefused)
+	r.wantRefusal(tooLarge.key)
 
+	r.drive.fill(tightSpace)
 	r.do((*run).freeFullDrive)
-	if left := r.originals(); !slices.Equal(left, []*version{tooLarge}) {
-		t.Fatalf("the volume still has %s, want only %s", left, tooLarge)
-	}
 	r.drive.removeFiller()
-	r.node.expect(r.beginFree([]string{asCopied}), 0)
 	r.conclude()
+}
+
+// The copy gives the key all the space, which it cannot return before its last version is copied.
+func TestAKeyWhoseVersionsDoNotFitKeepsTheWayBack(t *testing.T) {
+	t.Parallel()
+	r := newRun(t, programs(t), 1)
+	k := r.ledger.buckets[1].newKey()
+	for range 16 {
+		r.minioAdds(k, r.data(4*largeSize))
+	}
+	r.drive.fill(100 << 20)
+	r.node.start()
+	r.node.awaitState(paused)
+	r.resync()
+	if s := r.node.awaitState(paused); !s.TooLarge.nameKey(k) || s.Advice == "" || strings.Contains(s.Advice, asCopied) {
+		t.Errorf("want the key named, and other advice than %s: %+v", asCopied, s)
+	}
+	r.wantRefusal(k)
+
+	// With more space, the migration resumes. Its running copies must not make the key look too large.
+	r.drive.fill(112 << 20)
+	r.node.ctl("target", "update", "minio-volume", "--bandwidth", "16MiB")
+	r.stop(syscall.SIGTERM)
+	r.node.start()
+	r.node.expect(r.beginFree([]string{asCopied}), 0)
+}
+
+func TestAnUnreadableObjectThatTheCopyHasNotReachedKeepsTheWayBack(t *testing.T) {
+	t.Parallel()
+	r := newRun(t, programs(t), 1)
+	b := r.ledger.buckets[0]
+	unreadable := r.minioAdds(b.newKey(), r.data(largeSize))
+	r.damageOriginal(unreadable)
+	r.drive.fill(driveSize * 18 / 100)
+	r.node.start()
+	if s := r.node.awaitState(paused); s.Failed > 0 {
+		t.Fatalf("the copy has reached the object: %+v", s)
+	}
+	r.wantRefusal(unreadable.key, discard)
+	r.node.expect(r.node.spawn("migrate", "finish", "--bucket", b.name, "--drop-failed", "--yes"), exitDegraded)
+	r.wantRefusal(unreadable.key)
+	r.node.expect(r.beginFree([]string{asCopied, discard}), 0)
+	r.audit()
+}
+
+// wantRefusal checks that "free --as-copied" names a key, and changes none of MinIO's files.
+func (r *run) wantRefusal(k *key, flags ...string) {
+	r.t.Helper()
+	c := r.beginFree(append(flags, asCopied))
+	r.node.expect(c, exitDegraded)
+	s := r.noteShown(c)
+	named := strings.Contains(s.Refusal, k.name) || s.Uncopied.nameKey(k)
+	if !named || !r.minioStarts() || r.isDeleting() {
+		r.t.Fatalf("want %s named, and an unchanged volume: %+v", k, s)
+	}
 }
 
 func (r *run) minioAddsLargeObjects() {

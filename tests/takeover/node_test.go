@@ -40,6 +40,7 @@ type status struct {
 	State       state
 	Problem     string
 	Refusal     string
+	Advice      string
 	Failed      int
 	Incomplete  []string `json:"incomplete_buckets"`
 	Uncopied    findings

@@ -22,3 +22,12 @@ func isLocked(path string) (bool, error) {
 
 // checkWritable returns an error if this process may not delete the entries of a folder.
 func checkWritable(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }
+
+// spaceFreedBy returns the space that the deletion of a file frees. That is none if it has another hard link.
+func spaceFreedBy(info os.FileInfo) int64 {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || stat.Nlink > 1 {
+		return 0
+	}
+	return max(info.Size(), stat.Blocks*512) // a file system that compresses the file also compresses its copy
+}

@@ -19,8 +19,9 @@ type summary struct {
 	basis    progress // of the migration before the survey; zero if the inventory is from an earlier start
 	maxSpace int64    // the most that the copies of one key can get
 
+	countsCopied bool // maxSpace includes the originals that are copied
+
 	pending, findings int64
-	bytes             int64 // of the originals that are or will be copied
 
 	uncopied, conflicts, deleted, tooLarge, leftovers []string
 }
@@ -31,12 +32,13 @@ func (t *Takeover) newSummary(bucket string, gone bool) *summary {
 	if err != nil || errRows != nil { // the copy reports both
 		return &summary{bucket: bucket, gone: gone, maxSpace: math.MaxInt64}
 	}
-	if !miniovolume.IsPartlyFreed(t.cfg.Dir) {
+	countsCopied := !miniovolume.IsPartlyFreed(t.cfg.Dir)
+	if countsCopied {
 		for _, row := range rows {
 			available += row.Copied.Bytes // their originals can be freed
 		}
 	}
-	return &summary{bucket: bucket, gone: gone, maxSpace: available}
+	return &summary{bucket: bucket, gone: gone, maxSpace: available, countsCopied: countsCopied}
 }
 
 // loadSummaries publishes the summaries of the inventories from an earlier start.
@@ -100,14 +102,14 @@ func (s *summary) add(r record) {
 	if r.Leftover != "" {
 		s.leftovers = appendNamed(s.leftovers, fmt.Sprintf("%q has data without xl.meta, as an interrupted upload leaves it. It is no object, and its files are kept", r.Leftover))
 	}
-	need := int64(0)
+	need, space := int64(0), s.maxSpace
 	for _, e := range r.Entries {
 		if e.Presence == inVolume && e.Outcome == pending {
 			s.pending++
 			need += spaceFor(e.Original.Size)
 		}
-		if e.Outcome == pending || e.Outcome == copied {
-			s.bytes += e.Original.Size
+		if e.Presence == inVolume && e.Outcome == copied && s.countsCopied {
+			space -= e.Original.Size // its original stays until the whole key is copied
 		}
 		if e.Presence == removed && e.Outcome == copied {
 			s.deleted = appendNamed(s.deleted, s.name(r.Key, e))
@@ -116,8 +118,8 @@ func (s *summary) add(r record) {
 			s.addFinding(r.Key, e)
 		}
 	}
-	if need > max(0, s.maxSpace) {
-		s.tooLarge = appendNamed(s.tooLarge, fmt.Sprintf("%q needs %d MiB more free space", s.bucket+"/"+r.Key, (need-s.maxSpace)>>20+1))
+	if need > max(0, space) {
+		s.tooLarge = appendNamed(s.tooLarge, describeTooLarge(s.bucket, r.Key, need-space))
 	}
 }
 

@@ -29,6 +29,7 @@ type freeRun struct {
 	id      uint64 // never 0
 	reports int    // how many reports the operator had seen when the run began
 	reads   *semaphore.Weighted
+	resumes bool // an earlier run has ended the way back to MinIO
 	deletes bool // delete each key as soon as that is allowed
 
 	// These count the keys of the last pass.
@@ -66,7 +67,8 @@ func (r *freeRun) endBatch(bucket string, batch []*item) error {
 			if e.isFinding() && (e.Report == 0 || e.Report > r.reports) {
 				e.Report = r.reports + 1
 			}
-			allowed = allowed && r.mayDelete(*e)
+			copiedLater := r.AsCopied && !r.deletes && e.Outcome == pending && !e.isFinding()
+			allowed = allowed && (copiedLater || r.mayDelete(*e))
 		}
 		if !allowed {
 			r.kept++
@@ -114,7 +116,7 @@ func (t *Takeover) free(ctx context.Context, q admin.FreeRequest) error {
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	if err := t.beginDeleting(ctx); err != nil {
+	if err := r.beginDeleting(ctx); err != nil {
 		return err
 	}
 	r.deletes = true
@@ -136,7 +138,10 @@ func (t *Takeover) free(ctx context.Context, q admin.FreeRequest) error {
 }
 
 // prepare returns an error unless the run may begin to delete. Without AsCopied, that needs a proof for every key.
-func (r *freeRun) prepare(ctx context.Context) error {
+func (r *freeRun) prepare(ctx context.Context) (err error) {
+	if r.resumes, err = miniovolume.ReadPartlyFreed(r.cfg.Dir); err != nil {
+		return err
+	}
 	r.cfg.RaiseVersion(ctx)
 	if err := r.registry.Require(metadata.Version10); err != nil {
 		return err
@@ -154,10 +159,16 @@ func (r *freeRun) prepare(ctx context.Context) error {
 		return err
 	}
 	if r.AsCopied {
+		if err := r.space.awaitIdle(ctx); err != nil { // the migrations are suspended, and start no further copies
+			return err
+		}
 		if err := r.surveyAll(ctx, surveyOptions{}); err != nil {
 			return err
 		}
-		return errors.Join(r.refuseConflicts(), r.refuseSmallVolume())
+		if err := r.refuseConflicts(); err != nil || r.resumes {
+			return err
+		}
+		return r.refuseObstacles(ctx)
 	}
 	r.log.Info("verifying the copy of the MinIO volume, which reads all data")
 	if err := r.pass(ctx); err != nil || r.kept == 0 {
@@ -186,24 +197,6 @@ func (t *Takeover) refuseConflicts() error {
 	return nil
 }
 
-// refuseSmallVolume returns an error if the copies would not fit even without MinIO's files, which can be compressed.
-func (t *Takeover) refuseSmallVolume() error {
-	space, err := measureDrives(t.cfg.Drives())
-	if err != nil || miniovolume.IsPartlyFreed(t.cfg.Dir) {
-		return err
-	}
-	need := int64(0)
-	for _, bucket := range t.bucketNames() {
-		if s := t.summaryOf(bucket); s != nil {
-			need += s.bytes
-		}
-	}
-	if usable := space.capacity - space.reserve - minimumShare(space.capacity); need > usable {
-		return fmt.Errorf("nothing was deleted, because the objects have %d MiB uncompressed, and the volume can hold %d MiB; enlarge it", need>>20, usable>>20)
-	}
-	return nil
-}
-
 // mayFree returns an error if a verification would be pointless.
 func (t *Takeover) mayFree(q admin.FreeRequest) error {
 	rows, err := t.migrations()
@@ -223,7 +216,7 @@ func (t *Takeover) mayFree(q admin.FreeRequest) error {
 			return fmt.Errorf("bucket %q is still being indexed; see \"partctl migrate volume\"", name)
 		case q.AsCopied, row.Left.Versions == 0:
 		case waitsForSpace(row):
-			return errors.New(admin.DescribeTakeover(admin.TakeoverPaused))
+			return errors.New(describePause(t.Status()))
 		default:
 			return fmt.Errorf("the migration of bucket %q has not ended; see \"partctl migrate status --bucket %[1]s\"", name)
 		}
@@ -232,25 +225,30 @@ func (t *Takeover) mayFree(q admin.FreeRequest) error {
 }
 
 // beginDeleting backs up the registry, and ends the way back to MinIO.
-func (t *Takeover) beginDeleting(ctx context.Context) error {
-	if err := t.backUp(ctx); err != nil {
+func (r *freeRun) beginDeleting(ctx context.Context) error {
+	if err := r.backUp(ctx); err != nil {
 		return fmt.Errorf("nothing was deleted, because the registry cannot be backed up: %w", err)
 	}
-	if t.minioHasRun() {
+	if r.AsCopied && !r.resumes {
+		if err := r.refuseLargeKeys(ctx); err != nil {
+			return err
+		}
+	}
+	if r.minioHasRun() {
 		return errMinIORan
 	}
-	if partlyFreed, err := miniovolume.ReadPartlyFreed(t.cfg.Dir); err != nil || partlyFreed {
-		return err
+	if r.resumes {
+		return nil
 	}
-	format, err := os.ReadFile(systemPath(t.cfg.Dir, "format.json"))
+	format, err := os.ReadFile(systemPath(r.cfg.Dir, "format.json"))
 	if err == nil {
-		err = markPartlyFreed(t.cfg.Dir, format)
+		err = markPartlyFreed(r.cfg.Dir, format)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot change MinIO's files; check their owner: %w", err)
 	}
-	t.log.Warn("deleting MinIO's files; MinIO no longer starts on the volume")
-	return t.update(func(s *state) { s.Activity = activity(t.cfg.Dir) })
+	r.log.Warn("deleting MinIO's files; MinIO no longer starts on the volume")
+	return r.update(func(s *state) { s.Activity = activity(r.cfg.Dir) })
 }
 
 func (t *Takeover) backUp(ctx context.Context) error {

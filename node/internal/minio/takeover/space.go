@@ -3,8 +3,10 @@ package takeover
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/migrate"
@@ -13,6 +15,9 @@ import (
 
 // spaceFor estimates the space that the copy of a version takes, with its checksums, padding and metadata.
 func spaceFor(size int64) int64 { return size + size/512 + 8<<10 }
+
+// spaceKeptBy is spaceFor without the margin for writing, which would add up over millions of small versions.
+func spaceKeptBy(size int64) int64 { return size + size/512 + spacePerVersion }
 
 // share returns the space that copies leave for clients on drives of some capacity.
 type share func(capacity int64) int64
@@ -82,6 +87,21 @@ func (g *spaceGuard) reserve(bytes int64, keep share) (release func(), err error
 		defer g.mu.Unlock()
 		g.reserved -= bytes
 	}, nil
+}
+
+// awaitIdle waits until no copy is running. The space that a running copy has written counts twice.
+func (g *spaceGuard) awaitIdle(ctx context.Context) error {
+	for {
+		g.mu.Lock()
+		idle := g.reserved == 0
+		g.mu.Unlock()
+		if idle {
+			return nil
+		}
+		if err := tick.Sleep(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
 }
 
 // Source tells the node's migrations how to treat the volume.

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,7 +73,27 @@ func (t *Takeover) Status() admin.Takeover {
 	default:
 		status.State = copyState
 	}
+	if status.State == admin.TakeoverPaused {
+		status.Advice = describePause(status)
+	}
 	return status
+}
+
+// describePause recommends --as-copied only if nothing is known to be in its way.
+func describePause(s admin.Takeover) string {
+	const paused = "the copy of the MinIO volume is paused for lack of free space"
+	switch {
+	case len(s.TooLarge) > 0:
+		return paused + `, and the keys that "partctl migrate volume" lists as larger do not fit even if the others are freed; ` +
+			`enlarge the volume, or download their versions and delete them, and then check again with "partctl migrate resync"`
+	case s.PartlyFreed:
+		return paused + `; enlarge the volume, or continue with "partctl migrate free --as-copied"`
+	case s.Failed > 0:
+		return paused + `, and some versions cannot be copied; replace or drop those that "partctl migrate volume" lists as failed`
+	case s.Findings > 0:
+		return paused + `; decide about the versions that "partctl migrate volume" lists, and then enlarge the volume or free it with --as-copied`
+	}
+	return admin.DescribeTakeover(admin.TakeoverPaused)
 }
 
 // describeBuckets adds up the migrations and the inventories, and returns the state of the copy.
@@ -95,7 +116,7 @@ func (t *Takeover) describeBuckets(status *admin.Takeover, rows map[string]metad
 			s.describe(status, row)
 		}
 		state := stateOfBucket(row, s)
-		if states[state]++; state == admin.TakeoverIncomplete {
+		if states[state]++; state == admin.TakeoverIncomplete || state == admin.TakeoverPaused && row.Failed > 0 {
 			status.Incomplete = appendNamed(status.Incomplete, name)
 		}
 	}
@@ -184,7 +205,7 @@ func (t *Takeover) logProgress(ctx context.Context) admin.Takeover {
 	if s.Problem != "" {
 		attrs = append(attrs, "err", s.Problem)
 	}
-	log(admin.DescribeTakeover(s.State), attrs...)
+	log(cmp.Or(s.Advice, admin.DescribeTakeover(s.State)), attrs...)
 	if s.Failed != last.failed {
 		t.logFailures(ctx)
 	}

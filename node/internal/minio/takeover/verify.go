@@ -19,7 +19,11 @@ import (
 // verifyKey compares the data of each original of a key with its copy, once in a free run.
 func (s *survey) verifyKey(ctx context.Context, it *item) error {
 	if s.run.AsCopied {
-		if err := s.copyPending(ctx, it); err != nil {
+		handlePending := s.checkPending
+		if s.run.deletes {
+			handlePending = s.copyPending
+		}
+		if err := handlePending(ctx, it); err != nil {
 			return err
 		}
 	}

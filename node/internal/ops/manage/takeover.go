@@ -81,7 +81,7 @@ func (o *Operator) openTakeover() admin.OpenTakeover {
 	if err != nil || t.State == admin.TakeoverFreed {
 		return admin.OpenTakeover{}
 	}
-	return admin.OpenTakeover{State: t.State, NeedsAttention: t.NeedsAttention()}
+	return admin.OpenTakeover{State: t.State, NeedsAttention: t.NeedsAttention(), Advice: t.Advice}
 }
 
 // doubtChangedVolume adds a problem to the migrations from a volume that MinIO may have changed since.
