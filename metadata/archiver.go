@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
@@ -62,7 +63,9 @@ func (r *Raft) openArchive() {
 	var err error
 	if a.file, a.last, err = r.continueArchive(); err != nil && !errors.Is(err, os.ErrNotExist) {
 		r.log.Info("the registry archive will be rewritten", "reason", err)
-		r.removeArchive()
+		if !ioerr.Inconclusive(err) { // otherwise it may be intact, and stays until the new one replaces it
+			r.removeArchive()
+		}
 	}
 }
 
@@ -267,7 +270,10 @@ func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	file.size = archiveHeaderSize + file.backupSize + int64(len(first))
 	_, errRecord := out.Write(first)
 	_, errHeader := file.WriteAt(archiveHeader(file.backupSize), 0)
-	return m.Index, errors.Join(errRecord, errHeader, file.Sync())
+	if err := errors.Join(errRecord, errHeader); err != nil {
+		return 0, err
+	}
+	return m.Index, file.Sync()
 }
 
 // replace switches to a new archive file. The parameter `last` is the index of that file's last record. replace

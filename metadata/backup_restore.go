@@ -55,7 +55,9 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		return report, fmt.Errorf("%w: a restore needs directory, node and cluster", ErrInvalid)
 	}
 	fs := cfg.fs
-	if names, err := fs.List(cfg.Dir); err == nil && len(names) > 0 {
+	if used, err := disk.HasEntries(fs, cfg.Dir); err != nil {
+		return report, err
+	} else if used {
 		return report, fmt.Errorf("%w: directory %s is not empty", ErrInvalid, cfg.Dir)
 	}
 	if report.BackupInfo, err = verify.ReadBackupHeader(r); err != nil {

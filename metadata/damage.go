@@ -32,7 +32,7 @@ var (
 // may use dir during the call.
 //
 // An error that wraps ErrDamaged means that the disk accepts writes again, but a file of the registry cannot be
-// read. After any other error, call Renew again later.
+// read. That may still pass, so give the copy up only if there is another. After any other error, call Renew again later.
 func Renew(dir string) error {
 	if err := journal.Renew(vfs.Default, dir); err != nil {
 		return fmt.Errorf("renew registry: %w", err)

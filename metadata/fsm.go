@@ -262,7 +262,7 @@ type pinned struct {
 func (s *pinned) Persist(to raft.SnapshotSink) error {
 	sink := to.(*snapshot.Sink)
 	err := sink.Checkpoint(s.fsm.ctx, s.rows)
-	if errors.Is(err, ErrDamaged) {
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrDiskFault) {
 		s.fsm.fail(err) // a snapshot shares Pebble's table files with the live rows, so the live rows are damaged too
 	}
 	if err != nil {

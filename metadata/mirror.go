@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
@@ -268,7 +269,13 @@ func (r *Raft) maintainMirror() error {
 		return err
 	case m != nil:
 		others := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return dir == m.dir })
-		return errors.Join(r.refresh(m), r.upgradeMirror(m), r.removeMirrors(others))
+		if err := r.refresh(m); err != nil {
+			return err
+		}
+		if err := r.upgradeMirror(m); err != nil {
+			return err
+		}
+		return r.removeMirrors(others)
 	case votes && len(others) == 0 && r.Leads():
 		return r.makeMirror(dirs)
 	}
@@ -316,7 +323,7 @@ func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
 	// Rebuild the mirror unless the error is a disk fault, a lack of space or file descriptors, or a lock on the
 	// mirror's files. Any other error means that the mirror is damaged or belongs to a previous registry.
-	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) {
+	if err != nil && !ioerr.Inconclusive(err) && !disk.IsFull(err) && !errors.Is(err, journal.ErrInUse) {
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
@@ -71,11 +72,18 @@ func (r *Raft) checkMirror(m *mirror) error {
 		return nil
 	}
 	err := errors.Join(m.journal.Verify(r.ctx), m.snapshots.Verify(r.ctx))
-	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) {
+	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) && (!ioerr.Inconclusive(err) || r.canRebuildMirror()) {
 		return err
 	}
-	m.verify.Store(true) // the check was cancelled or ran out of file descriptors, so repeat it later
+	m.verify.Store(true) // the check was inconclusive, so repeat it later
 	return nil
+}
+
+// canRebuildMirror verifies the files from which a new mirror would be made. Unless they are intact, a mirror that
+// cannot be read at the moment may be the better copy.
+func (r *Raft) canRebuildMirror() bool {
+	covered := r.snapshots.Newest() >= r.journal.Log.Removed()
+	return covered && r.snapshots.Verify(r.ctx) == nil && r.journal.Verify(r.ctx) == nil
 }
 
 func (r *Raft) discardMirror(m *mirror, damage error) error {

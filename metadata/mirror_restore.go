@@ -51,7 +51,9 @@ func LookAtMirror(dir string) (MirrorInfo, error) {
 func RestoreMirror(ctx context.Context, dir string, cfg Config) (report SurvivorReport, err error) {
 	cfg = cfg.withDefaults()
 	cfg.Mirrors = Mirrors{} // do not write to any mirror during the restore
-	if names, err := cfg.fs.List(cfg.Dir); err == nil && len(names) > 0 {
+	if used, err := disk.HasEntries(cfg.fs, cfg.Dir); err != nil {
+		return report, err
+	} else if used {
 		return report, fmt.Errorf("%w: directory %s is not empty", ErrInvalid, cfg.Dir)
 	}
 	if err := disk.MakeDir(cfg.fs, cfg.Dir); err != nil {

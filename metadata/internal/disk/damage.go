@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+
+	"github.com/partstore/partstore/internal/ioerr"
 )
 
 // ErrDamaged reports stored data that is corrupt or missing. A failed write and a full disk are not damage.
@@ -17,9 +19,9 @@ var ErrDamaged = errors.New("registry damaged")
 var ErrLost = errors.New("the registry is missing")
 
 // Damaged returns an error that wraps both ErrDamaged and err. `what` is the name of the damaged file or
-// structure.
+// structure. If err only says that the file could not be read, the result does not wrap ErrDamaged.
 func Damaged(what string, err error) error {
-	if errors.Is(err, ErrDamaged) {
+	if errors.Is(err, ErrDamaged) || ioerr.Inconclusive(err) || IsRefusal(err) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -26,3 +27,12 @@ func SyncDir(fs vfs.FS, path string) error {
 
 // NewSuffix is appended to the name of a file while it is being written. The complete file is then renamed.
 const NewSuffix = ".new"
+
+// HasEntries reports whether a directory exists and is not empty.
+func HasEntries(fs vfs.FS, path string) (bool, error) {
+	names, err := fs.List(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	return len(names) > 0, err
+}

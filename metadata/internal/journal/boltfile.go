@@ -277,23 +277,24 @@ var pathBuffers = sync.Pool{New: func() any { return new([8 * logPageSize]byte) 
 func (f *boltFile) checkPath(m boltMeta, bucket string, key []byte) error {
 	scratch := pathBuffers.Get().(*[8 * logPageSize]byte)
 	defer pathBuffers.Put(scratch)
-	return (&boltFile{f.f, scratch[:]}).path(m, bucket, key)
+	_, err := (&boltFile{f.f, scratch[:]}).path(m, bucket, key)
+	return err
 }
 
-func (f *boltFile) path(m boltMeta, bucket string, key []byte) error {
+func (f *boltFile) path(m boltMeta, bucket string, key []byte) (leaf boltPage, _ error) {
 	p, err := f.find(m, m.root, []byte(bucket))
 	if err != nil {
-		return err
+		return leaf, err
 	}
 	i := p.search([]byte(bucket))
 	if p.count == 0 || string(p.key(i)) != bucket || p.flags(i) != boltBucketFlag {
-		return disk.Damagef("log", "bucket %q is not there", bucket)
+		return leaf, disk.Damagef("log", "bucket %q is not there", bucket)
 	}
-	root, err := f.bucket(p.value(i), func(boltPage) error { return nil })
+	root, err := f.bucket(p.value(i), func(inline boltPage) error { leaf = inline; return nil })
 	if err == nil && root != 0 {
-		_, err = f.find(m, root, key)
+		return f.find(m, root, key)
 	}
-	return err
+	return leaf, err
 }
 
 // bucket parses `value`, which describes a bbolt bucket, and returns the number of that bucket's root page. If the

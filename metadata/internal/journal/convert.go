@@ -37,7 +37,10 @@ func (cfg Config) openFile(create bool) (File, error) {
 		err = disk.SyncDir(cfg.FS, cfg.Dir) // the segment directory must be durable before the bbolt file is deleted
 	}
 	if err == nil {
-		err = errors.Join(cfg.FS.RemoveAll(bolt), cfg.FS.RemoveAll(bolt+disk.NewSuffix))
+		err = cfg.FS.RemoveAll(bolt)
+	}
+	if err == nil {
+		err = cfg.FS.RemoveAll(bolt + disk.NewSuffix)
 	}
 	if err != nil {
 		return nil, err
@@ -78,7 +81,10 @@ func (j *Journal) ConvertToSegments(ctx context.Context) error {
 const copyBytes = 8 << 20
 
 func (c *Log) copyToSegments(ctx context.Context, dir string) (err error) {
-	if err := errors.Join(c.cfg.FS.RemoveAll(dir), c.cfg.FS.MkdirAll(dir, 0o700)); err != nil {
+	if err := c.cfg.FS.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := c.cfg.FS.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	to, err := openSegmentLog(c.cfg.FS, dir)

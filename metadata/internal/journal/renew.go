@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 
@@ -53,8 +54,13 @@ func tryWrite(fs vfs.FS, path string) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(make([]byte, disk.SectorSize))
-	return errors.Join(err, f.Sync(), f.Close(), fs.Remove(path))
+	if _, err = f.Write(make([]byte, disk.SectorSize)); err == nil {
+		err = f.Sync()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, fs.Remove(path))
+	}
+	return fs.Remove(path)
 }
 
 func copySynced(fs vfs.FS, from, to string) error {
@@ -62,15 +68,17 @@ func copySynced(fs vfs.FS, from, to string) error {
 	if err != nil {
 		return err
 	}
-	err = readWhole(fs, from, w)
-	return errors.Join(err, w.Sync(), w.Close())
+	if err = readWhole(fs, from, w); err == nil {
+		err = w.Sync()
+	}
+	return errors.Join(err, w.Close())
 }
 
 // tryRead reads every file below dir.
 func tryRead(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
-		return disk.Damaged(dir, err)
+		return unreadable(err)
 	}
 	for _, name := range names {
 		path := filepath.Join(dir, name)
@@ -92,7 +100,7 @@ func tryRead(fs vfs.FS, dir string) error {
 func readWhole(fs vfs.FS, path string, w io.Writer) error {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
-		return disk.Damaged(path, err)
+		return unreadable(err)
 	}
 	defer f.Close()
 	buf := make([]byte, 1<<20)
@@ -105,7 +113,10 @@ func readWhole(fs vfs.FS, path string, w io.Writer) error {
 			return nil
 		}
 		if err != nil {
-			return disk.Damaged(path, err)
+			return unreadable(err)
 		}
 	}
 }
+
+// unreadable marks a failed read on a disk that accepts writes. It may be a bad sector, but it may also pass.
+func unreadable(err error) error { return fmt.Errorf("%w: %w", disk.ErrDamaged, err) }

@@ -126,11 +126,17 @@ func (r *Remains) readLog(path string) error {
 	if err != nil {
 		return err
 	}
-	pages := uint64(info.Size() / logPageSize)
+	return r.readPages(file, uint64(info.Size()/logPageSize))
+}
+
+func (r *Remains) readPages(file *boltFile, pages uint64) error {
 	m, err := file.meta()
 	if err == nil {
 		m.used = min(m.used, pages)
-		r.EndKnown = file.checkPath(m, logsBucket, indexKey(math.MaxUint64)) == nil
+		if last, err := file.path(m, logsBucket, indexKey(math.MaxUint64)); err == nil && !last.branch {
+			r.EndKnown = true
+			r.readLeaf(last) // now, because reading it again may fail
+		}
 		err = (&boltCheck{boltFile: file, meta: m, visit: r.readLeaf}).tree(m.root, bounds{}, true, 0)
 	}
 	if err == nil {

@@ -2,12 +2,15 @@ package journal
 
 import (
 	"bytes"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 )
 
 // FuzzSalvage overwrites bytes of a bbolt log file, and may truncate the file. Salvage must return only entries
@@ -55,4 +58,33 @@ func FuzzSalvage(f *testing.F) {
 			t.Fatalf("the log is said to end at entry %d", r.End)
 		}
 	})
+}
+
+// failingReader fails all reads after the first ones.
+type failingReader struct {
+	io.ReaderAt
+	left int
+}
+
+func (f *failingReader) ReadAt(b []byte, at int64) (int, error) {
+	if f.left--; f.left < 0 {
+		return 0, syscall.EIO
+	}
+	return f.ReaderAt.ReadAt(b, at)
+}
+
+func TestFailedReadsDoNotShortenASalvagedLog(t *testing.T) {
+	dir, owner := newDir(t)
+	stored := fillDir(t, rand.New(rand.NewPCG(1, 2)), dir, owner)
+	content, err := os.ReadFile(filepath.Join(dir, LogName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for reads, complete := 0, false; !complete; reads++ {
+		r := &Remains{entries: map[uint64]raft.Log{}}
+		complete = r.readPages(&boltFile{f: &failingReader{bytes.NewReader(content), reads}}, uint64(len(content)/logPageSize)) == nil
+		if last := stored[len(stored)-1].Index; r.EndKnown && r.End != last {
+			t.Fatalf("after %d reads, the log is said to end at entry %d, not %d", reads, r.End, last)
+		}
+	}
 }

@@ -56,7 +56,10 @@ func (s segment) create(fs vfs.FS, dir string, size int) (vfs.File, error) {
 		return nil, err
 	}
 	if _, err = f.Write(make([]byte, size)); err == nil {
-		err = errors.Join(f.Sync(), disk.SyncDir(fs, dir))
+		err = f.Sync()
+	}
+	if err == nil {
+		err = disk.SyncDir(fs, dir)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), fs.Remove(path))

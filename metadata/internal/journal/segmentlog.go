@@ -218,8 +218,8 @@ func (l *segmentLog) removeUnused() error {
 	}
 	segments, err := listSegments(l.fs, l.dir)
 	for _, s := range segments {
-		if s.number < oldest.number {
-			err = errors.Join(err, l.fs.Remove(filepath.Join(l.dir, s.name())))
+		if err == nil && s.number < oldest.number {
+			err = l.fs.Remove(filepath.Join(l.dir, s.name()))
 		}
 	}
 	return err

@@ -155,7 +155,7 @@ func (r *Reader) copyFile(from *checkedFile, fs vfs.FS, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
-	if _, err := io.Copy(onlyWriter{out}, onlyReader{from}); errors.Is(err, disk.ErrDamaged) {
+	if _, err := io.Copy(onlyWriter{out}, onlyReader{from}); from.failed {
 		return r.damaged(err)
 	} else if err != nil {
 		return err
@@ -177,15 +177,16 @@ func isTable(name string) bool {
 // that reaches the end of the file fails if the checksum is wrong.
 type checkedFile struct {
 	vfs.File
-	want fileSum
-	read int64
-	sum  uint32 // the CRC-32C of the bytes read so far
+	want   fileSum
+	read   int64
+	failed bool   // Read has returned an error other than io.EOF
+	sum    uint32 // the CRC-32C of the bytes read so far
 }
 
 func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 	file, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", disk.ErrDamaged, err)
+		return nil, disk.Damaged("open", err)
 	}
 	info, err := file.Stat()
 	if err == nil && info.Size() != want.size {
@@ -195,7 +196,7 @@ func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 		err = fmt.Errorf("%s: checksum", want.name)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: %w", disk.ErrDamaged, err), file.Close())
+		return nil, errors.Join(disk.Damaged("open", err), file.Close())
 	}
 	return &checkedFile{File: file, want: want}, nil
 }
@@ -205,16 +206,17 @@ func (c *checkedFile) left() int64 { return c.want.size - c.read }
 // Read implements io.Reader. Whenever it returns an error, it returns a count of 0, even if it has read data.
 // io.ReadFull ignores an error that comes with enough bytes to fill its buffer, and would thus hide a wrong
 // checksum.
-func (c *checkedFile) Read(p []byte) (int, error) {
+func (c *checkedFile) Read(p []byte) (n int, err error) {
 	if c.left() == 0 {
 		return 0, io.EOF
 	}
-	n, err := c.File.Read(p[:min(int64(len(p)), c.left())])
+	defer func() { c.failed = err != nil }()
+	n, err = c.File.Read(p[:min(int64(len(p)), c.left())])
 	c.read += int64(n)
 	c.sum = crc32.Update(c.sum, codec.Castagnoli, p[:n])
 	switch {
 	case err != nil && err != io.EOF:
-		return 0, fmt.Errorf("%w: %w", disk.ErrDamaged, err)
+		return 0, disk.Damaged("read", err)
 	case c.left() == 0 && c.sum != c.want.sum:
 		return 0, fmt.Errorf("%w: checksum of %s", disk.ErrDamaged, c.want.name)
 	case n == 0:

@@ -117,7 +117,8 @@ func (s *Sink) discard() error {
 	if s.in != nil {
 		open = s.in.close()
 	}
-	return errors.Join(open, s.store.cfg.FS.RemoveAll(s.dir()))
+	removed := s.store.cfg.FS.RemoveAll(s.dir()) // nothing needs a partial snapshot, even if it cannot be closed
+	return errors.Join(open, removed)
 }
 
 // A receiver decodes a snapshot stream and writes its files to dir. It buffers only one piece of the stream at a

@@ -148,11 +148,11 @@ func numbered(name, prefix string) (uint64, bool) {
 	return n, ok && err == nil
 }
 
-// readFile reads a small file. It reports disk.ErrDamaged if the file cannot be opened or is larger than limit.
+// readFile reads a small file. It reports disk.ErrDamaged if the file is missing or is larger than limit.
 func readFile(fs vfs.FS, path string, limit int64) (b []byte, err error) {
 	f, err := fs.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", disk.ErrDamaged, err)
+		return nil, disk.Damaged("open", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if b, err = io.ReadAll(io.LimitReader(f, limit+1)); int64(len(b)) > limit {
