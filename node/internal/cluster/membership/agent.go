@@ -62,6 +62,8 @@ type Agent struct {
 	// describes the damage while the node waits for an operator to recover its copy of the registry; nil otherwise
 	unusable atomic.Pointer[string]
 	diverged divergedNodes
+
+	registryConfig metadata.Config // set by OpenRegistry
 }
 
 // NewAgent returns the Agent for a node. It does not contact other nodes.

@@ -60,5 +60,8 @@ func TrySpace(dir string) error {
 	if err = os.Remove(f.Name()); err == nil { // unlink before writing, so that a crash leaves no large file behind
 		_, err = f.Write(make([]byte, startSpace))
 	}
-	return errors.Join(err, f.Sync(), f.Close())
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
 }

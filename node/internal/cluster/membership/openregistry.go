@@ -26,6 +26,7 @@ func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming 
 	cfg.Dir, cfg.Existing = filepath.Join(a.cfg.Dir.cfg.Path, datadir.RegistryDir), true
 	cfg.Node, cfg.Generation, cfg.Cluster = id.Node, id.CurrentGeneration(), id.Cluster
 	cfg.Peers, cfg.Pledges = peer.Registry{Client: a.registryPeers()}, versions
+	a.registryConfig = cfg
 	if err := a.makeRegistry(cfg, firstDrive); err != nil {
 		return nil, err
 	}

@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -92,11 +94,7 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 	if err := datadir.FinishRebuild(dir); err != nil {
 		return err
 	}
-	sources := datadir.SalvageSources(dir, id, a.cfg.BackupDir)
-	// Replace the mirror paths from node.json with the current ones, because the drives may now be mounted
-	// elsewhere.
-	sources.Mirrors = cfg.Mirrors.Dirs()
-	s, err := metadata.Salvage(ctx, cfg, sources)
+	s, err := a.salvage(ctx, cfg)
 	if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrInvalid) {
 		return fmt.Errorf("%w: %s; nothing intact was found", errUnusable, why)
 	}
@@ -105,8 +103,9 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	report := s.Report()
+	peers, _ := datadir.LoadPeers(dir) // without them, a leader must confirm that there are other voters
 	switch {
-	case !s.OnlyVoter():
+	case !s.OnlyVoter() && (report.Complete || len(peers) > 0):
 		return fmt.Errorf("%w: %s", metadata.ErrDamaged, why)
 	case report.Last < report.Stored:
 		return fmt.Errorf("%w: %s; log entries %d to %d are lost", errUnusable, why, report.Last+1, report.Stored)
@@ -114,6 +113,9 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 		return fmt.Errorf("%w: %s; log entries after %d may be lost", errUnusable, why, report.Last)
 	}
 	if err := datadir.RebuildRegistry(dir, func(dir string) error { return s.Rebuild(ctx, dir) }); err != nil {
+		if EndsGeneration(err) { // a failed attempt must not discard the only copy
+			err = errors.Join(err, errRebuild)
+		}
 		return fmt.Errorf("rebuild registry: %w", err)
 	}
 	a.cfg.Logger.Warn("rebuilt the damaged registry without loss; check the drive",
@@ -122,8 +124,26 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 	return a.cfg.Dir.Update(func(id *datadir.Identity) { id.Unusable = "" })
 }
 
+func (a *Agent) salvage(ctx context.Context, cfg metadata.Config) (*metadata.Survivor, error) {
+	sources := datadir.SalvageSources(a.cfg.Dir.cfg.Path, a.cfg.Dir.Identity(), a.cfg.BackupDir)
+	// Replace the mirror paths from node.json with the current ones, because the drives may now be mounted
+	// elsewhere.
+	sources.Mirrors = cfg.Mirrors.Dirs()
+	return metadata.Salvage(ctx, cfg, sources)
+}
+
+// isOnlyVoter reports whether the readable files of the closed registry show no other voter.
+func (a *Agent) isOnlyVoter(ctx context.Context) bool {
+	s, err := a.salvage(ctx, a.registryConfig)
+	if err != nil {
+		return !a.hasPeers()
+	}
+	defer func() { _ = s.Close() }() // it was only read
+	return s.OnlyVoter()
+}
+
 // awaitRecovery keeps a node with an unusable registry running, so that "partctl health" can tell the operator
-// what to do.
+// what to do. Meanwhile it tries the rebuild again, because files that it could not read may be intact.
 //
 // The node may be wrong about being the only voter, because the intact part of its registry can be too old to list
 // the other voters. It therefore keeps asking any other nodes to add it with a new, empty copy. If a leader
@@ -132,10 +152,29 @@ func (a *Agent) awaitRecovery(ctx context.Context, why error) error {
 	text := why.Error()
 	a.unusable.Store(&text)
 	a.cfg.Logger.Error("the registry needs recovery; stop the node and run the command", "err", why, "command", a.recoverCommandLine())
-	if !a.joinAs(ctx, a.cfg.Dir.Identity().CurrentGeneration()+1, func(accepted bool) bool { return accepted }) {
-		return context.Cause(ctx)
+	backoff := tick.Backoff{First: time.Second, Max: maxRebuildPause}
+	for pause := backoff.First; !a.awaitAcceptance(ctx, pause); pause = backoff.Next(pause) {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		switch err := a.rebuildRegistry(ctx, a.registryConfig, a.cfg.Dir.Identity().Unusable); {
+		case err == nil:
+			return fmt.Errorf("the registry was rebuilt after a temporary %w", metadata.ErrDiskFault)
+		case !errors.Is(err, errUnusable):
+			return err
+		}
 	}
 	return fmt.Errorf("%w: %s", metadata.ErrDamaged, text)
+}
+
+// maxRebuildPause limits the pause between attempts to rebuild the registry, each of which reads all its files.
+const maxRebuildPause = 10 * time.Minute
+
+// awaitAcceptance reports whether a leader adds this node with an empty copy before the timeout.
+func (a *Agent) awaitAcceptance(ctx context.Context, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return a.joinAs(ctx, a.cfg.Dir.Identity().CurrentGeneration()+1, func(accepted bool) bool { return accepted })
 }
 
 // needsRecovery returns an error while the node waits in awaitRecovery.

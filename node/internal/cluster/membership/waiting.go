@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/peer"
 )
 
 // AwaitRepair is called when the drives or the registry could not be opened because of err. If an operator or
@@ -100,8 +101,8 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 
 // awaitDisk is called after the registry has failed with a disk error, which is passed as `fault`. It waits until
 // the registry's disk accepts writes again, and then returns `fault`, which makes the node restart within its
-// process. If the disk accepts writes but a file of the registry stays unreadable, awaitDisk returns an error that
-// wraps metadata.ErrDamaged.
+// process. If the disk accepts writes but a file of the registry stays unreadable, and the copy can be replaced
+// without loss, awaitDisk returns an error that wraps metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
 	backoff := tick.Backoff{First: RejoinPause, Max: MaxFaultPause}
@@ -117,12 +118,34 @@ func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 		a.cfg.Logger.Error("the registry's drive is still failing; check the kernel log", "err", err)
 		if !errors.Is(err, metadata.ErrDamaged) {
 			unreadable = 0
-		} else if unreadable++; unreadable == maxUnreadable {
-			return err
+		} else if unreadable++; unreadable%maxUnreadable == 0 {
+			if a.othersServeRegistry(ctx) {
+				return err
+			}
+			if a.isOnlyVoter(ctx) {
+				return errors.Join(err, errRebuild)
+			}
 		}
 	}
 }
 
 // maxUnreadable is how many consecutive checks must find an unreadable file on a writable disk before awaitDisk
-// treats the registry as damaged.
-const maxUnreadable = 3
+// tries to replace the registry. They take about ten seconds, which outlasts the reset of a drive.
+const maxUnreadable = 8
+
+// othersServeRegistry reports whether another node can make a linearizable read. While this node's registry is
+// closed, that proves that the others have a quorum and every committed entry.
+func (a *Agent) othersServeRegistry(ctx context.Context) bool {
+	for _, other := range a.cfg.Calls.Gossip.Members() {
+		if other.ID == a.cfg.Dir.self || other.Cluster != a.cfg.Dir.Cluster() {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, formationTimeout)
+		_, err := calls.Ask[metadata.Members](asking, a.cfg.Calls, other.ID, peer.ServiceMembers, struct{}{})
+		cancel()
+		if err == nil {
+			return true
+		}
+	}
+	return false
+}
