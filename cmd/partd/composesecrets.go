@@ -134,7 +134,13 @@ func (s secretFiles) generate(environ []string) (err error) {
 	}
 	_, err = s.keep("admin_tokens", fmt.Sprintf("operator admin %s\nstatus-page read %s\nprometheus metrics %s\n",
 		secrets["admin_token"], secrets["read_token"], secrets["metrics_token"]))
-	return cmp.Or(err, s.sync(composeSecretsDir), s.sync("."))
+	if err != nil {
+		return err
+	}
+	if err := s.sync(composeSecretsDir); err != nil {
+		return err
+	}
+	return s.sync(".")
 }
 
 // givenSetting returns the value of a setting in the environment. An older .env has the secrets themselves.
@@ -151,7 +157,13 @@ func (s secretFiles) keep(name, value string) (string, error) {
 		return strings.TrimSpace(string(kept)), err
 	}
 	temporary := path + ".tmp"
-	if err := cmp.Or(s.root.WriteFile(temporary, []byte(value), 0o644), s.adopt(temporary, 0o644), s.sync(temporary)); err != nil {
+	if err := s.root.WriteFile(temporary, []byte(value), 0o644); err != nil {
+		return "", err
+	}
+	if err := s.adopt(temporary, 0o644); err != nil {
+		return "", err
+	}
+	if err := s.sync(temporary); err != nil {
 		return "", err
 	}
 	return value, s.root.Rename(temporary, path)

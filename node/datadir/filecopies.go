@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"strconv"
 	"sync"
+
+	"github.com/partstore/partstore/internal/ioerr"
 )
 
 // The contents of node.json (the node's identity) and secrets.json cannot be derived from anything else in the
@@ -93,7 +95,10 @@ func writeChecked(dir, name string, v any) error {
 	}
 	// The copy could not be updated. Remove it, because an outdated copy must never be restored. The next start
 	// creates a new copy.
-	return errors.Join(os.Remove(filepath.Join(dir, name+copySuffix)), syncDir(dir))
+	if err := os.Remove(filepath.Join(dir, name+copySuffix)); err != nil {
+		return err
+	}
+	return syncDir(dir)
 }
 
 // readIntact returns the contents of the file at path, or an error that wraps errDamaged if they do not parse or
@@ -139,9 +144,10 @@ func keepCopies(dir string) error {
 	return nil
 }
 
+// hasCopy reports whether the named file has a copy that is intact, or that may be because it cannot be read.
 func hasCopy(dir, name string) bool {
 	_, err := readIntact(filepath.Join(dir, name+copySuffix), name)
-	return err == nil
+	return err == nil || ioerr.Inconclusive(err)
 }
 
 // RestoreAdvice returns a message that tells an operator how to restore the named file in dir. The name is

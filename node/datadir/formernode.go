@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -243,7 +244,9 @@ var restoredFiles = []string{SecretsFile, TokenName, peersFile, BackupMountsFile
 // restoreFiles keeps the files that the directory already has, such as the operator's own copy of the secrets.
 func (d *Directory) restoreFiles() error {
 	for _, name := range restoredFiles {
-		if d.found.FilesFrom == "" || isPresent(filepath.Join(d.path, name)) {
+		if present, err := ioerr.Exists(filepath.Join(d.path, name)); err != nil {
+			return err
+		} else if present || d.found.FilesFrom == "" {
 			continue
 		}
 		b, err := os.ReadFile(filepath.Join(d.found.FilesFrom, name))

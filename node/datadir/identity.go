@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -153,7 +154,11 @@ func Load(dir, name string) (Identity, error) {
 	id, err := read(dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		if t, found, err := FindTrace(dir); name == "" && found && err == nil {
+		t, found, err := FindTrace(dir)
+		if ioerr.Inconclusive(err) {
+			return Identity{}, fmt.Errorf("cannot check whether a node has used %s before: %w", dir, err)
+		}
+		if name == "" && found {
 			name = t.Name
 		}
 		return newIdentity(name), nil

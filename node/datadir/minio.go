@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/partstore/partstore/internal/ioerr"
 )
 
 // VolumeDataDir is the folder in a MinIO volume that holds the data directory of the node that took the volume over.
@@ -59,7 +61,11 @@ func CheckMinIO(dir string, storeDirs []string) error {
 		return nil
 	}
 	for _, d := range append([]string{dir}, storeDirs...) {
-		if _, err := os.Stat(filepath.Join(d, minioSystemDir)); err == nil {
+		_, err := os.Stat(filepath.Join(d, minioSystemDir))
+		if d == dir && ioerr.Inconclusive(err) {
+			return err
+		}
+		if err == nil {
 			return fmt.Errorf("%s holds MinIO data (.minio.sys), so a node cannot use it directly. "+
 				"To serve and copy that data, stop MinIO and run \"partd server %[1]s\"; see docs/guides/replace-minio.md. "+
 				"To fill a cluster, use a new, empty directory, and see docs/guides/migrate-from-minio.md", d)

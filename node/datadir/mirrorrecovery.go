@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -41,11 +42,14 @@ type Mirror struct {
 	Dir string
 	metadata.MirrorInfo
 	Identity Identity
+
+	unread error // why another mirror, which may be newer, could not be read
 }
 
 // FindMirror searches the drive directories dirs, and returns the mirror with the most up-to-date Raft log.
 func FindMirror(dirs []string) (newest Mirror, err error) {
 	var errs []error
+	var unread error
 	for _, dir := range dirs {
 		m := Mirror{Dir: filepath.Join(dir, MirrorDir)}
 		if _, err := os.Stat(m.Dir); errors.Is(err, os.ErrNotExist) {
@@ -57,11 +61,15 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 		switch {
 		case err != nil:
 			errs = append(errs, err)
+			if ioerr.Inconclusive(err) {
+				unread = err
+			}
 		case newest.Dir == "" || m.Term > newest.Term || m.Term == newest.Term && m.Last > newest.Last:
 			newest = m
 		}
 	}
 	if newest.Dir != "" {
+		newest.unread = unread
 		return newest, nil
 	}
 	return newest, errors.Join(append(errs, fmt.Errorf("%w on the drives %q; check store_dirs and that the drives are mounted, or restore a backup", ErrNoMirror, dirs))...)
@@ -77,6 +85,9 @@ type Recovered struct {
 // Recover recreates the data directory from m in dir, which must be empty. As an exception, dir may hold the same
 // node with a discarded or unusable registry. Recover then replaces only the registry.
 func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error) {
+	if m.unread != nil {
+		return r, fmt.Errorf("a drive that may have a newer mirror cannot be read; try again, or unmount it if it has failed: %w", m.unread)
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return r, err
 	}
@@ -108,7 +119,9 @@ var recoveredEntries = append([]string{RegistryDir, StoreDir, BackupMountsFile},
 // clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
 // anything else.
 func clearRecovery(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); err == nil {
+	if present, err := ioerr.Exists(filepath.Join(dir, IdentityFile)); err != nil {
+		return err
+	} else if present {
 		return fmt.Errorf("%s already holds a node (%s exists); recover into an empty directory", dir, IdentityFile)
 	}
 	entries, err := os.ReadDir(dir)
@@ -161,7 +174,7 @@ func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, er
 	}
 	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
 	id.Store = r.Store
-	return r, errors.Join(Save(staging, m.recoveredIdentity(id)), syncDir(staging))
+	return r, Save(staging, m.recoveredIdentity(id))
 }
 
 func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorReport, error) {
@@ -190,13 +203,22 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Ide
 		return r, errors.Join(err, os.RemoveAll(staging))
 	}
 	registry := filepath.Join(dir, RegistryDir)
-	if err := errors.Join(syncDir(staging), clearRegistry(dir, id)); err != nil {
+	if err := syncDir(staging); err != nil {
+		return r, err
+	}
+	if err := clearRegistry(dir, id); err != nil {
 		return r, err
 	}
 	if err := os.Rename(filepath.Join(staging, RegistryDir), registry); err != nil {
 		return r, err
 	}
-	return r, errors.Join(syncDir(dir), Save(dir, m.recoveredIdentity(id)), os.Remove(staging))
+	if err := syncDir(dir); err != nil {
+		return r, err
+	}
+	if err := Save(dir, m.recoveredIdentity(id)); err != nil {
+		return r, err
+	}
+	return r, os.Remove(staging)
 }
 
 // clearRegistry makes way for the recovered registry in dir. If the node discarded its registry, the registry
@@ -204,10 +226,14 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Ide
 // instead, because it may have log entries that the mirror lacks.
 func clearRegistry(dir string, id Identity) error {
 	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
-	if _, err := os.Stat(registry); err != nil || id.Unusable == "" {
+	if present, err := ioerr.Exists(registry); !present {
+		return err
+	}
+	if id.Unusable == "" && id.Made() {
 		return os.RemoveAll(registry)
 	}
-	if err := os.RemoveAll(damaged); err != nil {
+	// Keep an earlier DamagedDir inside the new one. If an interrupted recovery is being repeated, that is the original.
+	if err := os.Rename(damaged, filepath.Join(registry, DamagedDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return os.Rename(registry, damaged)

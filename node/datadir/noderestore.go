@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/partstore/partstore/internal/ioerr"
 )
 
 // Names of the entries that "partctl backup restore" creates in a data directory when it restores a node from a
@@ -18,17 +20,22 @@ const (
 	SwapMarker = "swapping"
 )
 
-// Swapping reports whether a restore has begun to replace the contents of a data directory.
+// Swapping reports whether a restore has begun to replace the contents of a data directory. It also returns true if
+// an I/O error keeps it from finding out.
 func Swapping(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, RestoringDir, SwapMarker))
-	return err == nil
+	return err == nil || ioerr.Inconclusive(err)
 }
 
 // CheckRestoring returns an error if a node must not start in dir because a restore into dir is unfinished. There
 // is one exception: if dir already held a node before the restore, that node may start as long as the swap has not
 // begun.
 func CheckRestoring(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, RestoringDir)); dir != "" && err == nil && (Swapping(dir) || LacksIdentity(dir)) {
+	_, err := os.Stat(filepath.Join(dir, RestoringDir))
+	if ioerr.Inconclusive(err) {
+		return err
+	}
+	if dir != "" && err == nil && (Swapping(dir) || !isPresent(filepath.Join(dir, IdentityFile))) {
 		return fmt.Errorf(`a restore into %s has not finished; wait for it, or repeat "partctl backup restore" if it was interrupted`, dir)
 	}
 	return nil

@@ -21,21 +21,30 @@ var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNo
 // LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
 // cannot read.
 func LoadNotes(dir string) map[string]string {
-	texts := map[string]string{}
+	texts, _ := ReadNotes(dir)
+	return texts
+}
+
+// ReadNotes is like LoadNotes, but also returns the errors of the notes that it cannot read.
+func ReadNotes(dir string) (texts map[string]string, errs []error) {
+	texts = map[string]string{}
 	for _, name := range notes {
-		if b, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
+		switch b, err := os.ReadFile(filepath.Join(dir, name)); {
+		case err == nil:
 			texts[name] = string(b)
+		case !errors.Is(err, os.ErrNotExist):
+			errs = append(errs, err)
 		}
 	}
-	return texts
+	return texts, errs
 }
 
 // SaveNotes writes the notes in texts, a map as returned by LoadNotes, to dir. It ignores empty texts and unknown
 // names.
 func SaveNotes(dir string, texts map[string]string) (err error) {
 	for _, name := range notes {
-		if text := texts[name]; text != "" {
-			err = errors.Join(err, SaveNote(dir, name, text))
+		if text := texts[name]; text != "" && err == nil {
+			err = SaveNote(dir, name, text)
 		}
 	}
 	return err

@@ -36,8 +36,10 @@ const (
 // in the directory that it is given.
 func RebuildRegistry(dir string, build func(dir string) error) error {
 	building, rebuilt, damaged := filepath.Join(dir, rebuildingDir), filepath.Join(dir, rebuiltDir), filepath.Join(dir, DamagedDir)
-	if err := errors.Join(os.RemoveAll(building), os.RemoveAll(rebuilt), os.RemoveAll(damaged)); err != nil {
-		return err
+	for _, old := range []string{building, rebuilt, damaged} {
+		if err := os.RemoveAll(old); err != nil {
+			return err
+		}
 	}
 	if err := build(building); err != nil {
 		return errors.Join(err, os.RemoveAll(building))

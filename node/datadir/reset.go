@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -51,12 +52,11 @@ func notRenamed(dir string, t Trace) bool {
 	}
 	siblings, err := os.ReadDir(filepath.Dir(dir))
 	return err == nil && !slices.ContainsFunc(siblings, func(e fs.DirEntry) bool {
-		sibling := filepath.Join(filepath.Dir(dir), e.Name())
-		if !e.IsDir() || !holdsNode(sibling) {
+		if !e.IsDir() {
 			return false
 		}
-		id, _ := read(sibling) // the identity is zero if it cannot be read
-		return id.Node == t.Node
+		id, err := read(filepath.Join(filepath.Dir(dir), e.Name()))
+		return err == nil && id.Node == t.Node || ioerr.Inconclusive(err)
 	})
 }
 

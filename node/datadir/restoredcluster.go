@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -447,7 +448,9 @@ func (d *Directory) relabelStore() error {
 		if err != nil {
 			return err
 		}
-	} else if err := errors.Join(err, chunkstore.Relabel(vfs.OS{}, d.storePath(), d.id.Cluster, to)); err != nil {
+	} else if err != nil {
+		return err
+	} else if err := chunkstore.Relabel(vfs.OS{}, d.storePath(), d.id.Cluster, to); err != nil {
 		return err
 	}
 	return d.set(func(id *Identity) { id.Store = store })
@@ -456,8 +459,8 @@ func (d *Directory) relabelStore() error {
 // quarantineRegistry performs step 4, unless the new registry has already been moved into place.
 func (d *Directory) quarantineRegistry() error {
 	s := d.id.Successor
-	if _, err := os.Stat(d.newRegistryPath()); s.By != ByAdopt && errors.Is(err, os.ErrNotExist) {
-		return nil
+	if waiting, err := ioerr.Exists(d.newRegistryPath()); s.By != ByAdopt && !waiting {
+		return err
 	}
 	if err := MoveRegistryAside(d.path, s.Generation); err != nil {
 		return fmt.Errorf("quarantine the old registry: %w", err)

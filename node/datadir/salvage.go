@@ -74,7 +74,7 @@ func (d *Directory) copies() (all []metadata.Config) {
 	registry, now := filepath.Join(d.path, RegistryDir), d.id.CurrentGeneration()
 	if d.id.Damage != "" {
 		discarded := metadata.Config{Dir: quarantinedDir(d.path, now-1), Generation: now - 1}
-		if _, err := os.Stat(discarded.Dir); err != nil && !d.id.Made() { // the discarded copy has not been moved to quarantine yet
+		if _, err := os.Stat(discarded.Dir); errors.Is(err, os.ErrNotExist) && !d.id.Made() { // it has not been moved to quarantine yet
 			discarded.Dir, discarded.Generation = registry, max(1, d.id.Registry)
 		}
 		all = append(all, discarded)

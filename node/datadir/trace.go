@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -49,14 +50,20 @@ const traceSuffix = ".partstore"
 // If there are two files, LeaveTrace reports only a failure to write the second. If the node lacks permission to
 // create a trace file, an operator can create it in advance as an empty, writable file.
 func LeaveTrace(dir string, trace Trace) error {
-	t := traceFile{Trace: trace, Added: addedStores(dir)}
-	id, _ := read(dir) // a node without an identity has no drives
+	id, err := read(dir) // a node without an identity has no drives
+	if ioerr.Inconclusive(err) {
+		return err
+	}
+	t := traceFile{Trace: trace, Added: id.AddedStores()}
+	if err != nil {
+		t.Added = addedStores(dir)
+	}
 	for _, k := range id.Stores {
 		if k.Dir != "" && !k.Dead {
 			t.Dirs = append(t.Dirs, absolute(k.Dir))
 		}
 	}
-	dir, err := resolved(dir)
+	dir, err = resolved(dir)
 	if err != nil {
 		return err
 	}
@@ -164,6 +171,9 @@ func mountPoint(dir string) (string, error) {
 	for err == nil {
 		up := filepath.Dir(dir)
 		above, errUp := vfs.Device(up)
+		if ioerr.Inconclusive(errUp) {
+			return dir, errUp
+		}
 		if up == dir || errUp != nil || above != mine {
 			break
 		}

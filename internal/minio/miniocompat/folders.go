@@ -93,8 +93,8 @@ func hasOnlyPlaceholders(dir string) bool {
 func removeEmptyTree(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if e.IsDir() {
-			err = errors.Join(err, removeEmptyTree(filepath.Join(dir, e.Name())))
+		if err == nil && e.IsDir() {
+			err = removeEmptyTree(filepath.Join(dir, e.Name()))
 		}
 	}
 	if err != nil {
@@ -140,7 +140,16 @@ func (s *Server) Prepare() error {
 			s.warn("%s was emptied since the last start; starting a new, empty cluster", s.dir())
 		}
 	}
-	return errors.Join(s.markDefaultKey(), s.note(kmsKeyNote, s.kmsKeyID), s.note(expiryNote, s.defaultExpiry), vfs.OS{}.SyncDir(s.dir()))
+	if err := s.markDefaultKey(); err != nil {
+		return err
+	}
+	if err := s.note(kmsKeyNote, s.kmsKeyID); err != nil {
+		return err
+	}
+	if err := s.note(expiryNote, s.defaultExpiry); err != nil {
+		return err
+	}
+	return vfs.OS{}.SyncDir(s.dir())
 }
 
 // Started records that the folders have become buckets, and that RemovedWebhooks are gone. Call it

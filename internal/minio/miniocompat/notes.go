@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -24,8 +25,10 @@ func readNote(dir, name string) string {
 
 // note keeps a text for later starts. An empty text removes the file.
 func (s *Server) note(name, text string) error {
-	switch {
-	case text == readNote(s.dir(), name):
+	switch old, err := textfile.Read(filepath.Join(s.dir(), name)); {
+	case ioerr.Inconclusive(err):
+		return err
+	case text == old:
 		return nil
 	case text != "":
 		return datadir.SaveNote(s.dir(), name, text+"\n")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -90,10 +91,16 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	if b.Drives, err = o.open.Drives.ForBackup(); err != nil {
 		return b, err
 	}
+	notes, unread := datadir.ReadNotes(b.DataDir)
+	b.Notes = notes
 	if token, err := os.ReadFile(filepath.Join(b.DataDir, datadir.TokenName)); err == nil {
 		b.AdminToken = strings.TrimSpace(string(token))
+	} else if ioerr.Inconclusive(err) {
+		unread = append(unread, err)
 	}
-	b.Notes = datadir.LoadNotes(b.DataDir)
+	for _, err := range unread {
+		b.Unreadable = append(b.Unreadable, err.Error())
+	}
 	b.Omitted = o.cfg.Settings.OmittedFiles
 	nodebackup.ReadSettings(&b, o.cfg.Settings.SettingFiles, o.cfg.Settings.SettingCopies)
 
