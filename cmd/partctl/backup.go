@@ -127,6 +127,9 @@ func writeBackupWarnings(w io.Writer, warnings []string) {
 }
 
 func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
+	if d.ReadError != "" {
+		fmt.Fprintf(w, "Warning: a read of the backup drive failed: %s. The data may be intact; check that drive and try again.\n", d.ReadError)
+	}
 	if d.MissingChunks+d.LostParts == 0 {
 		return
 	}
@@ -283,7 +286,7 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 		Files         []string           `json:"damaged_files,omitempty"` // each has an intact copy
 		RowsUnchecked bool               `json:"metadata_rows_unchecked,omitempty"`
 	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion()}
-	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0
+	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0 && damage.ReadError == ""
 	err = e.print(result, func(w io.Writer) {
 		writeBackupSummary(w, m.Summary)
 		writeDamage(w, damage, `"partctl backup create" copies those again that the node still has.`)

@@ -93,7 +93,7 @@ func (r *nodeRestore) checkReplaceable(m *nodebackup.Manifest, dataDir string, r
 	peers, _ := datadir.LoadPeers(dataDir) // a damaged node must be replaceable
 	var advice string
 	switch {
-	case r.allowDataLoss || datadir.Swapping(dataDir):
+	case r.allowDataLoss || nodebackup.Interrupted(dataDir):
 		return nil
 	case m.RestoredIn(dataDir):
 		advice = "has already been restored, and has run since. To store the data that it still lacks"

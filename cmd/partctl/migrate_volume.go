@@ -158,7 +158,10 @@ func (s volumeServer) secret(cmd *cobra.Command) (string, error) {
 			return "", err
 		}
 		_, err = fmt.Fprintln(f, rand.Text())
-		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		if err == nil {
+			err = f.Sync()
+		}
+		if err := errors.Join(err, f.Close()); err != nil {
 			return "", err
 		}
 	}

@@ -129,10 +129,16 @@ func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string
 	}
 	out := &counted{to: to.Limit(f)}
 	report, err := saveBackup(ctx, c, f, out, verify)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Link(f.Name(), path) // unlike a rename, it replaces nothing
 	}
-	if err := errors.Join(err, os.Remove(f.Name())); err != nil {
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	if err := os.Remove(f.Name()); err != nil {
 		return err
 	}
 	if err := (vfs.OS{}).SyncDir(filepath.Dir(path)); err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -61,10 +62,13 @@ func (d *Dir) twins(ctx context.Context, m *Manifest) []twinFile {
 	return files
 }
 
-// isDamage tells a file that is damaged or lost from one that this process cannot read now.
+// isDamage reports whether err proves that a file is damaged or lost.
 func isDamage(err error) bool {
-	return errors.Is(err, ErrDamaged) || errors.Is(err, metadata.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)
+	return !ioerr.Inconclusive(err) && (errors.Is(err, ErrDamaged) || errors.Is(err, metadata.ErrDamaged) || errors.Is(err, fs.ErrNotExist))
 }
+
+// isUnusable reports whether a file is damaged, or its drive fails to read it. Either is a reason to use another copy.
+func isUnusable(err error) bool { return isDamage(err) || errors.Is(err, syscall.EIO) }
 
 // checkFile verifies the checksums of a file. It reads each file only once.
 func (d *Dir) checkFile(ctx context.Context, path string, check func(io.Reader) error) error {
@@ -81,8 +85,10 @@ func (d *Dir) checkFile(ctx context.Context, path string, check func(io.Reader) 
 // intactCopy returns the path of a file, or that of its copy if only that is intact.
 func (d *Dir) intactCopy(ctx context.Context, f twinFile) (string, error) {
 	err := d.checkFile(ctx, f.path, f.check)
-	if isDamage(err) && d.checkFile(ctx, f.copyPath(), f.check) == nil {
-		return f.copyPath(), nil
+	if isUnusable(err) {
+		if err := d.checkFile(ctx, f.copyPath(), f.check); !isDamage(err) {
+			return f.copyPath(), err
+		}
 	}
 	return f.path, err
 }
@@ -98,7 +104,7 @@ func (d *Dir) DamagedCopies(ctx context.Context, m *Manifest) (paths []string) {
 // damagedTwins does not count an absent copy, because release 0.4 wrote none.
 func (d *Dir) damagedTwins(ctx context.Context, f twinFile) (paths []string) {
 	for _, path := range []string{f.path, f.copyPath()} {
-		if err := d.checkFile(ctx, path, f.check); isDamage(err) && (path == f.path || !errors.Is(err, fs.ErrNotExist)) {
+		if err := d.checkFile(ctx, path, f.check); isUnusable(err) && (path == f.path || !errors.Is(err, fs.ErrNotExist)) {
 			paths = append(paths, path)
 		}
 	}

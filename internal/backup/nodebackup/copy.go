@@ -29,6 +29,7 @@ func (b *creation) copyData(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	damage.ReadError = "" // what could not be read was copied again
 	b.result.Damage = damage
 	m.LostParts = damage.LostParts
 	if reason != "" {

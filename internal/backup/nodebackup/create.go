@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -132,6 +133,12 @@ func (b *creation) run(ctx context.Context) (err error) {
 		b.warn("old backups were not cleaned up: %v", err)
 	}
 	b.repairCopies(ctx, kept.usable)
+	if unread := b.unreadSegment(); unread != nil {
+		b.warn(`a file that earlier backups may need could not be read; check that drive, and run "partctl backup verify": %v`, unread)
+		if err == nil {
+			b.discardUnread(ctx, kept.usable)
+		}
+	}
 	return nil
 }
 
@@ -169,12 +176,14 @@ func (b *creation) format() int {
 
 // updateFormat writes the marker if it has changed, and only then creates the store for parts.
 func (b *creation) updateFormat(saved marker) error {
-	if now := (marker{b.format(), cmp.Or(b.Keep, saved.Keep)}); now != saved {
+	addsParts := b.manifest.OfCluster() && !b.writesParts
+	mayBeCurrent := b.markerUnread && b.Keep == 0 && !addsParts
+	if now := (marker{b.format(), cmp.Or(b.Keep, saved.Keep)}); now != saved && !mayBeCurrent {
 		if err := b.writeMarker(now); err != nil {
 			return err
 		}
 	}
-	if b.writesParts || !b.manifest.OfCluster() {
+	if !addsParts {
 		return nil
 	}
 	err := b.openParts(b.openForWriting)
@@ -194,6 +203,8 @@ func (b *creation) follow() (last *Manifest, _ error) {
 		b.manifest.Number = n + 1
 		if m, err := b.Manifest(n); errors.Is(err, metadata.ErrNewer) {
 			return nil, err
+		} else if ioerr.Inconclusive(err) {
+			b.warn("backup %d could not be read: %v", n, err)
 		} else if err != nil {
 			b.warn("backup %d cannot be restored: %v", n, err)
 		} else {
@@ -207,7 +218,9 @@ func (b *creation) follow() (last *Manifest, _ error) {
 		return nil, fmt.Errorf("backup %d in %s is of cluster %s, which was restored from this one; stop this cluster, or use a new directory",
 			last.Number, b.path, last.identity.Cluster)
 	}
-	if b.markerLost && b.Keep == 0 {
+	if b.markerUnread && b.Keep == 0 {
+		b.warn("%s could not be read, so up to %d backups are kept; if that persists, use --keep", b.file(markerName), MaxKeep)
+	} else if b.markerLost && b.Keep == 0 {
 		b.warn("%s is damaged, so up to %d backups are kept; set the number again with --keep", b.file(markerName), MaxKeep)
 	}
 	return last, nil
@@ -226,7 +239,9 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 	m := b.manifest
 	b.Progress(Status{Stage: "Copying metadata"})
 	base, err := b.chooseBase(ctx, b.last)
-	if err != nil {
+	if ioerr.Inconclusive(err) {
+		b.warn("the registry of backup %d could not be read: %v", b.last.Number, err)
+	} else if err != nil {
 		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", b.last.Number, err)
 	}
 	m.Base = cmp.Or(base, m.Number)

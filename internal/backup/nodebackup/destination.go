@@ -89,7 +89,10 @@ func recordMount(record, mount string) error {
 		owner := datadir.OwnerOf(filepath.Dir(record))
 		err = f.Chown(owner.UID, owner.GID)
 	}
-	return errors.Join(err, f.Sync(), f.Close())
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
 }
 
 // Limit returns a writer for a file in d that fails before it takes space that the node's registry needs.

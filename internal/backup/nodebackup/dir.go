@@ -13,9 +13,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -58,13 +60,16 @@ type Dir struct {
 	chunks *chunkstore.Disk // nil until Lock
 	parts  *chunkstore.Disk // nil until Lock
 
-	writesParts bool             // the parts are open for writing
-	markerLost  bool             // it is damaged, so the number of backups to keep is not known
-	to          Destination      // zero except in Create
-	checked     map[string]error // the results of checkFile
+	writesParts  bool             // the parts are open for writing
+	markerLost   bool             // it is damaged, so the number of backups to keep is not known
+	markerUnread bool             // it is lost only because a read failed
+	to           Destination      // zero except in Create
+	checked      map[string]error // the results of checkFile
 
 	corruptMu sync.Mutex
 	corrupt   map[layout.ChunkID]bool // the stored chunks that check has found damaged
+
+	failedRead atomic.Pointer[error] // of a chunk, since the last pass began
 }
 
 // Open returns an existing backup directory.
@@ -75,7 +80,8 @@ func Open(path string) (*Dir, error) {
 	}
 	d := &Dir{path: path, checked: map[string]error{}, corrupt: map[layout.ChunkID]bool{}}
 	b, err := os.ReadFile(d.file(markerName))
-	if isDamage(err) && d.hasBackups() {
+	if isUnusable(err) && d.hasBackups() {
+		d.markerUnread = !isDamage(err)
 		b, err = nil, nil
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -95,13 +101,16 @@ func Open(path string) (*Dir, error) {
 
 func (d *Dir) hasBackups() bool {
 	numbers, _ := d.Numbers()
-	return len(numbers) > 0 && (d.hasParts() || !chunkstore.LostSegments(vfs.OS{}, d.file(chunksName)))
+	parts, _ := d.hasParts()
+	return len(numbers) > 0 && (parts || !chunkstore.LostSegments(vfs.OS{}, d.file(chunksName)))
 }
 
 // hasParts reports whether the directory has format 2, even if its marker is damaged.
-func (d *Dir) hasParts() bool {
-	_, err := os.Stat(d.file(partsName))
-	return d.marker.Format == partsFormat || !errors.Is(err, fs.ErrNotExist)
+func (d *Dir) hasParts() (bool, error) {
+	if d.marker.Format == partsFormat {
+		return true, nil
+	}
+	return ioerr.Exists(d.file(partsName))
 }
 
 // Make is Open, but also accepts an empty directory, or a new one whose parent exists.
@@ -124,7 +133,10 @@ func Make(path string) (*Dir, error) {
 			return nil, fmt.Errorf("%s contains %q but no backup; use an empty or new directory", path, e.Name())
 		}
 	}
-	if err := errors.Join((&Dir{path: path}).writeMarker(marker{chunksFormat, DefaultKeep}), syncDir(filepath.Dir(filepath.Clean(path)))); err != nil {
+	if err := syncDir(filepath.Dir(filepath.Clean(path))); err != nil {
+		return nil, err
+	}
+	if err := (&Dir{path: path}).writeMarker(marker{chunksFormat, DefaultKeep}); err != nil {
 		return nil, err
 	}
 	return Open(path)
@@ -181,7 +193,9 @@ func (d *Dir) openForReading(name string) (*chunkstore.Disk, error) {
 // lockForWriting is like Lock, but also repairs the chunk stores' own files.
 func (d *Dir) lockForWriting() error {
 	err := d.useChunks(d.openForWriting(chunksName))
-	d.writesParts = d.hasParts()
+	if err == nil {
+		d.writesParts, err = d.hasParts()
+	}
 	open := d.openForReading // an absent store is empty
 	if d.writesParts {
 		open = d.openForWriting
@@ -197,12 +211,10 @@ func (d *Dir) lockForWriting() error {
 
 func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
 	dir := d.file(storeName)
-	for _, name := range []string{"store", "tombstones"} { // the chunks open without them, but not with a read error
-		if err := readThrough(filepath.Join(dir, name)); errors.Is(err, syscall.EIO) {
-			_ = os.Remove(filepath.Join(dir, name)) // or else opening reports it
-		}
+	store, err := chunkstore.LostIdentity(vfs.OS{}, dir)
+	if errors.Is(err, syscall.EIO) { // the file may have a bad sector, and a segment header has all that matters in it
+		store, _ = chunkstore.LostIdentity(withoutFile{path: filepath.Join(dir, "store")}, dir)
 	}
-	store, _ := chunkstore.LostIdentity(vfs.OS{}, dir)
 	if segments, err := os.ReadDir(filepath.Join(dir, "segments")); err == nil && len(segments) == 0 {
 		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err != nil {
 			store = layout.NewStoreID() // the node had no object data
@@ -241,14 +253,17 @@ func (d *Dir) useChunks(chunks *chunkstore.Disk, err error) error {
 	return err
 }
 
-func readThrough(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
+// withoutFile is the real file system, except that one file seems to be absent.
+type withoutFile struct {
+	vfs.OS
+	path string
+}
+
+func (w withoutFile) Open(path string) (vfs.File, error) {
+	if path == w.path {
+		return nil, fs.ErrNotExist
 	}
-	defer f.Close()
-	_, err = io.Copy(io.Discard, f)
-	return err
+	return w.OS.Open(path)
 }
 
 // Close releases the directory.

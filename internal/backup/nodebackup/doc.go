@@ -31,6 +31,7 @@
 //     only while one that was just verified stays, and only if it cannot be restored or the new one then fits.
 //   - The format is raised durably before parts/ is created, and is never lowered.
 //   - No data is deleted while a backup stays whose needs this release cannot read.
+//   - Nothing is deleted because a read failed.
 //   - Listing, verifying and restoring need no write to the directory.
 //   - A restore deletes nothing. It builds the node beside the old files and then moves those aside.
 //     A node does not start while the two are mixed (datadir.CheckRestoring).

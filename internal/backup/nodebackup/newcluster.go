@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -35,7 +36,11 @@ func (d *Dir) PlanNewCluster(ctx context.Context, m *Manifest, to NewCluster, pr
 	}
 	r := d.newRestore(m, to.Target, progress)
 	r.newNode = new(datadir.IdentityFromBackup(m.identity, to.Name))
-	r.placeNewDrives(to.StoreDirs)
+	swapped, err := r.swappedDrives()
+	if err != nil {
+		return nil, err
+	}
+	r.placeNewDrives(swapped, to.StoreDirs)
 	if err := cmp.Or(r.checkDirs(), r.findOld()); err != nil {
 		return nil, err
 	}
@@ -56,16 +61,23 @@ func (d *Dir) PlanNewCluster(ctx context.Context, m *Manifest, to NewCluster, pr
 func (m *Manifest) RestoredIn(dataDir string) bool {
 	id, _ := datadir.Load(dataDir, "") // a damaged node must be replaceable
 	return len(id.Predecessors) > 0 && id.Predecessor() == m.identity.Cluster &&
-		!datadir.AwaitsFirstStart(dataDir) && !datadir.Swapping(dataDir)
+		!datadir.AwaitsFirstStart(dataDir) && !Interrupted(dataDir)
+}
+
+// Interrupted reports whether a restore is known to have begun to replace the contents of dataDir. Unlike
+// datadir.Swapping, it returns false after an I/O error, so callers may skip a check because of it.
+func Interrupted(dataDir string) bool {
+	_, err := os.Stat(filepath.Join(dataDir, datadir.RestoringDir, datadir.SwapMarker))
+	return err == nil
 }
 
 // placeNewDrives lists the drives whose contents move aside: those of the target, and those of an earlier node,
 // which the new node would refuse. A drive gets an ID only if the restore creates it because no setting may list it.
-func (r *Restore) placeNewDrives(storeDirs []string) {
+func (r *Restore) placeNewDrives(swapped []admin.BackupDrive, storeDirs []string) {
 	for _, dir := range r.Drives {
 		r.drives = append(r.drives, admin.BackupDrive{ID: layout.NewStoreID(), Dir: dir})
 	}
-	for _, d := range append(r.swappedDrives(), r.usedDrives(storeDirs)...) {
+	for _, d := range append(swapped, r.usedDrives(storeDirs)...) {
 		same := func(other admin.BackupDrive) bool { return vfs.Resolve(other.Dir) == vfs.Resolve(d.Dir) }
 		if !slices.ContainsFunc(r.drives, same) {
 			r.drives = append(r.drives, d)
@@ -106,12 +118,15 @@ func (r *Restore) usedDrives(storeDirs []string) (used []admin.BackupDrive) {
 }
 
 // swappedDrives returns the drives of an interrupted swap, which may have moved the file that listed them.
-func (r *Restore) swappedDrives() (drives []admin.BackupDrive) {
+func (r *Restore) swappedDrives() (drives []admin.BackupDrive, _ error) {
 	b, err := os.ReadFile(r.swapMarker())
-	if err != nil || json.Unmarshal(b, &drives) != nil {
-		return nil
+	if ioerr.Inconclusive(err) {
+		return nil, err
 	}
-	return drives
+	if err != nil || json.Unmarshal(b, &drives) != nil {
+		return nil, nil
+	}
+	return drives, nil
 }
 
 // buildNewNode writes the first node of a new cluster into the staging directories.
@@ -136,7 +151,7 @@ func (r *Restore) buildNewNode(ctx context.Context) error {
 // replacesObjects reports whether the restore moves any chunks aside. Only then is it worth reading the whole backup first.
 func (r *Restore) replacesObjects() bool {
 	return slices.ContainsFunc(r.Occupied, func(dir string) bool {
-		segments, _ := os.ReadDir(filepath.Join(dir, "segments")) // only a drive has them
-		return len(segments) > 0
+		segments, err := os.ReadDir(filepath.Join(dir, "segments")) // only a drive has them
+		return len(segments) > 0 || ioerr.Inconclusive(err)
 	})
 }

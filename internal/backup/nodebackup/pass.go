@@ -33,6 +33,8 @@ type Damage struct {
 	// LostVersions counts the versions with a lost part, and Lost names the first maxNamed.
 	LostVersions int           `json:"lost_versions"`
 	Lost         []LostVersion `json:"lost,omitempty"`
+	// ReadError is set if a read of the backup drive failed. What is missing may then be intact.
+	ReadError string `json:"read_error,omitempty"`
 }
 
 // LostVersion is a version of an object that cannot be restored.
@@ -63,6 +65,7 @@ type batch map[layout.ChunkID]*chunk
 // pass gives every chunk of a backup to work, which marks those that are intact, and reports the rest.
 // If rebuild is set, it gets each missing chunk that can be computed from the others, and one of those.
 func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, rebuild func(l layout.Layout, missing, sibling *chunk)) (damage Damage, _ error) {
+	d.failedRead.Store(nil)
 	var parts []storedPart
 	chunks, lost := batch{}, map[layout.UploadID]bool{}
 	flush := func() error {
@@ -107,6 +110,9 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 	if err == nil {
 		err = flush()
 	}
+	if failed := d.readFailure(); failed != nil {
+		damage.ReadError = failed.Error()
+	}
 	if err != nil || len(lost) == 0 {
 		return damage, err
 	}
@@ -145,7 +151,7 @@ var blockBuffers = sync.Pool{New: func() any { return new([layout.BlockSize]byte
 func (d *Dir) readChunk(ctx context.Context, id layout.ChunkID, use func(block []byte) error) (intact bool, _ error) {
 	r, err := d.storeOf(id).Open(ctx, id, 0, -1)
 	if err != nil {
-		return false, unlessDamage(err)
+		return false, d.unlessUnusable(err)
 	}
 	defer r.Close()
 	buf := blockBuffers.Get().(*[layout.BlockSize]byte)
@@ -156,7 +162,7 @@ func (d *Dir) readChunk(ctx context.Context, id layout.ChunkID, use func(block [
 			return true, nil
 		}
 		if err != nil {
-			return false, unlessDamage(err)
+			return false, d.unlessUnusable(err)
 		}
 		if err := use(buf[:n]); err != nil {
 			return false, err
@@ -177,7 +183,7 @@ type chunkTest func(ctx context.Context, c *chunk, read func(bytes int)) (intact
 // checkBlocks is the chunkTest of the chunk store's own checksums.
 func (d *Dir) checkBlocks(ctx context.Context, c *chunk, read func(bytes int)) (bool, error) {
 	if _, err := d.storeOf(c.id).Stat(ctx, c.id); err != nil {
-		return false, unlessDamage(err)
+		return false, d.unlessUnusable(err)
 	}
 	return d.readChunk(ctx, c.id, func(block []byte) error { read(len(block)); return nil })
 }
@@ -188,7 +194,7 @@ func (d *Dir) checkContent(ctx context.Context, c *chunk, read func(bytes int)) 
 		return d.checkBlocks(ctx, c, read)
 	}
 	err := d.verifyPart(ctx, c.part.Ref, read)
-	return err == nil, unlessDamage(err)
+	return err == nil, d.unlessUnusable(err)
 }
 
 // check marks the chunks that the directory has intact. Several batches may be checked at once.

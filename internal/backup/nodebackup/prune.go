@@ -17,6 +17,7 @@ import (
 type inventory struct {
 	usable  []*Manifest
 	damaged []int // their manifest or their registry
+	unread  []int // an I/O error has kept those files from being checked
 }
 
 // survey reads the manifest and the registry of every backup.
@@ -35,6 +36,8 @@ func (d *Dir) survey(ctx context.Context) (all inventory, _ error) {
 			all.usable = append(all.usable, m)
 		case isDamage(err):
 			all.damaged = append(all.damaged, n)
+		case isUnusable(err):
+			all.unread = append(all.unread, n)
 		default:
 			return all, err
 		}
@@ -57,6 +60,7 @@ func (all inventory) without(numbers []int) inventory {
 	return inventory{
 		slices.DeleteFunc(slices.Clone(all.usable), func(m *Manifest) bool { return slices.Contains(numbers, m.Number) }),
 		slices.DeleteFunc(slices.Clone(all.damaged), func(n int) bool { return slices.Contains(numbers, n) }),
+		slices.DeleteFunc(slices.Clone(all.unread), func(n int) bool { return slices.Contains(numbers, n) }),
 	}
 }
 
@@ -70,12 +74,28 @@ func (b *creation) prune(ctx context.Context) (inventory, error) {
 	if slices.Contains(all.damaged, b.manifest.Number) {
 		return all, fmt.Errorf("the new backup cannot be read again: %w", ErrDamaged)
 	}
-	old := b.exceptNeededByRestore(all.beyond(b.marker.Keep), all)
+	if slices.Contains(all.unread, b.manifest.Number) {
+		return all, b.checkAllRead(all)
+	}
+	old := b.exceptNeededByRestore(b.exceptForeign(all.beyond(b.marker.Keep), all), all)
+	old = append(old, b.expiredUnread(all)...)
 	if err := b.remove(old); err != nil {
 		return all, err
 	}
 	all = all.without(old)
 	return all, b.sweep(ctx, all, false)
+}
+
+// exceptForeign removes from numbers the backups because of which the node would have been refused, had they been
+// readable at the time: those of another cluster, and those of a later state of this one.
+func (b *creation) exceptForeign(numbers []int, all inventory) []int {
+	for _, m := range all.usable {
+		isLater := m.identity.Cluster == b.manifest.identity.Cluster && b.manifest.download == nil && m.Index > b.manifest.Index
+		if isLater || m.succeeds(b.manifest) || !m.sameOrigin(b.manifest) {
+			numbers = slices.DeleteFunc(numbers, func(n int) bool { return n == m.Number })
+		}
+	}
+	return numbers
 }
 
 // remove deletes backups, but not their data.
@@ -96,6 +116,9 @@ func (b *creation) withNew(others []*Manifest) []*Manifest {
 
 // sweep deletes whatever the backups do not need. With forNew, the new one counts too.
 func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error {
+	if err := b.checkAllRead(all); err != nil {
+		return err
+	}
 	if len(all.damaged) > 0 { // nothing says what it needs, and the fault may pass
 		return fmt.Errorf("backup %d cannot be read: %w", all.damaged[0], ErrDamaged)
 	}

@@ -2,6 +2,7 @@ package nodebackup
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sort"
 )
@@ -14,6 +15,9 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := b.checkAllRead(all); err != nil {
+		return err
+	}
 	if len(all.damaged) == 0 && len(all.usable) < 2 {
 		return nil
 	}
@@ -21,6 +25,7 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 	if err != nil || b.noneIntact {
 		return err
 	}
+	expendable = b.exceptForeign(expendable, all)
 	if b.restoreUnfinished() { // else a full drive would never take the first backup after a restore
 		expendable = b.exceptNeededByRestore(expendable, all)
 	}
@@ -43,8 +48,10 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 
 // expendable verifies backups, newest first, until one has lost nothing since it was made. It returns
 // those that failed and those that the new backup would replace, oldest first, except for those of lastGood.
+// A backup that fails because of a read error stays.
 func (b *creation) expendable(ctx context.Context, all inventory) (numbers []int, _ error) {
 	var spoiled []*Manifest // with what they lack now
+	var unread error
 	rest := all.usable
 	b.spoiled = slices.Clone(all.damaged)
 	for ; len(rest) > 0; rest = rest[:len(rest)-1] {
@@ -56,15 +63,22 @@ func (b *creation) expendable(ctx context.Context, all inventory) (numbers []int
 		if err == nil && damage.LostParts <= m.LostParts {
 			break
 		}
+		if damage.ReadError != "" {
+			unread = fmt.Errorf("backup %d cannot be verified; check that drive: %s", m.Number, damage.ReadError)
+			continue
+		}
 		m.LostParts = max(m.LostParts, damage.LostParts)
 		spoiled, b.spoiled = slices.Insert(spoiled, 0, &m), append(b.spoiled, m.Number)
 	}
 	slices.Sort(b.spoiled)
+	if len(rest) == 0 && unread != nil {
+		return nil, unread
+	}
 	b.noneIntact = len(rest) == 0
 	protected := lastGood(slices.Concat(spoiled, rest)) // the verified one is last, so it is among them
 	replaced := all.beyond(b.marker.Keep - 1)
 	for i, m := range all.usable {
-		if !protected[m.Number] && (i >= len(rest) || slices.Contains(replaced, m.Number)) {
+		if !protected[m.Number] && (slices.Contains(b.spoiled, m.Number) || i < len(rest) && slices.Contains(replaced, m.Number)) {
 			numbers = append(numbers, m.Number)
 		}
 	}

@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 
 	"github.com/partstore/partstore/internal/backup/backupinventory"
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
@@ -38,10 +40,25 @@ func withFile(ctx context.Context, path string, use func(io.Reader) error) error
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { _ = f.Close() })()
-	if err := use(f); err != nil && ctx.Err() == nil {
-		return err
+	file := &fileReader{file: f}
+	if err := use(file); err != nil && ctx.Err() == nil {
+		return cmp.Or(file.failure, err)
 	}
 	return context.Cause(ctx)
+}
+
+// fileReader remembers a failed read, which a decoder may report as damage.
+type fileReader struct {
+	file    *os.File
+	failure error
+}
+
+func (r *fileReader) Read(p []byte) (int, error) {
+	n, err := r.file.Read(p)
+	if ioerr.Inconclusive(err) {
+		r.failure = err
+	}
+	return n, err
 }
 
 func (d *Dir) withBase(ctx context.Context, m *Manifest, use func(io.Reader) error) error {

@@ -82,6 +82,9 @@ func Repair(ctx context.Context, c *admin.Client, path string, o RepairOptions) 
 	r := &repairRun{RepairOptions: o, client: c, source: source, result: Repaired{DryRun: o.DryRun}}
 	err = r.runWatched(ctx)
 	r.result.Warnings = source.warnings
+	if failed := d.readFailure(); failed != nil && !r.result.Complete {
+		r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("a read of the backup drive failed; check it and try again: %v", failed))
+	}
 	return r.result, err
 }
 

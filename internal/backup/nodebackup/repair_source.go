@@ -55,7 +55,7 @@ func newRepairSource(d *Dir) (*repairSource, error) {
 
 // skipDamaged turns the damage of one backup into a warning, because the others may have the same parts.
 func (s *repairSource) skipDamaged(number int, err error) error {
-	if !isDamage(err) {
+	if !isUnusable(err) {
 		return err
 	}
 	s.warnings = append(s.warnings, fmt.Sprintf("backup %d cannot be read: %v", number, err))
@@ -93,7 +93,7 @@ func (s *repairSource) find(ctx context.Context, ref backuppart.Ref) (partCopy, 
 	switch {
 	case rejected < len(copies):
 		return copies[rejected], "", nil
-	case rejected > 0:
+	case rejected > 0, s.dir.unreadSegment() != nil:
 		return partCopy{}, DamagedInBackup, nil
 	}
 	return partCopy{}, NotInBackup, nil
@@ -159,7 +159,7 @@ func (s *repairSource) send(ctx context.Context, stream *backuppart.Writer, ref 
 	switch {
 	case err == nil:
 		return stream.End(sum)
-	case unlessDamage(err) == nil:
+	case s.dir.unlessUnusable(err) == nil:
 		return stream.Fail(&backuppart.Failure{Lost: true, Reason: err.Error()})
 	case errors.Is(err, io.ErrClosedPipe):
 		return err

@@ -202,6 +202,10 @@ func (r *Restore) build(ctx context.Context) (damage Damage, cluster layout.Clus
 // checkDamage refuses to replace a node with a backup that has lost data since it was made.
 func (r *Restore) checkDamage(damage Damage) error {
 	if lost := damage.LostParts - r.manifest.LostParts; lost > 0 && len(r.Occupied) > 0 && !r.AllowDataLoss {
+		if damage.ReadError != "" {
+			return fmt.Errorf("%d parts of backup %d could not be read (%s); check the backup drive and try again. "+
+				"To replace the node anyway, add --allow-data-loss", lost, r.manifest.Number, damage.ReadError)
+		}
 		return fmt.Errorf(`backup %d is damaged and has lost %d of its parts; "partctl backup verify" lists the objects. `+
 			"To replace the node anyway, add --allow-data-loss", r.manifest.Number, lost)
 	}
@@ -235,7 +239,7 @@ func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 		for _, c := range r.from.stored(b) {
 			info, err := r.from.chunks.Stat(ctx, c.id)
 			if err != nil {
-				if err := unlessDamage(err); err != nil {
+				if err := r.from.unlessUnusable(err); err != nil {
 					return err
 				}
 				continue
@@ -272,7 +276,10 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 			id.Stores[i].Added = false // its directory may be the original node's
 		}
 	}
-	if err := errors.Join(r.writeSecrets(), datadir.Save(dir, id)); err != nil {
+	if err := r.writeSecrets(); err != nil {
+		return cluster, err
+	}
+	if err := datadir.Save(dir, id); err != nil {
 		return cluster, err
 	}
 	link := filepath.Join(dir, datadir.StoreDir) // that drive is staged by itself, because it may be a mount point
@@ -287,7 +294,10 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 		_, err := d.Restore(r.Report.BackupInfo, backup, func(int) {})
 		return err
 	})
-	return d.Identity().Cluster, errors.Join(err, d.Close(), os.Remove(link))
+	if err := errors.Join(err, d.Close()); err != nil {
+		return cluster, err
+	}
+	return d.Identity().Cluster, os.Remove(link)
 }
 
 // writeSecrets stages the node's secrets, notes and generated admin token.
@@ -301,7 +311,10 @@ func (r *Restore) writeSecrets() error {
 		secrets.Seeds, secrets.Host = nil, "" // these are addresses of the old cluster
 		secrets.Told = true                   // or else the node would print the root key
 	}
-	if err := errors.Join(datadir.SaveSecrets(dir, secrets), datadir.SaveNotes(dir, node.Notes)); err != nil || node.AdminToken == "" {
+	if err := datadir.SaveSecrets(dir, secrets); err != nil {
+		return err
+	}
+	if err := datadir.SaveNotes(dir, node.Notes); err != nil || node.AdminToken == "" {
 		return err
 	}
 	return writeBytes(filepath.Join(dir, datadir.TokenName), []byte(node.AdminToken+"\n"))
@@ -368,7 +381,10 @@ func moveAll(names []string, from, to string) error {
 			return err
 		}
 	}
-	return errors.Join(syncDir(to), syncDir(from))
+	if err := syncDir(to); err != nil {
+		return err
+	}
+	return syncDir(from)
 }
 
 func (r *Restore) setOwner() (err error) {
@@ -381,7 +397,10 @@ func (r *Restore) setOwner() (err error) {
 // removeStaging removes that of the data directory last, because it keeps the node from starting.
 func (r *Restore) removeStaging() error {
 	for _, dir := range slices.Backward(r.dirs()) {
-		if err := cmp.Or(os.RemoveAll(filepath.Join(dir, datadir.RestoringDir)), syncDir(dir)); err != nil {
+		if err := os.RemoveAll(filepath.Join(dir, datadir.RestoringDir)); err != nil {
+			return err
+		}
+		if err := syncDir(dir); err != nil {
 			return err
 		}
 	}

@@ -186,5 +186,8 @@ func makeParents(path string) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	return errors.Join(os.Chmod(dir, 0o755), syncDir(filepath.Dir(dir)))
+	if err := os.Chmod(dir, 0o755); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(dir))
 }
