@@ -4,7 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 func TestADamagedMirrorIsRebuilt(t *testing.T) {
@@ -80,4 +83,41 @@ func TestAStaleMirrorIsRemovedOnceThereIsAnother(t *testing.T) {
 			t.Errorf("with the mirror in %q: %v, %v", tc.mirror, err, missing)
 		}
 	}
+}
+
+func TestAnUnreadableMirrorStaysUntilTheRegistryIsVerified(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "mirror")
+	var registryFails, mirrorFails atomic.Bool
+	var failures atomic.Int32
+	readsOfVote := func(fail *atomic.Bool) errorfs.InjectorFunc {
+		return func(op errorfs.Op) error {
+			if !fail.Load() || op.Kind != errorfs.OpFileReadAt || filepath.Base(op.Path) != "vote" {
+				return nil
+			}
+			failures.Add(1)
+			return syscall.EIO
+		}
+	}
+	c := newCluster(t, 1, func(cfg *Config) {
+		mirrorIn(cfg, dir)
+		files := cfg.withDefaults().fs
+		cfg.fs = errorfs.Wrap(files, readsOfVote(&registryFails))
+		cfg.mirrorFS = errorfs.Wrap(files, readsOfVote(&mirrorFails))
+	})
+	n := c.nodes[0]
+	setUpRegistry(t, n)
+	c.mirrored(n)
+	old := n.mirrorAt(dir)
+	registryFails.Store(true)
+	mirrorFails.Store(true)
+	n.VerifyMirror(dir)
+	c.eventually("repeated checks", func() bool { return failures.Load() > 4 })
+	if n.mirrorAt(dir) != old {
+		t.Fatal("the mirror was deleted while the registry could not be read either")
+	}
+	registryFails.Store(false)
+	c.eventually("the end of the old mirror", func() bool { return n.mirrorAt(dir) != old })
+	mirrorFails.Store(false)
+	c.mirrored(n)
 }

@@ -19,12 +19,20 @@ var ErrDamaged = errors.New("registry damaged")
 var ErrLost = errors.New("the registry is missing")
 
 // Damaged returns an error that wraps both ErrDamaged and err. `what` is the name of the damaged file or
-// structure. If err only says that the file could not be read, the result does not wrap ErrDamaged.
+// structure.
 func Damaged(what string, err error) error {
-	if errors.Is(err, ErrDamaged) || ioerr.Inconclusive(err) || IsRefusal(err) {
+	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)
+}
+
+// ReadError is like Damaged, unless err only says that the file could not be read at the moment.
+func ReadError(what string, err error) error {
+	if ioerr.Inconclusive(err) || IsRefusal(err) {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return Damaged(what, err)
 }
 
 // Damagef is like Damaged, but formats the underlying error with fmt.Errorf.

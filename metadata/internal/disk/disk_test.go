@@ -67,6 +67,8 @@ func TestErrorClassification(t *testing.T) {
 	}{
 		{broken, false, true},
 		{&os.PathError{Op: "open", Path: "log", Err: syscall.EACCES}, false, false},
+		{ReadError("log", broken), false, true},
+		{ReadError("log", syscall.ENOENT), true, false},
 		{Damaged("log", broken), true, false},
 		{Damaged("log", Damagef("entry", "is of %d bytes", 3)), true, false},
 	} {

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
 
@@ -78,7 +77,7 @@ func copySynced(fs vfs.FS, from, to string) error {
 func tryRead(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
-		return unreadable(err)
+		return disk.Damaged(dir, err)
 	}
 	for _, name := range names {
 		path := filepath.Join(dir, name)
@@ -100,7 +99,7 @@ func tryRead(fs vfs.FS, dir string) error {
 func readWhole(fs vfs.FS, path string, w io.Writer) error {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
-		return unreadable(err)
+		return disk.Damaged(path, err)
 	}
 	defer f.Close()
 	buf := make([]byte, 1<<20)
@@ -113,10 +112,7 @@ func readWhole(fs vfs.FS, path string, w io.Writer) error {
 			return nil
 		}
 		if err != nil {
-			return unreadable(err)
+			return disk.Damaged(path, err)
 		}
 	}
 }
-
-// unreadable marks a failed read on a disk that accepts writes. It may be a bad sector, but it may also pass.
-func unreadable(err error) error { return fmt.Errorf("%w: %w", disk.ErrDamaged, err) }

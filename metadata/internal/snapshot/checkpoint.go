@@ -73,7 +73,7 @@ func sumFile(fs vfs.FS, dir, name string) (sum fileSum, err error) {
 	path := filepath.Join(dir, name)
 	if filepath.Ext(name) == ".sst" {
 		if err := checkTable(fs, path); err != nil {
-			return sum, disk.OpenFault(disk.Damaged("table "+name, err))
+			return sum, disk.OpenFault(disk.ReadError("table "+name, err))
 		}
 	}
 	f, err := fs.Open(path, vfs.SequentialReadsOption)

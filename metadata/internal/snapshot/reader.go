@@ -186,7 +186,7 @@ type checkedFile struct {
 func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 	file, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
-		return nil, disk.Damaged("open", err)
+		return nil, disk.ReadError("open", err)
 	}
 	info, err := file.Stat()
 	if err == nil && info.Size() != want.size {
@@ -196,7 +196,7 @@ func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 		err = fmt.Errorf("%s: checksum", want.name)
 	}
 	if err != nil {
-		return nil, errors.Join(disk.Damaged("open", err), file.Close())
+		return nil, errors.Join(disk.ReadError("open", err), file.Close())
 	}
 	return &checkedFile{File: file, want: want}, nil
 }
@@ -216,7 +216,7 @@ func (c *checkedFile) Read(p []byte) (n int, err error) {
 	c.sum = crc32.Update(c.sum, codec.Castagnoli, p[:n])
 	switch {
 	case err != nil && err != io.EOF:
-		return 0, disk.Damaged("read", err)
+		return 0, disk.ReadError("read", err)
 	case c.left() == 0 && c.sum != c.want.sum:
 		return 0, fmt.Errorf("%w: checksum of %s", disk.ErrDamaged, c.want.name)
 	case n == 0:

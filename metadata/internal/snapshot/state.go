@@ -170,7 +170,7 @@ func (s *State) open(number uint64) (*Database, error) {
 	}()
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
-		s.cfg.Fail(disk.Damagef("rows", "%s: %w", info.Path, info.Details))
+		s.cfg.Fail(disk.ReadError("rows: "+info.Path, info.Details))
 	}, BackgroundError: func(err error) {
 		// A full disk or a lack of file descriptors does not fail the database, because Pebble retries background
 		// work, and the unflushed rows can still be rebuilt from the Raft log. Corruption is ignored here, because
@@ -196,7 +196,7 @@ func (s *State) open(number uint64) (*Database, error) {
 func openError(err error) error {
 	var errno syscall.Errno
 	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errDatabaseFailed) && !disk.IsRefusal(err) {
-		return disk.Damaged("rows", err)
+		return disk.ReadError("rows", err)
 	}
 	return RowsError(err)
 }
@@ -401,7 +401,7 @@ func Options(fs vfs.FS) *pebble.Options {
 // with a copy from another node, and that copy would contain the same row.
 func RowsError(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
-		return disk.Damaged("rows", err)
+		return disk.ReadError("rows", err)
 	}
 	return err
 }

@@ -152,7 +152,7 @@ func numbered(name, prefix string) (uint64, bool) {
 func readFile(fs vfs.FS, path string, limit int64) (b []byte, err error) {
 	f, err := fs.Open(path)
 	if err != nil {
-		return nil, disk.Damaged("open", err)
+		return nil, disk.ReadError("open", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if b, err = io.ReadAll(io.LimitReader(f, limit+1)); int64(len(b)) > limit {

@@ -139,7 +139,9 @@ func (a *Agent) isOnlyVoter(ctx context.Context) bool {
 		return !a.hasPeers()
 	}
 	defer func() { _ = s.Close() }() // it was only read
-	return s.OnlyVoter()
+	// An incomplete copy may predate the other voters, but two nodes always have only one.
+	peers, err := datadir.LoadPeers(a.cfg.Dir.cfg.Path)
+	return s.OnlyVoter() && (s.Report().Complete || err == nil && len(peers) < 2)
 }
 
 // awaitRecovery keeps a node with an unusable registry running, so that "partctl health" can tell the operator
