@@ -184,7 +184,8 @@
 //
 // Reading a damaged block returns ErrCorrupt. Stat returns ErrCorrupt if the table, label or
 // header is damaged. A structure with a valid checksum but an unknown format version is not
-// damaged: a newer release wrote it, and reading it returns ErrUnavailable.
+// damaged: a newer release wrote it, and reading it returns ErrUnavailable. An I/O error also
+// wraps ErrUnreadable, and is never a reason to delete anything; see unread.go.
 //
 // # Write order
 //

@@ -22,7 +22,8 @@ the drain.`+safetyCheckHelp),
 			`Treat a drive as lost and rebuild its chunks on other drives. If the drive comes
 back, "partctl drive in" returns it to service.`+safetyCheckHelp),
 		newStoreReplace(e),
-		newStoreIn(e))
+		newStoreIn(e),
+		newStoreDiscard(e))
 	cmd.Aliases = []string{"store"}
 	return cmd
 }

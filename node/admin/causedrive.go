@@ -64,6 +64,8 @@ func (d nodeDrive) codes() (codes []string) {
 		codes = append(codes, ReasonStoreFenced)
 	case d.State == StoreDown:
 		codes = append(codes, ReasonStoreDown)
+	case d.Unread.Count > 0:
+		codes = append(codes, ReasonDriveUnreadable, ReasonDriveIncomplete)
 	case d.SlowLatencySeconds > 0:
 		codes = append(codes, ReasonDriveSlow)
 	}
@@ -136,6 +138,8 @@ func (s causeSearch) describeDrive(d nodeDrive) Cause {
 		return s.fencedDrive(d)
 	case d.MissingSeconds > 0 || d.State == StoreDown && (d.Fault != "" || d.Dir == ""):
 		return s.absentDrive(d)
+	case d.Unread.Count > 0 && !d.Retired():
+		return s.unreadDrive(d)
 	case d.SlowLatencySeconds > 0 && !d.Retired():
 		return s.ailingDrive(d, fmt.Sprintf("is slow, at %.0f ms per operation", 1000*d.SlowLatencySeconds))
 	default:

@@ -70,6 +70,7 @@ const (
 	ReasonDriveUnchecked  = "drive_unchecked"
 	ReasonDriveIncomplete = "drive_incomplete"
 	ReasonDriveHung       = "drive_hung"
+	ReasonDriveUnreadable = "drive_unreadable"
 	ReasonDriveSlow       = "drive_slow"
 	ReasonMaintenance     = "node_maintenance"
 
@@ -874,6 +875,16 @@ var findings = []finding{
 			return s.Upkeep.ProvisioningDiffers.message("the provisioning document differs from the registry")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.ProvisioningDiffers.nodes() },
+	},
+	{
+		code: ReasonDriveUnreadable, health: HealthOK, severity: SeverityWarning,
+		means: "a drive failed to read some files when it was opened. Its node keeps them, and reads them again from time to time. " +
+			"While their chunks are missing, health also reports `drive_incomplete`",
+		risk: "the drive may be failing, and it does not compact its older data",
+		do: "check the drive (`smartctl -a`), its cable and the kernel log (`dmesg`). " +
+			"If chunks stay missing, see [A drive cannot read some files](../guides/troubleshooting.md#a-drive-cannot-read-some-files)",
+		found: func(s *Status) string { return s.Upkeep.DrivesUnreadable.message("drives cannot read some files") },
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesUnreadable.nodes() },
 	},
 	{
 		code: ReasonDriveChunks, health: HealthOK, severity: SeverityWarning,

@@ -80,6 +80,8 @@ type Store struct {
 	MissingChunks int `json:"missing_chunks,omitempty"`
 	// DamagedChunks is at least how many chunks on the drive have failed a check, and are not healed yet.
 	DamagedChunks int `json:"damaged_chunks,omitempty"`
+	// Unread describes the files that the drive cannot read. Their chunks count as missing.
+	Unread UnreadFiles `json:"unread,omitzero"`
 
 	Duty     string `json:"duty"`             // drive state: in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // the reason for Duty, if one was recorded

@@ -27,6 +27,7 @@ type Upkeep struct {
 	DrivesIncomplete     Lapses `json:"drives_incomplete,omitempty"`
 	DrivesHung           Lapses `json:"drives_hung,omitempty"`
 	DrivesSlow           Lapses `json:"drives_slow,omitempty"`
+	DrivesUnreadable     Lapses `json:"drives_unreadable,omitempty"`
 	Maintenance          Lapses `json:"maintenance,omitempty"`
 	InternalProxies      Lapses `json:"internal_proxies,omitempty"` // see Node.UntrustedProxies
 	PublicProxies        Lapses `json:"public_proxies,omitempty"`
@@ -88,11 +89,14 @@ func (u *Upkeep) Add(n Node) {
 	}
 }
 
-// addImpairedDrives notes the drives of n that hang or are slow. A hung drive is named even after its data has been
-// rebuilt, until an operator marks it dead.
+// addImpairedDrives notes the drives of n that hang, are slow or have unread files. A hung drive is named even after
+// its data has been rebuilt, until an operator marks it dead.
 func (u *Upkeep) addImpairedDrives(n Node) {
-	var hung, slow []string
+	var hung, slow, unread []string
 	for _, s := range n.Stores {
+		if s.Unread.Count > 0 && !s.Retired() {
+			unread = append(unread, s.Dir+": "+s.Unread.String())
+		}
 		switch {
 		case s.Hung && s.Duty != "dead":
 			hung = append(hung, s.Dir)
@@ -101,6 +105,7 @@ func (u *Upkeep) addImpairedDrives(n Node) {
 		}
 	}
 	u.DrivesHung.addIf(len(hung) > 0, n, strings.Join(hung, "; "))
+	u.DrivesUnreadable.addIf(len(unread) > 0, n, strings.Join(unread, "; "))
 	u.DrivesSlow.addIf(len(slow) > 0, n, strings.Join(slow, "; "))
 }
 

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -341,7 +340,7 @@ func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) e
 		switch info, err := o.cfg.Store.Stat(ctx, chunk.ID); {
 		case err == nil:
 			chunk = info
-		case errors.Is(err, syscall.EIO), errors.Is(err, chunkstore.ErrNotFound):
+		case errors.Is(err, chunkstore.ErrUnreadable), errors.Is(err, chunkstore.ErrNotFound):
 			return nil
 		case !errors.Is(err, chunkstore.ErrCorrupt):
 			return err

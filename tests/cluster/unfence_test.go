@@ -32,18 +32,12 @@ type fenceLab struct {
 
 func startFenced(t *testing.T, nodes int, scheme layout.Scheme) *fenceLab {
 	l := &fenceLab{body: payload(1, 300_000)}
-	l.Cluster = startNodes(t, nodes, scheme, quickRepair, func(cfg *node.Config) {
+	l.Cluster = startNodes(t, nodes, scheme, quickRepair, failOperations(&l.failing), func(cfg *node.Config) {
 		cfg.NoChunksInDataDir = true
 		cfg.StoreDirs = []string{driveOf(cfg.DataDir)}
 		if err := os.MkdirAll(cfg.StoreDirs[0], 0o700); err != nil {
 			t.Error(err)
 		}
-		cfg.StoreFS = &vfs.Fault{FS: cfg.StoreFS, Before: func(op vfs.Op) error {
-			if fails := l.failing.Load(); fails != nil && op.Kind == fails.Kind && vfs.Within(op.Name, fails.Name) {
-				return syscall.EIO
-			}
-			return nil
-		}}
 	})
 	l.dir = driveOf(l.Dir(nodes))
 	l.Must(l.Client(1).CreateBucket(t.Context(), bucket))

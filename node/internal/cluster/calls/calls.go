@@ -36,6 +36,7 @@ const (
 	Scrub         = "scrub"             // starts the scrub of a drive
 	AddDrive      = "drive/add"         // adds a drive to the node
 	Unfence       = "drive/unfence"     // starts to lift the fence of a drive
+	DiscardUnread = "drive/discard"     // discards the data that a drive cannot read
 	Pace          = "drive/pace"        // reports the caller's slow and stalled drives, and returns the latencies of the node's own
 	Serves        = "serves"            // reports whether the node is busy with client requests; used instead of Load before cluster version 7
 	Load          = "load"              // returns the average number of client requests that the node is working on

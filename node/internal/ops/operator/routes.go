@@ -52,7 +52,7 @@ func (o *Operator) adminConfig() admin.Config {
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(), o.RemoveDriveEndpoint(),
-		o.SkipGraceEndpoint(),
+		o.SkipGraceEndpoint(), o.DiscardUnreadEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
 		o.StartBackupEndpoint(), o.BackupSnapshotEndpoint(), o.BackupPartsEndpoint(), o.ReportBackupEndpoint(),
 		o.NeededPartsEndpoint(), o.BeginBackupRepairEndpoint(), o.StorePartsEndpoint(), o.PartOwnersEndpoint(),

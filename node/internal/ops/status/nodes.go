@@ -154,6 +154,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.Unfence = reported.Unfence
 		x.DamagedChunks = reported.DamagedChunks
+		x.Unread = reported.Unread
 		x.UncompactedBytes = reported.UncompactedBytes
 		// A missing drive may have been unmounted. The reported FreeBytes then describes the file system that
 		// contains the mount point, so limit it to the drive's known capacity.

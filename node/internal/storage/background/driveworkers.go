@@ -30,7 +30,10 @@ func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	healer := w.newHealer(d)
 	orphans := w.newOrphans(d, healer)
 	w.walker.Add(healer, orphans, func() int { return d.Usage().Chunks })
-	return &drives.Workers{Healer: healer, Orphans: orphans, Reencoder: w.newReencoder(d, healer), Scrub: w.newScrub(d, healer)}
+	return &drives.Workers{
+		Healer: healer, Orphans: orphans, Reencoder: w.newReencoder(d, healer), Scrub: w.newScrub(d, healer),
+		Discard: func(ctx context.Context) error { return w.discardWhenHealed(ctx, d) },
+	}
 }
 
 func (w *Work) newHealer(d *drives.Drive) *repair.Healer {

@@ -1,6 +1,7 @@
 package drives
 
 import (
+	"context"
 	"io/fs"
 	"path/filepath"
 	"sync/atomic"
@@ -39,6 +40,7 @@ type Drive struct {
 
 	// why the drive was fenced, from when it is reopened for healing until its marker file is removed
 	formerFence atomic.Pointer[error]
+	rereadPause time.Duration // the latest pause of Manager.rereadLater, which alone uses it
 
 	absentSince atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
 	// the stat result of the file that holds the drive's ID; Drive.checkPresence compares it with a new one to
@@ -73,6 +75,8 @@ type Workers struct {
 	Healer    *repair.Healer
 	Reencoder *repair.Reencoder
 	Scrub     *repair.Scrub
+	// Discard gives up the drive's unread files once no part needs them.
+	Discard func(context.Context) error
 }
 
 // Workers returns the background workers of the drive. It returns nil until NewManager has created them.

@@ -97,9 +97,13 @@ func (dm *Manager) Run(ctx context.Context) error {
 
 // startDriveWorkers starts the background workers of a drive. The caller must hold dm.table.mu.
 func (dm *Manager) startDriveWorkers(ctx context.Context, d *Drive) {
+	go dm.rereadLater(ctx, d) // It outlives the workers when it reopens the drive, and blocks for as long as the drive hangs.
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	for what, run := range map[string]func(context.Context) error{"orphans": d.Workers().Orphans.Run, "heal": d.Workers().Healer.Run, "reencode": d.Workers().Reencoder.Run, "scrub": d.Workers().Scrub.Run} {
+	w := d.Workers()
+	for what, run := range map[string]func(context.Context) error{
+		"orphans": w.Orphans.Run, "heal": w.Healer.Run, "reencode": w.Reencoder.Run, "scrub": w.Scrub.Run, "unread files": w.Discard,
+	} {
 		running.Go(func() {
 			if err := run(ctx); err != nil && ctx.Err() == nil {
 				dm.open.Fail(fmt.Errorf("%s: %w", what, err))

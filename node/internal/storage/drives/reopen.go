@@ -21,8 +21,21 @@ const (
 	reopenDelay = 3 * time.Second
 )
 
-// reopen replaces a fenced drive with one that accepts writes, but still counts as fenced.
-func (dm *Manager) reopen(ctx context.Context, old *Drive, fence error) (*Drive, error) {
+// reopenFenced replaces a fenced drive with one that accepts writes, but still counts as fenced.
+func (dm *Manager) reopenFenced(ctx context.Context, old *Drive, fence error) (*Drive, error) {
+	return dm.reopen(ctx, old, errReopening, func() (*Drive, error) {
+		disk, err := old.Reopen(ctx)
+		if err != nil {
+			return nil, err
+		}
+		d := dm.newDrive(datadir.Store{ID: old.ID(), Dir: old.Dir, Disk: disk})
+		d.formerFence.Store(&fence)
+		return d, nil
+	})
+}
+
+// reopen closes a drive for the reason `why`, and replaces it with the result of `open`.
+func (dm *Manager) reopen(ctx context.Context, old *Drive, why error, open func() (*Drive, error)) (*Drive, error) {
 	release, err := dm.awaitClaim(ctx, old.Dir)
 	if err != nil {
 		return nil, err
@@ -37,23 +50,21 @@ func (dm *Manager) reopen(ctx context.Context, old *Drive, fence error) (*Drive,
 	if err := cmp.Or(ctx.Err(), old.absence()); err != nil {
 		return nil, err
 	}
-	dm.closeDrive(old, errReopening)
+	dm.closeDrive(old, why)
 	select {
 	case <-old.Detach():
 	case <-ctx.Done():
 	}
-	disk, err := old.Reopen(ctx)
+	d, err := open()
 	if err != nil {
 		dm.table.updateReasons(func(c closedDrive) error {
 			if c.ID == old.ID() {
-				return fmt.Errorf("%w, which failed: %w", errReopening, err)
+				return fmt.Errorf("%w, which failed: %w", why, err)
 			}
 			return nil
 		})
 		return nil, err
 	}
-	d := dm.newDrive(datadir.Store{ID: old.ID(), Dir: old.Dir, Disk: disk})
-	d.formerFence.Store(&fence)
 	return d, dm.insertDrive(d)
 }
 

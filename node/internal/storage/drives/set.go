@@ -137,7 +137,7 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 // frozen file system does.
 func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 	if d, ok := ds.getAfterReopen(id); ok && !d.watch.bypassed.Load() {
-		return d, true
+		return d.forRequests(), true
 	}
 	return nil, false
 }
@@ -146,7 +146,7 @@ func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 // through its peer server, because a direct call could not time out.
 func (ds *Set) Direct(id layout.StoreID) (chunkstore.Store, bool) {
 	if d, ok := ds.getAfterReopen(id); ok && !d.pace().hung() {
-		return d, true
+		return d.forRequests(), true
 	}
 	return nil, false
 }

@@ -47,6 +47,8 @@ type Status struct {
 	MissingChunks int  `json:"missing_chunks,omitempty"`
 
 	DamagedChunks int `json:"damaged_chunks,omitempty"` // as in admin.Store
+
+	Unread admin.UnreadFiles `json:"unread,omitzero"`
 }
 
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
@@ -61,6 +63,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		space := dm.Space(d)
 		s.FreeBytes, s.CapacityBytes = space.FreeBytes, space.CapacityBytes
 		s.UncompactedBytes = d.UncompactedBytes()
+		s.Unread = d.unreadStatus()
 		s.Replaces = dm.cfg.Dir.Identity().Known(d.ID()).Replaces
 		if d.heldBack.Load() {
 			s.Fault = errDriveHeldBack.Error()

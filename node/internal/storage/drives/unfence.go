@@ -54,7 +54,7 @@ func (u unfencer) lift(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("verification: %w", err)
 	}
-	if d, err = u.reopen(ctx, d, u.fence); err != nil {
+	if d, err = u.reopenFenced(ctx, d, u.fence); err != nil {
 		return err
 	}
 	if err := u.heal(ctx, d, damaged); err != nil {

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+func newStoreDiscard(e *env) *cobra.Command {
+	override, yes := "", false
+	cmd := &cobra.Command{
+		Use:   "discard-unreadable DRIVE",
+		Short: "Discard the data that a drive cannot read",
+		Long: `Permanently discard the data that a drive failed to read when it was opened. The
+chunks that it can read stay. Objects that have no other copy become lost.
+
+You need this only if "partctl health" keeps reporting drive_unreadable. If the
+chunks can be rebuilt, the node discards the unreadable data automatically.
+
+Without --override allow-data-loss, nothing is changed and the exit status is 4.` + driveNameHelp,
+		Example: "  partctl drive discard-unreadable node3:/mnt/drive2 --override allow-data-loss",
+		Args:    exactly("DRIVE"),
+		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
+			allowed, err := allowsDataLoss(override)
+			if err != nil {
+				return err
+			}
+			stores, err := storesOf(ctx, c.AllNodes)
+			if err != nil {
+				return err
+			}
+			s, err := findStore(stores, args[0])
+			if err != nil {
+				return err
+			}
+			return e.discardUnread(ctx, c, s, allowed, yes)
+		}),
+	}
+	cmd.Flags().StringVar(&override, "override", "", "`name` of an override: allow-data-loss accepts the loss of the data")
+	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
+	return cmd
+}
+
+func (e *env) discardUnread(ctx context.Context, c *admin.Client, s listedStore, allowed, yes bool) error {
+	if s.Unread.Count == 0 {
+		return fmt.Errorf("%w: %s is %s and reports no unreadable files", admin.ErrRefused, s.label(), stateOf(s.Store))
+	}
+	if allowed {
+		will := fmt.Sprintf("This permanently discards what %s cannot read in %s.", s.label(), s.Unread)
+		if err := e.askFirst(ctx, yes, will); err != nil {
+			return err
+		}
+	}
+	if _, err := admin.DiscardUnread.Call(ctx, c, admin.UnreadDiscard{Store: s.ID, AllowDataLoss: allowed}); err != nil {
+		return err
+	}
+	return e.print(s.Unread, func(w io.Writer) {
+		fmt.Fprintf(w, "Discarded the unreadable data of %s. \"partctl object lost\" lists any lost objects.\n", s.label())
+	})
+}
