@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
 func TestADamagedMirrorIsRebuilt(t *testing.T) {
@@ -104,6 +106,7 @@ func TestAnUnreadableMirrorStaysUntilTheRegistryIsVerified(t *testing.T) {
 		files := cfg.withDefaults().fs
 		cfg.fs = errorfs.Wrap(files, readsOfVote(&registryFails))
 		cfg.mirrorFS = errorfs.Wrap(files, readsOfVote(&mirrorFails))
+		cfg.openMirrorLog = journal.OpenFile
 	})
 	n := c.nodes[0]
 	setUpRegistry(t, n)

@@ -20,7 +20,8 @@ import (
 //
 // Checkpoint first flushes the memtables. Pebble's write-ahead log is disabled, so unflushed writes would be
 // missing from the checkpoint. Raft truncates its log after a snapshot, and a crash would then lose those writes.
-func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
+func (s *Sink) Checkpoint(ctx context.Context, d *Database) (err error) {
+	defer onFailedSync(func(failure error) { err = failure })
 	s.stopStallTimer()
 	flushed, err := d.DB.AsyncFlush()
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -87,12 +88,26 @@ func (s *State) callUnlessFailed(call func() error) error {
 		return cmp.Or(context.Cause(s.alive), errDatabaseFailed)
 	}
 	done := make(chan error, 1)
-	go func() { done <- call() }()
+	go func() {
+		defer onFailedSync(s.fatal)
+		done <- call()
+	}()
 	select {
 	case err := <-done:
 		return err
 	case <-s.alive.Done():
 		return context.Cause(s.alive)
+	}
+}
+
+// onFailedSync must be deferred. It recovers from the panic with which Pebble reports that it could not sync a
+// directory, and passes the error to handle.
+func onFailedSync(handle func(error)) {
+	p := recover()
+	if err, ok := p.(error); ok && ioerr.Inconclusive(err) {
+		handle(err)
+	} else if p != nil {
+		panic(p)
 	}
 }
 
