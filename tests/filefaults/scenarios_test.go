@@ -156,3 +156,31 @@ func TestABackupWithoutAnUnreadableNoteIsIncomplete(t *testing.T) {
 		}
 	})
 }
+
+func TestBackupsContinueAfterAFailedSync(t *testing.T) {
+	isolated(t, func(s *site) {
+		s.newBackups(1).creating()(func(op operation) bool { return op.name == "sync" && strings.HasSuffix(op.path, ".segment") })
+	})
+}
+
+// Pebble panics if it cannot sync a directory after it has moved a marker file.
+func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
+	isolated(t, func(s *site) {
+		n := s.startCluster(1)[0]
+		n.stop(syscall.SIGKILL)
+		for _, dir := range []string{"/state-00000001", "/rows"} {
+			n.markUnusable()
+			var moved, failed atomic.Bool
+			n.serveWith(func(op operation) bool {
+				if op.name == "open" && strings.Contains(op.path, dir+"/marker.") {
+					moved.Store(true)
+				}
+				return moved.Load() && op.name == "sync" && strings.HasSuffix(op.path, dir) && !failed.Swap(true)
+			})
+			if !failed.Load() {
+				t.Errorf("no sync of %s has failed", dir)
+			}
+		}
+		n.checkAcrossRestart()
+	})
+}

@@ -51,7 +51,7 @@ func TestSweep(t *testing.T) {
 // outage makes operation number first fail, and the following ones of its kind, until count have failed.
 type outage struct{ first, count int }
 
-// outageLimit ends an outage, because a node does not end by itself. The tests in unreadable_test.go have longer ones.
+// outageLimit ends an outage, because a node does not end by itself. The tests in scenarios_test.go have longer ones.
 const outageLimit = 1500 * time.Millisecond
 
 func (s *site) sweep(step func(fault), shard, shards int) {

@@ -85,7 +85,7 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 	case errors.Is(err, syscall.EROFS):
 		err = fmt.Errorf("%s is on a read-only file system; mount it read-write, or check its drive if it was. Earlier backups can still be restored: %w", d.path, err)
 	case errors.Is(err, chunkstore.ErrFenced):
-		err = fmt.Errorf("a write to %s has failed, so it takes no more backups; check its drive and use a new directory. Earlier backups can still be restored: %w", d.path, err)
+		err = fmt.Errorf("a write to %s has failed; check its drive and try again. Earlier backups can still be restored: %w", d.path, err)
 	}
 	if err != nil && len(b.result.Deleted) > 0 {
 		err = fmt.Errorf("%w. The old backups %v were deleted to free space", err, b.result.Deleted)
@@ -102,10 +102,9 @@ func (b *creation) run(ctx context.Context) (err error) {
 	if err := b.describeNodes(); err != nil {
 		return err
 	}
-	for _, store := range b.writableStores() {
-		if err := store.Fenced(); err != nil {
-			return err
-		}
+	reopened, err := b.reopenFenced(ctx)
+	if err != nil {
+		return err
 	}
 	if b.last, err = b.follow(); err != nil {
 		return err
@@ -116,6 +115,11 @@ func (b *creation) run(ctx context.Context) (err error) {
 	}
 	if err := b.copyData(ctx); err != nil {
 		return err
+	}
+	for _, store := range reopened {
+		if err := store.RemoveFence(); err != nil {
+			return err
+		}
 	}
 	if err := b.withSpace(ctx, b.commit); err != nil {
 		return err
