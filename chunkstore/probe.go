@@ -90,7 +90,9 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can capabilities, err error
 		}
 	}
 	d.medium.open(d.cfg.Type, measured)
-	return can, errors.Join(err, f.Close(), d.fs.Remove(name))
+	closeErr := f.Close()
+	removeErr := d.fs.Remove(name) // also after a failure, because the file holds no data
+	return can, errors.Join(err, closeErr, removeErr)
 }
 
 // mode returns the I/O mode for writing segments.

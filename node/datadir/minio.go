@@ -41,9 +41,14 @@ func InVolume(dir string) string {
 	return Locate(dir)
 }
 
-// HasMinIOFiles reports whether the data directory dir is in a MinIO volume whose files have not been freed.
+// HasMinIOFiles reports whether the data directory dir is in a MinIO volume whose files have not been freed. After
+// an I/O error, it assumes that they are there.
 func HasMinIOFiles(dir string) bool {
-	return filepath.Base(dir) == VolumeDataDir && isPresent(filepath.Join(filepath.Dir(dir), minioSystemDir)) && !VolumeFreed(dir)
+	if filepath.Base(dir) != VolumeDataDir || VolumeFreed(dir) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(filepath.Dir(dir), minioSystemDir))
+	return err == nil || ioerr.Inconclusive(err)
 }
 
 // VolumeFreed reports whether MarkVolumeFreed was called for the data directory dir.

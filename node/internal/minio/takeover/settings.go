@@ -77,10 +77,11 @@ func (t *Takeover) CopySettings(ctx context.Context) (err error) {
 	if len(changed) == 0 {
 		return err
 	}
-	return errors.Join(err, t.update(func(s *state) {
+	saveErr := t.update(func(s *state) { // it records only the buckets that succeeded
 		maps.Copy(s.Buckets, changed)
 		s.putSettingRecords(records)
-	}))
+	})
+	return errors.Join(err, saveErr)
 }
 
 // copySettings replaces the settings that are due. The first time, it also copies those that MinIO has.

@@ -116,8 +116,8 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 // clearRetired deletes the copies of the registry and the secrets from a drive that is no longer used.
 func (dm *Manager) clearRetired(dir string) {
 	err := dm.open.Registry.RemoveStaleMirror(filepath.Join(dir, datadir.MirrorDir))
-	if dm.copiesComplete.Load() {
-		err = errors.Join(err, dm.removeBackupCopy(dir))
+	if err == nil && dm.copiesComplete.Load() {
+		err = dm.removeBackupCopy(dir)
 	}
 	if err != nil {
 		dm.cfg.Logger.Debug("cannot delete the old registry mirror or backup of a retired drive", "dir", dir, "err", err)
