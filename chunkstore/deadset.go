@@ -55,8 +55,7 @@ type tombstoneSummary struct {
 }
 
 // summarizeTombstones reads the tombstones file. Invalid entries after the last valid one are reserved space or an
-// interrupted write, and do not count as damaged. It skips bad sectors, but fails if the whole file is unreadable,
-// which points to the drive or its connection.
+// interrupted write, and do not count as damaged. It skips the units that the drive cannot read.
 func summarizeTombstones(fsys vfs.FS, dir string) (s tombstoneSummary, err error) {
 	s.dead, s.bySegment = deadSet{}, map[uint32]int{}
 	name := path.Join(dir, tombstonesName)
@@ -77,7 +76,7 @@ func summarizeTombstones(fsys vfs.FS, dir string) (s tombstoneSummary, err error
 		s.unreadUnits = append(s.unreadUnits, unit)
 		entries := ((unit+1)*unitSize + tombstoneSize - 1) / tombstoneSize
 		s.end = max(s.end, entries*tombstoneSize)
-		return errors.Is(err, ErrUnreadable) && int64(len(s.unreadUnits))*unitSize < size
+		return errors.Is(err, ErrUnreadable)
 	}
 	buffer := make([]byte, tombstoneWindow)
 	for at := int64(0); at < size; at += tombstoneWindow {

@@ -15,11 +15,14 @@ import (
 // The identity file holds the IDs of the store and its cluster. Segments are the files that hold the chunks, and
 // the header of each segment repeats the store's ID.
 
-// LostIdentity returns the ID of the store in dir if the store's identity file is missing or damaged. It reads the
-// ID from the segment headers. It returns zero if the identity file is intact, if no segment header is intact, or
-// if the headers disagree.
+// LostIdentity returns the ID of the store in dir if the store's identity file is missing, damaged or on a bad
+// sector. It reads the ID from the segment headers. It returns zero if the identity file is intact, if no segment
+// header is intact, or if the headers disagree.
 func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
+	if errors.Is(err, syscall.EIO) {
+		return identityOnBadSector(fsys, dir)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return layout.StoreID{}, err
 	}
@@ -27,6 +30,19 @@ func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
 		return layout.StoreID{}, nil // the file is intact, although it may have another format version
 	}
 	return storeOfSegments(fsys, path.Join(dir, segmentsName))
+}
+
+// identityOnBadSector is LostIdentity for a file that could not be read. The file counts as lost only if it fails
+// again after the drive has read the segment headers.
+func identityOnBadSector(fsys vfs.FS, dir string) (layout.StoreID, error) {
+	store, err := storeOfSegments(fsys, path.Join(dir, segmentsName))
+	if err != nil {
+		return layout.StoreID{}, err
+	}
+	if _, _, err := Identify(fsys, dir); store.IsZero() || !errors.Is(err, syscall.EIO) {
+		return layout.StoreID{}, err
+	}
+	return store, nil
 }
 
 // RestoreIdentity durably writes a new identity file for a store whose ID was recovered by LostIdentity, and

@@ -105,10 +105,13 @@ func (g *tombstoneFile) rewrite(tombstones []tombstone) error {
 }
 
 // rewriteWithout replaces the file with a new one that omits the tombstones of the segments in `gone`, and those in
-// the given units of the file. It copies the others through a fixed-size buffer, so its memory use does not depend
+// the given sorted units of the file. It copies the others through a fixed-size buffer, so its memory use does not depend
 // on their number.
 func (g *tombstoneFile) rewriteWithout(gone map[uint32]bool, units []int64) error {
-	omitted := func(unit int64, _ error) bool { return slices.Contains(units, unit) }
+	omitted := func(unit int64, _ error) bool {
+		_, found := slices.BinarySearch(units, unit)
+		return found
+	}
 	return g.replace(func(fresh *tombstoneFile) error {
 		buffer := make([]byte, 8*tombstoneWindow)
 		var needed []tombstone

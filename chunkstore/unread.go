@@ -16,8 +16,8 @@ import (
 // chunks that are deleted. That ends when the store is opened without an error, or with DiscardUnread. See "Read
 // errors" in DESIGN.md.
 
-// UnreadSegment is a segment, or the tombstones file, that could not be read completely.
-type UnreadSegment struct {
+// UnreadFile is a segment, or the tombstones file, that could not be read completely.
+type UnreadFile struct {
 	Name string // relative to the store's directory
 	Err  error
 }
@@ -51,7 +51,7 @@ func (r *readFailures) any() bool { return r.first != nil }
 
 // unreadState describes the unread files of a store. It does not change once the store is open.
 type unreadState struct {
-	files          []UnreadSegment
+	files          []UnreadFile
 	reads          []*failedRead
 	tombstoneUnits []int64 // the units of the tombstones file that could not be read
 	lowestSegment  uint32  // the number of the oldest unread segment, or 0 if there is none
@@ -59,7 +59,7 @@ type unreadState struct {
 }
 
 func (u *unreadState) add(name string, failures readFailures) {
-	u.files = append(u.files, UnreadSegment{name, failures.first})
+	u.files = append(u.files, UnreadFile{name, failures.first})
 	u.reads = append(u.reads, failures.first)
 	if failures.last != failures.first {
 		u.reads = append(u.reads, failures.last)
@@ -93,9 +93,9 @@ func (d *Disk) keepUnread(scans []*scan, tombstones *tombstoneSummary) {
 		"dir", d.cfg.Dir, "files", len(u.files), "first", u.files[0].Name, "err", u.files[0].Err)
 }
 
-// UnreadSegments returns the files that could not be read when the store was opened. While there are any, the store
+// UnreadFiles returns the files that could not be read when the store was opened. While there are any, the store
 // may have chunks that it neither lists nor finds, so ErrNotFound proves nothing. The caller must not change the result.
-func (d *Disk) UnreadSegments() []UnreadSegment {
+func (d *Disk) UnreadFiles() []UnreadFile {
 	if u := d.unread.Load(); u != nil {
 		return u.files
 	}

@@ -74,10 +74,10 @@ func TestAnUnreadSegmentChangesNoFile(t *testing.T) {
 			mem, l := crashed.Crash(), maps.Clone(acknowledged)
 			bad := wholeFileBad(mem, name)
 			d := openSwept(t, bad)
-			if !slices.ContainsFunc(d.UnreadSegments(), func(u chunkstore.UnreadSegment) bool {
+			if !slices.ContainsFunc(d.UnreadFiles(), func(u chunkstore.UnreadFile) bool {
 				return path.Join(storeDir, u.Name) == name && errors.Is(u.Err, chunkstore.ErrUnreadable)
 			}) {
-				t.Errorf("unread files: %v", d.UnreadSegments())
+				t.Errorf("unread files: %v", d.UnreadFiles())
 			}
 			must(t, l.churn(t, d, 100))
 			d.Compact()
@@ -96,7 +96,7 @@ func TestAnUnreadSegmentChangesNoFile(t *testing.T) {
 			must(t, d.Close())
 			d = openSwept(t, bad)
 			l.check(t, d)
-			if unread := d.UnreadSegments(); unread != nil {
+			if unread := d.UnreadFiles(); unread != nil {
 				t.Errorf("still unread: %v", unread)
 			}
 		})
@@ -166,7 +166,7 @@ func TestBadSectorSweep(t *testing.T) {
 				d.Compact()
 				must(t, d.Close())
 				d = openSwept(t, bad)
-				if unread := d.UnreadSegments(); unread != nil {
+				if unread := d.UnreadFiles(); unread != nil {
 					t.Errorf("unread after the discard: %v", unread)
 				}
 				l.check(t, d)

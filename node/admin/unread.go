@@ -42,7 +42,8 @@ func (s causeSearch) unreadDrive(d nodeDrive) Cause {
 	}
 	if d.MissingChunks > 0 || d.Leaving > 0 {
 		c.Risk = "the affected objects have less redundancy, and those without any cannot be downloaded"
-		c.Steps = append(c.Steps, Remedy{Text: `if chunks stay missing, follow "A drive cannot read some files" in docs/guides/troubleshooting.md`})
+		guide := Remedy{Text: `if chunks stay missing, follow "A drive cannot read some files" in docs/guides/troubleshooting.md`}
+		c.Steps = append(c.Steps, guide)
 	}
 	return c
 }

@@ -211,10 +211,7 @@ func (d *Dir) lockForWriting() error {
 
 func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
 	dir := d.file(storeName)
-	store, err := chunkstore.LostIdentity(vfs.OS{}, dir)
-	if errors.Is(err, syscall.EIO) { // the file may have a bad sector, and a segment header has all that matters in it
-		store, _ = chunkstore.LostIdentity(withoutFile{path: filepath.Join(dir, "store")}, dir)
-	}
+	store, _ := chunkstore.LostIdentity(vfs.OS{}, dir)
 	if segments, err := os.ReadDir(filepath.Join(dir, "segments")); err == nil && len(segments) == 0 {
 		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err != nil {
 			store = layout.NewStoreID() // the node had no object data
@@ -251,19 +248,6 @@ func (d *Dir) useChunks(chunks *chunkstore.Disk, err error) error {
 		return fmt.Errorf("another backup, verification or restore is using %s; wait until it ends", d.path)
 	}
 	return err
-}
-
-// withoutFile is the real file system, except that one file seems to be absent.
-type withoutFile struct {
-	vfs.OS
-	path string
-}
-
-func (w withoutFile) Open(path string) (vfs.File, error) {
-	if path == w.path {
-		return nil, fs.ErrNotExist
-	}
-	return w.OS.Open(path)
 }
 
 // Close releases the directory.

@@ -29,7 +29,7 @@ func (d *Dir) readFailure() error {
 // unreadSegment returns an error if a chunk store was opened without one of its files.
 func (d *Dir) unreadSegment() error {
 	for _, store := range []*chunkstore.Disk{d.chunks, d.parts} {
-		if unread := store.UnreadSegments(); len(unread) > 0 {
+		if unread := store.UnreadFiles(); len(unread) > 0 {
 			return unread[0].Err
 		}
 	}

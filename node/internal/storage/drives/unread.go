@@ -21,10 +21,10 @@ var (
 )
 
 // HasUnread reports whether the drive may have chunks that are not in its index.
-func (d *Drive) HasUnread() bool { return len(d.UnreadSegments()) > 0 }
+func (d *Drive) HasUnread() bool { return len(d.UnreadFiles()) > 0 }
 
 func (d *Drive) unreadStatus() admin.UnreadFiles {
-	files := d.UnreadSegments()
+	files := d.UnreadFiles()
 	if len(files) == 0 {
 		return admin.UnreadFiles{}
 	}
