@@ -168,7 +168,7 @@ func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		n.stop(syscall.SIGKILL)
-		for _, dir := range []string{"/state-00000001", "/rows"} {
+		for _, dir := range []string{"/registry/state/state-00000001", "-rebuilding/state/state-00000001", "/rows"} {
 			n.markUnusable()
 			var moved, failed atomic.Bool
 			n.serveWith(func(op operation) bool {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -109,6 +110,47 @@ func onFailedSync(handle func(error)) {
 	} else if p != nil {
 		panic(p)
 	}
+}
+
+// markerFS makes a failed sync of the database's directory a fatal error if Pebble has just moved its manifest
+// marker. Pebble would panic, in a goroutine of its own that onFailedSync cannot reach.
+type markerFS struct {
+	vfs.FS
+	dir   string
+	log   pebble.Logger
+	moved atomic.Bool // since the last sync of dir
+}
+
+// Unwrap implements vfs.FS.
+func (f *markerFS) Unwrap() vfs.FS { return f.FS }
+
+func (f *markerFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.HasPrefix(name, f.PathJoin(f.dir, "marker.manifest.")) {
+		f.moved.Store(true)
+	}
+	return f.FS.Create(name, c)
+}
+
+func (f *markerFS) OpenDir(name string) (vfs.File, error) {
+	dir, err := f.FS.OpenDir(name)
+	if err != nil || name != f.dir {
+		return dir, err
+	}
+	return markerDir{dir, f}, nil
+}
+
+type markerDir struct {
+	vfs.File
+	fs *markerFS
+}
+
+func (d markerDir) Sync() error {
+	moved := d.fs.moved.Swap(false)
+	err := d.File.Sync()
+	if err != nil && moved {
+		d.fs.log.Fatalf("move the manifest marker: %v", err)
+	}
+	return err
 }
 
 // openPebble opens a database, and lets compactions start only after pebble.Open has succeeded. A failing

@@ -169,6 +169,7 @@ func (s *State) open(number uint64) (*Database, error) {
 		}
 	}()
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
+	opts.FS = &markerFS{FS: opts.FS, dir: path, log: opts.Logger}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.ReadError("rows: "+info.Path, info.Details))
 	}, BackgroundError: func(err error) {
