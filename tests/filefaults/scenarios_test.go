@@ -184,3 +184,15 @@ func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
 		n.checkAcrossRestart()
 	})
 }
+
+func TestARebuiltRegistryOutlastsAFailedFirstAppend(t *testing.T) {
+	isolated(t, func(s *site) {
+		var mirrored, failed atomic.Bool
+		rebuildRegistry(s)(func(op operation) bool {
+			if op.name == "sync" && op.path == "drive1/mirror/vote" {
+				mirrored.Store(true)
+			}
+			return mirrored.Load() && op.name == "write" && op.path == "system1/data/registry/raft.db" && !failed.Swap(true)
+		})
+	})
+}

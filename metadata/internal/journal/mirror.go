@@ -168,6 +168,9 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 // CatchUpFromMirror returns ErrOlder.
 func (j *Journal) CatchUpFromMirror(mirror *Journal) error {
 	ours, theirs := j.Log, mirror.Log
+	if err := j.copyFirstEntry(theirs); err != nil {
+		return err
+	}
 	term, last := ours.term, ours.Last()
 	if last == 0 {
 		term, last = j.Votes.Term(), ours.cfg.Covered()
@@ -188,6 +191,20 @@ func (j *Journal) CatchUpFromMirror(mirror *Journal) error {
 		return j.Votes.adopt(now)
 	}
 	return nil
+}
+
+// copyFirstEntry completes the first append to an empty log, such as that of a rebuilt registry, if only the mirror
+// has stored it. That entry follows the snapshot, and has the journal's current term.
+func (j *Journal) copyFirstEntry(mirror *Log) error {
+	next := j.Log.cfg.Covered() + 1
+	if j.Log.Last() > 0 || !mirror.has(next) {
+		return nil
+	}
+	var first raft.Log
+	if err := mirror.Read(next, &first); err != nil || first.Term != j.Votes.Term() {
+		return err
+	}
+	return j.Log.StoreLog(&first)
 }
 
 // adopt stores the term and vote of v, which comes from another journal of the same server.
