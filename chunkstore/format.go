@@ -87,19 +87,24 @@ func (h header) encode(b []byte, salt uint64, unit uint32) {
 	binary.LittleEndian.PutUint32(b[60:], placedSum(b[:60], salt, unit))
 }
 
-// parseHeader parses and verifies b, the header of a record. The argument `last` is the position of the record's
-// last unit, which contains the header. The result `first` is the position of the record's first unit.
-func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, err error) {
-	if len(b) != headerSize || string(b[:4]) != headerMagic {
-		return header{}, 0, fmt.Errorf("no chunk header: %w", ErrCorrupt)
-	}
-	h = header{
+// decodeHeader returns the fields of a header without verifying them.
+func decodeHeader(b []byte) header {
+	return header{
 		id:        layout.ChunkID{Attempt: layout.AttemptID(b[8:24]), Index: b[5]},
 		labelSize: int(binary.LittleEndian.Uint16(b[6:])),
 		size:      int64(binary.LittleEndian.Uint64(b[24:])),
 		sequence:  binary.LittleEndian.Uint64(b[32:]),
 		pieces:    int(binary.LittleEndian.Uint32(b[40:])),
 	}
+}
+
+// parseHeader parses and verifies b, the header of a record. The argument `last` is the position of the record's
+// last unit, which contains the header. The result `first` is the position of the record's first unit.
+func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, err error) {
+	if len(b) != headerSize || string(b[:4]) != headerMagic {
+		return header{}, 0, fmt.Errorf("no chunk header: %w", ErrCorrupt)
+	}
+	h = decodeHeader(b)
 	if !h.valid() || h.units() > last+1 {
 		return header{}, 0, fmt.Errorf("header has an unknown layout: %w", ErrCorrupt)
 	}

@@ -1,7 +1,6 @@
 package chunkstore
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -255,7 +254,7 @@ type scan struct {
 	saved      bool          // the index file has the segment's records, so the segment is not read
 	unsealed   bool          // the segment has no intact final footer
 	unusable   bool          // the file has data, but no usable header
-	headerLost bool          // the header is damaged, but the footer could be read without it
+	headerLost bool          // the header is damaged, but the records could be read without it
 	unverified []foundChunk  // records that no footer lists; only their headers have been verified
 	failures   readFailures  // if there are any, the segment is unread: it may have more records than were found
 }
@@ -362,26 +361,6 @@ func (s *scan) read() error {
 		return fmt.Errorf("segment %s: %w", segmentName(s.segment.number), err)
 	}
 	return nil
-}
-
-// readAfterBadHeader reads a segment whose header is damaged or unreadable.
-func (s *scan) readAfterBadHeader() error {
-	err := s.failures.note(s.readWithoutHeader())
-	if err == nil {
-		s.headerLost = true
-		s.failures = readFailures{} // the footer lists all records
-	}
-	if !errors.Is(err, ErrCorrupt) {
-		return err
-	}
-	s.unsealed = true
-	if s.failures.any() {
-		return nil
-	}
-	// A segment's header is synced before anything else is written. So a file without a valid header is left
-	// over from an interrupted creation if it contains only zeros, and is damaged if it contains anything else.
-	s.unusable, err = s.hasContent()
-	return err
 }
 
 // readHeader reads the segment header, using the second copy if the first is damaged.
@@ -513,18 +492,6 @@ func (s *scan) readWindow(end uint32) (start uint32, err error) {
 		}
 	}
 	return start, nil
-}
-
-// hasContent reports whether the file contains any nonzero byte.
-func (s *scan) hasContent() (found bool, err error) {
-	units, err := s.units()
-	if err != nil {
-		return false, err
-	}
-	err = s.eachUnit(0, units, func(_ uint32, b []byte) {
-		found = found || len(bytes.TrimLeft(b, "\x00")) > 0
-	})
-	return found, err
 }
 
 // eachUnit calls f for each unit from start up to but not including end. It skips the units that the drive cannot

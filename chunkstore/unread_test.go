@@ -157,8 +157,7 @@ func TestBadSectorSweep(t *testing.T) {
 				start := int64(sector) * vfs.Align
 				bad, l := &badRange{FS: base.Crash(), name: name, start: start, end: start + vfs.Align}, maps.Clone(acknowledged)
 				d := openSwept(t, bad)
-				// After a crash, a segment's records cannot be recognized without its header.
-				if healed := l.heal(t, d); healed > 1 && (sector > 0 || base == closed) {
+				if healed := l.heal(t, d); healed > 1 {
 					t.Errorf("one sector has cost %d chunks", healed)
 				}
 				must(t, l.churn(t, d, 100))
