@@ -47,18 +47,22 @@ Without --override allow-data-loss, nothing is changed and the exit status is 4.
 
 func (e *env) discardUnread(ctx context.Context, c *admin.Client, s listedStore, allowed, yes bool) error {
 	if s.Unread.Count == 0 {
-		return fmt.Errorf("%w: %s is %s and reports no unreadable files", admin.ErrRefused, s.label(), stateOf(s.Store))
+		return fmt.Errorf("%w: no unreadable files are reported for %s; "+
+			"the drive must be online, and the node that you ask must run 0.7 or later", admin.ErrRefused, s.label())
 	}
-	if allowed {
-		will := fmt.Sprintf("This permanently discards what %s cannot read in %s.", s.label(), s.Unread)
-		if err := e.askFirst(ctx, yes, will); err != nil {
-			return err
-		}
+	will := fmt.Sprintf("This permanently discards what %s cannot read in %s.\nChunks known to be missing from the drive: %d.",
+		s.label(), s.Unread, s.MissingChunks)
+	if !allowed {
+		return fmt.Errorf("%w: nothing was done.\n%s\nTo accept that, add --override allow-data-loss", admin.ErrMargin, will)
 	}
-	if _, err := admin.DiscardUnread.Call(ctx, c, admin.UnreadDiscard{Store: s.ID, AllowDataLoss: allowed}); err != nil {
+	if err := e.askFirst(ctx, yes, will); err != nil {
+		return err
+	}
+	if _, err := admin.DiscardUnread.Call(ctx, c, admin.UnreadDiscard{Store: s.ID, AllowDataLoss: true}); err != nil {
 		return err
 	}
 	return e.print(s.Unread, func(w io.Writer) {
-		fmt.Fprintf(w, "Discarded the unreadable data of %s. \"partctl object lost\" lists any lost objects.\n", s.label())
+		fmt.Fprintf(w, "Discarded the unreadable data of %s.\n", s.label())
+		fmt.Fprintln(w, `After its next healing pass, "partctl object lost" lists any lost objects.`)
 	})
 }

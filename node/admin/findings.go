@@ -756,7 +756,7 @@ var findings = []finding{
 		risk:  "if this drive fails, all objects are lost, unless you have a backup of the registry and their chunks are on other drives",
 		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the node](../guides/back-up-and-restore.md#back-up) with `partctl backup create DIR`, or at least the registry",
 		found: func(s *Status) string {
-			return when(s.registryOnOneDrive() && s.Groups.Total > 0,
+			return when(s.registryOnOneDrive() && s.Groups.Total > 0 && !s.mirrorHasIOError(),
 				"the registry is on only one drive, in the data directory of "+names(s.Voters)+
 					when(s.MirrorFault != "", ", and cannot be mirrored to another drive: "+s.MirrorFault))
 		},
@@ -875,6 +875,17 @@ var findings = []finding{
 			return s.Upkeep.ProvisioningDiffers.message("the provisioning document differs from the registry")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.ProvisioningDiffers.nodes() },
+	},
+	{
+		code: ReasonOneDrive, health: HealthOK, severity: SeverityWarning,
+		means: "the registry's mirror has I/O errors. The node keeps a mirror that it cannot read, because it may have newer metadata",
+		risk:  "the registry is on only one drive, and the mirror's drive may be failing",
+		do: "check that drive and the kernel log (`dmesg`). If the error persists and your latest objects are listed, " +
+			"rename the `mirror` directory on that drive. The node then writes a new mirror, and you can delete the old one",
+		found: func(s *Status) string {
+			return when(s.registryOnOneDrive() && s.mirrorHasIOError(), "the registry cannot be mirrored to another drive: "+s.MirrorFault)
+		},
+		nodes: func(s *Status) []NodeRef { return s.Voters },
 	},
 	{
 		code: ReasonDriveUnreadable, health: HealthOK, severity: SeverityWarning,

@@ -2,6 +2,8 @@ package admin
 
 import (
 	"fmt"
+	"strings"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -32,6 +34,8 @@ type UnreadDiscard struct {
 // is set, and with ErrRefused during a hold or if the data can be read again.
 var DiscardUnread = changes[UnreadDiscard, None]("POST /v1/store/discard-unreadable", metadata.EventLayout,
 	"discard unreadable data", "store", "allow_data_loss")
+
+func (s *Status) mirrorHasIOError() bool { return strings.Contains(s.MirrorFault, syscall.EIO.Error()) }
 
 // unreadDrive describes a drive with files that it cannot read.
 func (s causeSearch) unreadDrive(d nodeDrive) Cause {

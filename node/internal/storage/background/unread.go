@@ -21,7 +21,7 @@ import (
 // unreadCheckPage is how many part records verifyHealed reads at a time.
 const unreadCheckPage = 256
 
-var errReadableAgain = errors.New("some of the files can be read again; the node reopens the drive within 10 minutes")
+var errReadableAgain = errors.New("some of the files can be read again, so nothing was discarded; run partctl health in a minute")
 
 // discardWhenHealed discards the unread data of a drive once no part needs it.
 func (w *Work) discardWhenHealed(ctx context.Context, d *drives.Drive) error {
@@ -98,6 +98,7 @@ func (w *Work) discardUnread(ctx context.Context, d *drives.Drive) error {
 		return nil
 	}
 	if d.RetryUnread() {
+		d.RereadSoon()
 		return errReadableAgain
 	}
 	if err := w.cfg.Gate.MayFree(ctx); err != nil {

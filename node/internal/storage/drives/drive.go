@@ -41,6 +41,7 @@ type Drive struct {
 	// why the drive was fenced, from when it is reopened for healing until its marker file is removed
 	formerFence atomic.Pointer[error]
 	rereadPause time.Duration // the latest pause of Manager.rereadLater, which alone uses it
+	rereadNow   chan struct{}
 
 	absentSince atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
 	// the stat result of the file that holds the drive's ID; Drive.checkPresence compares it with a new one to
@@ -57,7 +58,10 @@ func (ds *Set) newDrive(opened datadir.Store) *Drive {
 	ds.recordLabel(opened)
 	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, Drive.checkPresence later finds and reports the cause
 	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened
-	return &Drive{Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}}
+	return &Drive{
+		Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info,
+		separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}, rereadNow: make(chan struct{}, 1),
+	}
 }
 
 // Fenced is like chunkstore.Disk.Fenced, but a drive counts as fenced until the last step of lifting its fence.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -22,6 +23,9 @@ var (
 
 // HasUnread reports whether the drive may have chunks that are not in its index.
 func (d *Drive) HasUnread() bool { return len(d.UnreadFiles()) > 0 }
+
+// RereadSoon makes the node repeat the failed reads of the drive without waiting.
+func (d *Drive) RereadSoon() { tick.Wake(d.rereadNow) }
 
 func (d *Drive) unreadStatus() admin.UnreadFiles {
 	files := d.UnreadFiles()
@@ -66,7 +70,10 @@ func (d partlyReadDrive) Stat(ctx context.Context, id layout.ChunkID) (chunkstor
 func (dm *Manager) rereadLater(ctx context.Context, d *Drive) {
 	for d.HasUnread() {
 		d.rereadPause = tick.Backoff{First: checkInterval, Max: maxReopenPause}.Next(d.rereadPause)
-		if tick.Sleep(ctx, d.rereadPause) != nil {
+		select {
+		case <-time.After(d.rereadPause):
+		case <-d.rereadNow:
+		case <-ctx.Done():
 			return
 		}
 		if current, _ := dm.Get(d.ID()); current != d {
