@@ -5,6 +5,7 @@ package filefaults
 import (
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -50,5 +51,25 @@ func TestTheGuideDiscardsWhatADriveCannotRead(t *testing.T) {
 			s.must(n.set(key, ""))
 		}
 		n.await("health is ok", func() bool { return n.try(nil, "partctl", "health") })
+	})
+}
+
+func TestTheAdviceForAnUnreadableMirrorWorks(t *testing.T) {
+	isolated(t, func(s *site) {
+		n := s.startCluster(1)[0]
+		reports := func(text string) bool {
+			out, _ := n.command("partctl", "health").Output() // the exit status is not 0 while the node starts
+			return strings.Contains(string(out), text)
+		}
+		mirrored := func() bool { return len(s.glob(n.drive+"/mirror/vote")) == 1 && !reports("registry_one_drive") }
+		n.await("the registry is mirrored", mirrored)
+		n.stop(syscall.SIGTERM)
+		n.start(s.badSectors(n.drive + "/mirror/vote"))
+		n.awaitReady()
+		n.await("health warns", func() bool { return reports("registry_one_drive (warning)") })
+		s.must(os.Rename(n.drive+"/mirror", n.drive+"/mirror.old"))
+		n.await("the registry is mirrored again", mirrored)
+		n.stop(syscall.SIGKILL)
+		n.checkAcrossRestart()
 	})
 }
