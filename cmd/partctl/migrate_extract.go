@@ -67,5 +67,7 @@ func (e *env) extractVolume(cmd *cobra.Command, from, to string, all bool) error
 		fmt.Fprintf(w, "Start a temporary MinIO with its old variables and certificates:\n  %s\n",
 			terminal.Command([]string{"minio", "server", to, "--address", "127.0.0.1:9100"}))
 		fmt.Fprintln(w, `Download the versions that "partctl migrate volume" lists as failed, and upload them to Partstore.`)
+		fmt.Fprintln(w, "Each upload becomes the current version, so give old and deleted versions another key.")
+		fmt.Fprintln(w, "Set any retention and legal hold again.")
 	})
 }

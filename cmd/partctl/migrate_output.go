@@ -156,6 +156,9 @@ func adviseOnMigration(w io.Writer, m admin.Migration) {
 	case admin.MigrationCanceled, admin.MigrationIncomplete, admin.MigrationUnchecked:
 		fmt.Fprintf(w, "Keep the source: the bucket may lack some of its objects. To see which, run:\n  %s\n", verifyCommandFor(m))
 		fmt.Fprintf(w, "To copy them, run:\n  %s\n", migrateCommand("catch-up", m.Bucket))
+		if m.Target == admin.TakeoverTarget && m.Dropped.Versions > 0 {
+			fmt.Fprintln(w, "Or, to free the volume and permanently delete the dropped versions, run:\n  partctl migrate free --discard-uncopied")
+		}
 	case admin.MigrationFinished:
 		if m.Compared.IsZero() {
 			fmt.Fprintf(w, "No comparison with the source is on record. To compare, run:\n  %s\n", verifyCommandFor(m))

@@ -29,6 +29,11 @@ func (v *Volume) Extract(ctx context.Context, dir string, all bool) (keys int, e
 	if err != nil {
 		return 0, err
 	}
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%w; the copy in %q is incomplete, so delete it before you try again", err, dir)
+		}
+	}()
 	x := &extraction{volume: v, dir: dir, all: all}
 	for _, b := range buckets {
 		if err := x.copyBucket(ctx, b); err != nil {
