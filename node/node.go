@@ -218,7 +218,7 @@ func (n *Node) newReporter() *status.Reporter {
 		Dir: n.dir, Agent: n.agent, Calls: n.calls, Servers: n.servers, Drives: n.drives, Instruments: n.instruments, Ring: n.ring,
 		Engine: n.engine, Memory: n.memory, PayloadMemory: n.cfg.PayloadMemory,
 		AccessLog: n.accessLog, BucketLog: n.bucketLog, HasBackupDir: n.cfg.BackupDir != "",
-		Installation: n.cfg.installation(),
+		Installation: n.cfg.installation(), Holds: n.holds,
 	})
 }
 

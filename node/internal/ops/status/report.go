@@ -97,9 +97,7 @@ func (rp *Reporter) Own() Report {
 		Queue: new(rp.queueStatus()), SlowPeers: rp.cfg.Calls.Peers.Links().SlowPeers(), Seals: rp.cfg.Ring.First(),
 		Certificate: rp.cfg.Servers.CertificateStatus(), Hardware: rp.cfg.Drives.Hardware(), DataDir: rp.cfg.DataDir,
 	}
-	if s.Clock.Before(id.GCPausedUntil) {
-		s.GCPausedUntil = id.GCPausedUntil
-	}
+	s.GCPausedUntil = rp.cfg.Holds.PausedUntil()
 	return s
 }
 

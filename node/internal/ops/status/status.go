@@ -50,6 +50,7 @@ type Config struct {
 	Logger      *slog.Logger
 	Dir         *membership.Dir
 	Agent       *membership.Agent
+	Holds       *holds.Holds
 	Calls       *calls.Client
 	Servers     *servers.Servers
 	Drives      *drives.Set

@@ -81,7 +81,7 @@ func (g *Gate) KnownHold(nodes []admin.Node) error {
 		switch {
 		case node.RestoreHold:
 			return fmt.Errorf("on node %s, %w", node.Name, errRestoreHold)
-		case g.holds.now().Before(node.GCPausedUntil):
+		case !node.GCPausedUntil.IsZero():
 			return fmt.Errorf("on node %s, %w", node.Name, errGCPaused)
 		}
 	}

@@ -177,3 +177,20 @@ func TestUnreadableBackupHoldsLastUntilTheyMustHaveExpired(t *testing.T) {
 		c.expect(nil, 0, 1, 2)
 	})
 }
+
+func TestAClockStepDoesNotEndAPause(t *testing.T) {
+	withGate(t, 1, 1, func(t *testing.T, b *gateBench) {
+		if _, err := b.holds.Handle(t.Context(), layout.NodeID{}, Change{Pause: time.Hour}); err != nil {
+			t.Fatal(err)
+		}
+		b.holds.now = func() time.Time { return time.Now().AddDate(0, 0, 40) }
+		time.Sleep(59 * time.Minute)
+		if err := b.MayFree(t.Context()); !errors.Is(err, errGCPaused) {
+			t.Errorf("during the pause: %v", err)
+		}
+		time.Sleep(2 * time.Minute)
+		if err := b.MayFree(t.Context()); err != nil {
+			t.Errorf("after the pause: %v", err)
+		}
+	})
+}

@@ -27,6 +27,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
@@ -44,6 +45,8 @@ type Holds struct {
 
 	dir *membership.Dir
 	now func() time.Time
+	// the end of the pause by the monotonic clock; nil if none was set since the node started
+	pauseEnd atomic.Pointer[time.Time]
 }
 
 // New returns the Holds of the node whose data directory is dir.
@@ -57,15 +60,28 @@ var (
 
 // Reason returns an error that says why this node must not delete chunks now, or nil if there is no hold.
 func (h *Holds) Reason() error {
-	switch id := h.dir.Identity(); {
-	case id.RestoreHold:
+	switch {
+	case h.dir.Identity().RestoreHold:
 		return errRestoreHold
-	case h.now().Before(id.GCPausedUntil):
+	case !h.PausedUntil().IsZero():
 		return errGCPaused
 	case h.Backups.Active():
 		return errBackingUp
 	}
 	return nil
+}
+
+// PausedUntil returns the end of the pause by this node's clock, or zero if there is no pause. Setting the clock
+// forward does not end a pause that began while the node was running.
+func (h *Holds) PausedUntil() time.Time {
+	now := h.now()
+	if saved := h.dir.Identity().GCPausedUntil; saved.IsZero() || now.Before(saved) {
+		return saved
+	}
+	if end := h.pauseEnd.Load(); end != nil && time.Until(*end) > 0 {
+		return now.Add(time.Until(*end)).UTC()
+	}
+	return time.Time{}
 }
 
 // Change is a request to change a node's holds. If Release is true, it ends the restore hold. Otherwise it pauses
@@ -87,6 +103,7 @@ func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struc
 		case change.Release:
 			id.RestoreHold = false
 		case change.Pause > 0:
+			h.pauseEnd.Store(new(time.Now().Add(change.Pause)))
 			id.GCPausedUntil = h.now().Add(change.Pause).UTC()
 		default:
 			id.GCPausedUntil = time.Time{}
