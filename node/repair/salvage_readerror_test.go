@@ -3,7 +3,6 @@ package repair
 import (
 	"context"
 	"fmt"
-	"syscall"
 	"testing"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -18,7 +17,7 @@ func (s unreadableLabels) Stat(ctx context.Context, id layout.ChunkID) (chunksto
 	if _, err := s.Replacer.Stat(ctx, id); err != nil {
 		return chunkstore.Info{}, err
 	}
-	return chunkstore.Info{}, fmt.Errorf("%w: %w", chunkstore.ErrCorrupt, syscall.EIO)
+	return chunkstore.Info{}, fmt.Errorf("%w: %w", chunkstore.ErrCorrupt, chunkstore.ErrUnreadable)
 }
 
 func (s unreadableLabels) List(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {

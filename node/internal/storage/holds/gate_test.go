@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 )
 
@@ -44,7 +45,15 @@ func withGate(t *testing.T, nodes, voters int, test func(*testing.T, *gateBench)
 				return nil, b.call(ctx, to)
 			},
 		}
-		dir, err := membership.OpenDir(membership.DirConfig{Path: cfg.DataDir, Name: "node", Logger: cfg.Logger})
+		lock, err := datadir.Lock(cfg.DataDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lock.Close()
+		dir, err := membership.OpenDir(membership.DirConfig{
+			Path: cfg.DataDir, Lock: lock, Name: "node", Temporary: true, Logger: cfg.Logger,
+			Mirror: func() {}, Announce: func(datadir.Identity) error { return nil },
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
