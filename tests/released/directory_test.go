@@ -195,6 +195,9 @@ func keepCommonReasons(field string, was, is any) {
 		}
 		if i := slices.IndexFunc(reasonsNow, func(r any) bool { return r.(map[string]any)["code"] == old["code"] }); i >= 0 {
 			delete(old, "since")
+			if old["code"] == admin.ReasonMoving { // it has commands only while the move is paused or stalled
+				delete(old, "commands")
+			}
 			commonBefore, commonNow = append(commonBefore, old), append(commonNow, reasonsNow[i])
 		}
 	}
