@@ -128,6 +128,7 @@ func (o *Operation) InheritUpload(ctx context.Context, objects *object.Service, 
 	headers, optional, err := objects.UploadProperties(ctx, ref)
 	o.Inherit(headers, optional)
 	o.Set(policy.KeyACL, optional.UploadACL)
+	o.SetCondition(optional.UploadIf)
 	o.SetLock(optional.Lock, objects.Now())
 	return err
 }

@@ -191,7 +191,7 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 		return source, err
 	}
 	optional, err := source.Optional, error(nil)
-	optional.PublicRead, optional.UploadACL, optional.Lock = false, "", metadata.Lock{}
+	optional.PublicRead, optional.UploadACL, optional.UploadIf, optional.Lock = false, "", metadata.Condition{}, metadata.Lock{}
 	if optional.DataKey, err = s.movedDataKey(ctx, source, to.Bucket); err != nil {
 		return source, err
 	}

@@ -35,6 +35,10 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key}); err != nil {
 		return metadata.Upload{}, err
 	}
+	if err := s.admitUploadCondition(ctx, d); err != nil {
+		return metadata.Upload{}, err
+	}
+	d.UploadIf = d.If
 	d.Attributes.setKey(encryption)
 	u := metadata.Upload{
 		UploadRef: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: layout.NewUploadID()},
@@ -47,6 +51,17 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 		return u, err
 	}
 	return u, s.cfg.Registry.CreateUpload(ctx, u)
+}
+
+// admitUploadCondition refuses a condition that the cluster cannot store yet, or that is false before any part is sent.
+func (s *Service) admitUploadCondition(ctx context.Context, d Draft) error {
+	if d.If.Kind == 0 {
+		return nil
+	}
+	if err := s.cfg.Registry.Require(metadata.Version11); err != nil {
+		return err
+	}
+	return s.precheckCondition(ctx, d.Bucket, d.Key, d.If)
 }
 
 // Complete turns a multipart upload into an object. If c.Modified is zero, the object gets the time of the commit.

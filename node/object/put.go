@@ -104,7 +104,7 @@ type Draft struct {
 	SSE sse.Mode
 	// Encrypt is the earlier form of SSE. It requests SSE-S3, and is ignored if SSE is set.
 	Encrypt bool
-	// If is a condition on the object that the new one replaces. CreateUpload ignores it.
+	// If is a condition on the object that the new one replaces. A multipart upload keeps it until it is completed.
 	If metadata.Condition
 	// MaxSize is the size limit that the caller enforces on the payload of Put. Put splits a payload into several
 	// parts only if MaxSize exceeds the size of one part. Leave it 0 for a payload that must fit into one part.

@@ -28,6 +28,9 @@ func (c *call) createUpload(ctx context.Context) error {
 		return err
 	}
 	draft.UploadACL, _ = c.headerACL() // checkACL has refused it, unless it is ignored
+	if draft.If, err = c.replaces(); err != nil {
+		return err
+	}
 	if draft.Checksum, err = readUploadChecksum(c.r.Header); err != nil {
 		return err
 	}
@@ -170,7 +173,7 @@ func (c *call) completeUpload(ctx context.Context) error {
 	}
 	o, err := c.Objects.Complete(ctx, complete)
 	if err != nil {
-		return err
+		return c.nameUploadCondition(ctx, complete, err)
 	}
 	location := c.TrustedProxies.Scheme(c.r) + "://" + c.r.Host + c.addr.path
 	c.tellEncryption(ctx, o.Headers, o.DataKey)

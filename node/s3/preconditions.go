@@ -1,6 +1,8 @@
 package s3
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -25,6 +27,7 @@ var heeded = map[string][]string{
 	"PutObject":               {ifMatch, ifNoneMatch},
 	"RenameObject":            {ifMatch, ifNoneMatch},
 	"CopyObject":              {ifMatch, ifNoneMatch},
+	"CreateMultipartUpload":   {ifMatch, ifNoneMatch},
 	"CompleteMultipartUpload": {ifMatch, ifNoneMatch},
 	"DeleteObject":            {ifMatch, ifMatchModified, ifMatchSize},
 }
@@ -44,7 +47,7 @@ func (c *call) replaces() (metadata.Condition, error) {
 	return metadata.Condition{}, nil
 }
 
-// nameCondition adds the header to a 412 from the registry. A write has only one condition.
+// nameCondition adds the header to a 412 from the registry. A request has only one condition.
 func (c *call) nameCondition(err error) error {
 	if named := new(detailedError); !errors.Is(err, object.ErrPrecondition) || errors.As(err, &named) {
 		return err
@@ -53,6 +56,25 @@ func (c *call) nameCondition(err error) error {
 		return conditionFailed(ifNoneMatch)
 	}
 	return conditionFailed(ifMatch)
+}
+
+// conditionHeaders maps each kind of condition to the header that asks for it.
+var conditionHeaders = map[metadata.ConditionKind]string{
+	metadata.IfPresent: ifMatch, metadata.IfETag: ifMatch, metadata.IfAbsent: ifNoneMatch, metadata.IfOtherETag: ifNoneMatch,
+}
+
+// nameUploadCondition is nameCondition for a Complete, whose upload may have a condition too. The registry does not
+// say which of two conditions failed, so the response names a header only if there is no doubt.
+func (c *call) nameUploadCondition(ctx context.Context, complete metadata.CompleteUpload, err error) error {
+	if !errors.Is(err, object.ErrPrecondition) {
+		return err
+	}
+	u, lookupErr := c.Registry.UploadOpen(ctx, complete.UploadRef)
+	sent, stored := conditionHeaders[complete.If.Kind], conditionHeaders[u.UploadIf.Kind]
+	if lookupErr != nil || sent != "" && stored != "" && sent != stored {
+		return &detailedError{error: err}
+	}
+	return conditionFailed(cmp.Or(sent, stored))
 }
 
 // decidingHeader returns the header that made the conditions of a read fail or, for
@@ -68,6 +90,9 @@ func decidingHeader(conditions object.Conditions, result object.Judgement) strin
 	return byDate
 }
 
+// maxConditionETag is the length of the longest ETag that the registry stores.
+const maxConditionETag = 255
+
 // condition returns one kind of condition for "*", and another for an ETag.
 func condition(values []string, star, tag metadata.ConditionKind) (metadata.Condition, error) {
 	if len(values) == 1 && values[0] == "*" {
@@ -76,6 +101,9 @@ func condition(values []string, star, tag metadata.ConditionKind) (metadata.Cond
 	etag := object.Unquote(values[0])
 	if len(values) > 1 || etag == "" || strings.ContainsAny(etag, `",`) {
 		return metadata.Condition{}, object.Refuse(signature.NotImplemented, "A condition on a write must be * or one entity tag")
+	}
+	if len(etag) > maxConditionETag {
+		return metadata.Condition{}, object.Refuse(signature.InvalidArgument, "An entity tag can have at most %d bytes", maxConditionETag)
 	}
 	return metadata.Condition{Kind: tag, ETag: etag}, nil
 }

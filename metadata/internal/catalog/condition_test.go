@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 func TestConditions(t *testing.T) {
@@ -63,5 +64,37 @@ func TestCommandsEvaluateTheirConditionWhenApplied(t *testing.T) {
 		b.must(cmd)
 		b.want(commands(uint64(n) + 2)[n], map[bool]error{true: txn.ErrPrecondition}[n < 2])
 		b.must(&objects.DeleteObject{Request: testRequest(uint64(n) + 91), Bucket: "b", Key: "k"})
+	}
+}
+
+// The condition is in the upload's row, so snapshots and backups have it too.
+func TestCompleteEvaluatesTheConditionOfItsUpload(t *testing.T) {
+	b := newStockedBench(t)
+	ref := objects.UploadRef{Bucket: "b", Key: "k", ID: testUpload(1)}
+	absent := objects.Optional{UploadIf: objects.Condition{Kind: objects.IfAbsent}}
+	b.must(&objects.CreateUpload{Upload: objects.Upload{UploadRef: ref, Optional: absent}})
+	b.must(commitOf(ref, testPart(1, 5, b.attempt(1))))
+	complete := func(n uint64) txn.Command {
+		request := objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}
+		return &objects.CompleteUploadCommand{Request: testRequest(n), CompleteUpload: request}
+	}
+	b.putSmall(2, "k")
+	b.want(complete(100), txn.ErrPrecondition)
+	b.must(&objects.DeleteObject{Request: testRequest(90), Bucket: "b", Key: "k"})
+	b.want(complete(100), txn.ErrPrecondition) // a duplicate
+	b.must(complete(101))
+	b.must(complete(102)) // the client's retry
+}
+
+func TestEncodingOfUploadCondition(t *testing.T) {
+	const encoded = "\x80\x08\x03\x01e"
+	want := objects.Optional{UploadIf: objects.Condition{Kind: objects.IfETag, ETag: "e"}}
+	var c codec.Coder
+	if want.CodeAlone(&c); string(c.Buf) != encoded || txn.Version(c.Needs) != txn.Version11 {
+		t.Errorf("it encodes as %q and needs version %d", c.Buf, c.Needs)
+	}
+	var got objects.Optional
+	if err := codec.Decode([]byte(encoded), got.CodeAlone); err != nil || got.UploadIf != want.UploadIf {
+		t.Errorf("it decodes as %+v, %v", got, err)
 	}
 }

@@ -259,7 +259,7 @@ func (m *memory) Parts(_ context.Context, ref metadata.UploadRef, after, limit i
 func (m *memory) CompleteUpload(_ context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, leave, err := m.enterUpload(c.UploadRef)
 	defer leave()
-	if err := cmp.Or(err, m.checkCondition(c.If, c.Bucket, c.Key)); err != nil {
+	if err := cmp.Or(err, m.checkCondition(c.If, c.Bucket, c.Key), m.checkCondition(u.UploadIf, c.Bucket, c.Key)); err != nil {
 		return metadata.Object{}, err
 	}
 	var parts []metadata.Part
@@ -435,7 +435,7 @@ func (m *memory) CopyObject(_ context.Context, c metadata.CopyObject) (metadata.
 	}
 	m.state.Copies++
 	o.Bucket, o.Key, o.Headers, o.Modified, o.Tags, o.Owner = c.Bucket, c.Key, c.Headers, c.Modified, c.Tags, c.Owner
-	o.PublicRead, o.UploadACL = c.PublicRead, c.UploadACL
+	o.PublicRead, o.UploadACL, o.UploadIf = c.PublicRead, c.UploadACL, c.UploadIf
 	m.state.Objects[c.Bucket][c.Key] = o
 	return o.Object, nil
 }

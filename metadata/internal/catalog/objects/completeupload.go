@@ -33,7 +33,7 @@ type CompleteUpload struct {
 	ETag     string         // becomes the object's ETag if not empty; not verified
 	Headers  Headers        // override or extend the upload's headers; may be nil
 	Modified time.Time
-	If       Condition // a condition on the existing object; if it fails, the upload stays open
+	If       Condition // a condition on the existing object, besides the upload's UploadIf; if either fails, the upload stays open
 }
 
 // CompleteUploadCommand is the command for a CompleteUpload request.
@@ -109,6 +109,9 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 		return txn.Refuse(txn.ErrUploadNotFound), err
 	}
 	if r, err := m.checkCondition(x.If, x.Bucket, x.Key); r.Code != txn.CodeOK || err != nil {
+		return r, err
+	}
+	if r, err := m.checkCondition(u.UploadIf, x.Bucket, x.Key); access.Refused(r, err) {
 		return r, err
 	}
 	chosen, err := m.chooseParts(&u, x.Parts)

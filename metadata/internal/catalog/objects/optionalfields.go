@@ -35,6 +35,10 @@ type Optional struct {
 	// Lock is the object lock of a version. In a command or an upload, it is the lock that the client requested. A
 	// copy never inherits the lock of its source. It is refused below version 7.
 	Lock Lock
+	// UploadIf is the condition that was given to CreateMultipartUpload. It must hold when the upload is completed.
+	// The object keeps it only so that policies treat a retry of Complete like the first request. It is refused
+	// below version 11.
+	UploadIf Condition
 }
 
 // Checksum is an additional checksum, besides the ETag, with which clients verify data. The zero value means no
@@ -61,6 +65,7 @@ const (
 	flagPublicRead // the lowest bit of the second byte
 	flagUploadACL
 	flagSync // only in an Object: its migration and replication state (ObjectSync) is encoded last
+	flagUploadIf
 
 	flagsKnown = 1<<iota - 1
 )
@@ -120,6 +125,10 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	if flags&flagUploadACL != 0 {
 		c.String(&o.UploadACL, txn.MaxNameSize)
 	}
+	if flags&flagUploadIf != 0 {
+		txn.Needs(c, txn.Version11)
+		o.UploadIf.Code(c)
+	}
 	if o.flags(*own) != flags {
 		c.Fail("an optional field is announced and empty")
 	}
@@ -140,6 +149,9 @@ func (o *Optional) flags(own bool) (flags uint16) {
 	}
 	if o.UploadACL != "" {
 		flags |= flagSecondByte | flagUploadACL
+	}
+	if o.UploadIf.Kind != 0 {
+		flags |= flagSecondByte | flagUploadIf
 	}
 	return flags
 }

@@ -189,7 +189,7 @@ func (x *WriteReplica) update(b *objects.BucketState, v *objects.VersionRow) (tx
 // report it as corrupt.
 func (x *WriteReplica) version() (o objects.Object, valid bool) {
 	o = x.Version
-	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
+	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL, o.UploadIf = layout.UploadID{}, 0, "", nil, "", objects.Condition{}
 	o.ObjectSync = objects.ObjectSync{Replica: x.Op != ReplicaRecover}
 	o.Appendable = o.Appendable && x.Versioning == objects.Unversioned
 	seq, inID := o.VersionID.Seq()
