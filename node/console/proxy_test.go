@@ -35,5 +35,6 @@ func TestForwardedHeaders(t *testing.T) {
 			t.Errorf("%s: stored %v", header, got)
 		}
 	}
+	f.want(200, f.api(root, "PUT", "s3?bucket=files&key=a", "a", "X-Amz-Meta-Snowball-Auto-Extract", "true")) // kept from a stored object
 	f.want(400, f.api(root, "PUT", "s3?bucket=files&key=a", "a", "X-Amz-Unknown", "1"))
 }

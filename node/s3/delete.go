@@ -49,6 +49,9 @@ type deleteError struct {
 }
 
 func (c *call) deleteObject(ctx context.Context) error {
+	if err := c.checkForcedDelete(ctx); err != nil {
+		return err
+	}
 	d := meantBy(c.r.Header).deletion(c.target())
 	d.Bypass = d.VersionID != "" && c.bypasses()
 	deleted, err := c.Objects.Delete(ctx, d)

@@ -112,6 +112,9 @@ func (c *call) writeAttributes(ctx context.Context, o metadata.Object) {
 
 // checkHeaders refuses headers that ask for what an operation cannot do.
 func (c *call) checkHeaders() error {
+	if err := c.checkExtensions(); err != nil {
+		return err
+	}
 	if err := c.checkEncryption(); err != nil {
 		return err
 	}

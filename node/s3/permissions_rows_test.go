@@ -125,6 +125,8 @@ var permissionRows = []permissionRow{
 	{"CreateSession", call("GET", "?session", ""), 501, accepts, "ManageBucket", ""},
 	{"BucketAnalytics", call("PUT", "?metrics", ""), 501, accepts, "ManageBucket", ""},
 	{"MinIOReplication", call("PUT", "?replication-reset", ""), 501, accepts, "ManageBucket", ""},
+	{"MinIOInventory", call("DELETE", "?minio-inventory", ""), 501, accepts, "ManageBucket", ""},
+	{"MinIOQoS", call("PUT", "?qos", ""), 501, accepts, "ManageBucket", ""},
 	{"BucketMetadata", call("POST", "?metadataTable", ""), 501, accepts, "ManageBucket", ""},
 	{"RenameObject", renameTo("new", "object"), 200, writes, "PutObject:new GetObject:object DeleteObject:object", ""},
 	{"RenameObject", renameTo("new", "tagged"), 200, writes, "PutObject:new GetObject:tagged DeleteObject:tagged", "PutObjectTagging:new GetObjectTagging:tagged"},
@@ -138,6 +140,7 @@ var permissionRows = []permissionRow{
 	{"HeadObject", call("HEAD", "/object?versionId=null", ""), 200, reads, "GetObjectVersion:object", ""},
 	{"GetObjectAttributes", call("GET", "/object?attributes", "", wantsETag), 200, reads, "GetObjectAttributes:object GetObject:object", ""},
 	{"GetObjectAttributes", call("GET", "/object?attributes&versionId=null", "", wantsETag), 200, reads, "GetObjectVersionAttributes:object GetObjectVersion:object", ""},
+	{"MinIOLambda", call("GET", "/object?lambdaArn=a", ""), 501, reads, "GetObject:object", ""},
 	{"SelectObjectContent", call("POST", "/object?select&select-type=2", ""), 501, reads, "GetObject:object", ""},
 	{"RestoreObject", call("POST", "/object?restore", ""), 403, accepts, "RestoreObject:object", ""}, // InvalidObjectState
 	{"GetObjectAcl", call("GET", "/object?acl", ""), 200, reads, "GetObjectAcl:object", ""},

@@ -45,6 +45,9 @@ func (c *call) postObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := checkFormExtensions(f); err != nil {
+		return err
+	}
 	key, err := formKey(f)
 	if err != nil {
 		return err

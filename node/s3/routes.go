@@ -89,7 +89,9 @@ var routes = []route{
 	{"WriteReplica", bucketLevel, "POST", replica.Parameter, "", object.ManageBucket, policy.S3(policy.S3ReplicateObject), (*call).serveReplica},
 	{"CreateSession", bucketLevel, "GET", "session", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketAnalytics", bucketLevel, "", "analytics inventory metrics intelligent-tiering abac", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
-	{"MinIOReplication", bucketLevel, "", "replication-check replication-metrics replication-reset replication-reset-status", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
+	{"MinIOReplication", bucketLevel, "", minioReplication, "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
+	{"MinIOInventory", bucketLevel, "", "minio-inventory", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
+	{"MinIOQoS", bucketLevel, "", "qos qos-metrics", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"BucketMetadata", bucketLevel, "", "metadataAnnotationTable metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
 	{"PostObject", bucketLevel, "POST", "", "Content-Type: multipart/form-data", object.Public, policy.S3(), (*call).postObject},
 	{"ListObjects", bucketLevel, "GET", "", "", object.ListObjects, policy.S3(policy.S3ListBucket), (*call).listObjects},
@@ -118,6 +120,7 @@ var routes = []route{
 	{"PutObjectLegalHold", objectLevel, "PUT", "legal-hold", "", object.ManageBucket, policy.S3(policy.S3PutObjectLegalHold), (*call).putLegalHold},
 	{"RenameObject", objectLevel, "PUT", "renameObject", "", object.MoveObject, policy.S3(policy.S3PutObject), (*call).renameObject},
 	{"ObjectSpecials", objectLevel, "", "annotation encryption torrent", "", object.ManageBucket, policy.S3(policy.S3ManageBucket), nil},
+	{"MinIOLambda", objectLevel, "", "lambdaArn", "", object.GetObject, policy.S3(policy.S3GetObject), nil},
 	{"CopyObject", objectLevel, "PUT", "", copySource, object.CreateObject, policy.S3(policy.S3PutObject), (*call).copyObject},
 	{"PutObject", objectLevel, "PUT", "", "", object.CreateObject, policy.S3(policy.S3PutObject), (*call).putObject},
 	{"GetObject", objectLevel, "GET", "", "", object.GetObject, policy.S3(policy.S3GetObject), (*call).getObject},
@@ -127,13 +130,15 @@ var routes = []route{
 }
 
 // subResources name an operation or what it works on, as opposed to parameters that
-// only shape an answer. All of S3's are here, so that none falls through.
+// only shape an answer. All of S3's and MinIO's are here, so that none falls through.
 var subResources = strings.Fields(`abac accelerate acl analytics annotation attributes cors delete encryption
 	intelligent-tiering inventory legal-hold lifecycle list-type location logging metadataAnnotationTable
 	metadataConfiguration metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock
 	ownershipControls partNumber partstore-replica policy policyStatus publicAccessBlock renameObject replication
-	replication-check replication-metrics replication-reset replication-reset-status requestPayment
-	restore retention select select-type session tagging torrent uploadId uploads versioning versions website`)
+	requestPayment restore retention select select-type session tagging torrent uploadId uploads versioning versions website
+	lambdaArn minio-inventory qos qos-metrics ` + minioReplication)
+
+const minioReplication = "replication-check replication-metrics replication-reset replication-reset-cancel replication-reset-status"
 
 // dispatch finds the route of a request. It returns errMethodNotAllowed if none matches.
 func dispatch(method string, l level, q query, h http.Header) (*route, error) {

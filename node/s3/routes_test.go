@@ -61,6 +61,7 @@ var samples = map[string]struct {
 
 	"BucketAnalytics":  {request{target: "/bucket?metrics&id=1"}, 501},
 	"MinIOReplication": {request{target: "/bucket?replication-metrics=2"}, 501},
+	"MinIOQoS":         {request{target: "/bucket?qos"}, 501},
 	"BucketMetadata":   {request{method: "POST", target: "/bucket?metadataTable"}, 501},
 	"PostObject":       {request{method: "POST", target: "/bucket", header: []string{"Content-Type: multipart/form-data; boundary=x"}}, 400},
 	"ListObjects":      {request{target: "/bucket"}, 200},
