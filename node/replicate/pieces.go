@@ -3,6 +3,7 @@ package replicate
 import (
 	"strings"
 
+	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -39,6 +40,9 @@ func split(o *metadata.Object, parts []metadata.Part) (pieces []piece, multipart
 			offset += p.Size
 		}
 		multipart = len(pieces) > 1 || strings.HasSuffix(o.ETag, "-1")
+	}
+	if !multipart && s3header.AsksToExtract(metadataHeaders(o)) {
+		return withoutChecksums(pieces), true // MinIO would extract a single PUT over other keys
 	}
 	if !multipart {
 		if pieces[0].checksum = (metadata.Checksum{}); !o.Checksum.Composite {

@@ -24,6 +24,7 @@ func TestWithANode(t *testing.T) {
 		"aborts":    aFailedUploadIsAborted,
 		"headers":   attributesApplyOrAreRefused,
 		"paths":     pathsFromScriptsGiveOrdinaryKeys,
+		"snowball":  aStoredSnowballArchiveIsCopied,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -57,6 +58,17 @@ func downloadsStayInTheirTarget(t *testing.T, sh shell, node testnodes.S3) {
 	if got, want := describeFolder(t, ".")+describeFolder(t, outside), "out/safe \"theirs\"\n"+outside+"/file \"mine\"\n"; got != want {
 		t.Errorf("the files are\n%swant\n%s", got, want)
 	}
+}
+
+func aStoredSnowballArchiveIsCopied(t *testing.T, _ shell, node testnodes.S3) {
+	send(t, node, http.MethodPut, "/snowball/plain", "tar")
+	sh := newShell(t, "MC_HOST_s="+hostOf(node), "MC_HOST_other="+hostOf(node))
+	sh.ok("cp --attr Snowball-Auto-Extract=true s/snowball/plain s/snowball/marked")
+	sh.ok("cp s/snowball/marked other/snowball/copy")
+	if got := send(t, node, http.MethodGet, "/snowball/copy", ""); got != "tar" {
+		t.Errorf("the copy is %q", got)
+	}
+	sh.fails("cp --attr Snowball-Auto-Extract=true s/snowball/plain other/snowball/copy", "Snowball uploads")
 }
 
 func rulesAreAddedOnce(t *testing.T, sh shell, node testnodes.S3) {

@@ -18,6 +18,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/partstore/partstore/internal/s3header"
 )
 
 const (
@@ -144,6 +146,9 @@ func copyObject(ctx context.Context, from, to location, header http.Header) erro
 		}
 		_, err := to.CopyObject(ctx, in, withHeaders(metadata))
 		return err
+	}
+	if s3header.AsksToExtract(metadata) && !s3header.AsksToExtract(header) {
+		metadata.Del(s3header.AutoExtract) // the upload would be refused, or extracted by MinIO
 	}
 	return to.upload(ctx, source.size, metadata, func(offset, length int64) (io.ReadSeeker, error) {
 		part := make([]byte, length) // a retry needs it again
