@@ -1,6 +1,5 @@
-// Package digest computes the MD5 of a payload and, optionally, its SHA-256 in the same pass. On
-// processors with SHA instructions, the SHA-256 takes no additional time. With AVX-512, the MD5s of
-// concurrent uploads share vector lanes.
+// Package digest computes the MD5 of a payload and, optionally, its SHA-256. On amd64 with AVX2, concurrent uploads are
+// hashed together, which takes less CPU time. DESIGN.md describes how.
 package digest
 
 import (
@@ -27,10 +26,7 @@ func New(withSHA256 bool) Hash {
 	if withSHA256 {
 		return NewPieces()
 	}
-	if hasLanes {
-		return &laned{state: begin}
-	}
-	return alone{md5.New()}
+	return newMD5()
 }
 
 // Pieces is a Hash of bytes that come in pieces: its MD5 is of all of them, its SHA-256 of
@@ -42,12 +38,7 @@ type Pieces interface {
 }
 
 // NewPieces returns Pieces, the first of which has begun.
-func NewPieces() Pieces {
-	if fast {
-		return newPair()
-	}
-	return newApart()
-}
+func NewPieces() Pieces { return newPieces() }
 
 // Known is the Hash of bytes whose digests somebody else computes.
 type Known func() Sums
@@ -66,23 +57,23 @@ func (h alone) Sums() Sums   { return Sums{MD5: [md5.Size]byte(h.md5.Sum(nil))} 
 
 // apart computes each digest by itself, at the same time if there is a processor to spare.
 type apart struct {
-	alone
+	md5    Hash
 	sha256 hash.Hash
 }
 
-func newApart() apart { return apart{alone{md5.New()}, sha256.New()} }
+func newApart(ofMD5 Hash) apart { return apart{ofMD5, sha256.New()} }
 
 func (h apart) Next() { h.sha256.Reset() }
 
 func (h apart) Add(p []byte) {
 	var other sync.WaitGroup
 	other.Go(func() { h.sha256.Write(p) })
-	h.alone.Add(p)
+	h.md5.Add(p)
 	other.Wait()
 }
 
 func (h apart) Sums() Sums {
-	sums := h.alone.Sums()
+	sums := h.md5.Sums()
 	sums.SHA256 = [sha256.Size]byte(h.sha256.Sum(nil))
 	return sums
 }

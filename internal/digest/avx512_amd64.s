@@ -1,4 +1,5 @@
 #include "textflag.h"
+#include "lanes_amd64.h"
 
 // Each of the eight 32-bit lanes of a register belongs to one stream. Y0 to Y3 hold the state, Y4
 // to Y7 the state before the block, and Y16 to Y31 the words of the block. R8 to R13, AX and BX
@@ -21,28 +22,10 @@
 	STEP(f, n+2, Y2, Y3, Y0, Y1, w2, s2); \
 	STEP(f, n+3, Y1, Y2, Y3, Y0, w3, s3)
 
-// WORDS loads four words of each stream and transposes them, so that a register has one word of all.
-#define WORDS(at, w0, w1, w2, w3) \
-	VMOVDQU at(R8)(SI*1), X8; VINSERTI128 $1, at(R12)(SI*1), Y8, Y8; \
-	VMOVDQU at(R9)(SI*1), X9; VINSERTI128 $1, at(R13)(SI*1), Y9, Y9; \
-	VMOVDQU at(R10)(SI*1), X10; VINSERTI128 $1, at(AX)(SI*1), Y10, Y10; \
-	VMOVDQU at(R11)(SI*1), X11; VINSERTI128 $1, at(BX)(SI*1), Y11, Y11; \
-	VPUNPCKLDQ Y9, Y8, Y12; VPUNPCKHDQ Y9, Y8, Y13; \
-	VPUNPCKLDQ Y11, Y10, Y8; VPUNPCKHDQ Y11, Y10, Y9; \
-	VPUNPCKLQDQ Y8, Y12, w0; VPUNPCKHQDQ Y8, Y12, w1; \
-	VPUNPCKLQDQ Y9, Y13, w2; VPUNPCKHQDQ Y9, Y13, w3
-
-// func laneBlocks(state *[4][lanes]uint32, streams *[lanes]*byte, size int)
-TEXT ·laneBlocks(SB), NOSPLIT, $0-24
+// func lanesAVX512(state *[4][lanes]uint32, streams *[lanes]*byte, size int)
+TEXT ·lanesAVX512(SB), NOSPLIT, $0-24
 	MOVQ streams+8(FP), CX
-	MOVQ 0(CX), R8
-	MOVQ 8(CX), R9
-	MOVQ 16(CX), R10
-	MOVQ 24(CX), R11
-	MOVQ 32(CX), R12
-	MOVQ 40(CX), R13
-	MOVQ 48(CX), AX
-	MOVQ 56(CX), BX
+	STREAMS
 	MOVQ size+16(FP), DI
 	XORQ SI, SI
 
