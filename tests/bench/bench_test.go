@@ -181,7 +181,7 @@ func TestReportReplacesItsSection(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := writeReport(doc, "new\n"); err != nil {
+		if err := writeReport(doc, sectionBegin, "new\n"); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(doc); err != nil || string(got) != "before\n"+sectionBegin+"\n\nnew\n\n"+sectionEnd+"\nafter\n" {
@@ -191,7 +191,7 @@ func TestReportReplacesItsSection(t *testing.T) {
 	if err := os.WriteFile(doc, []byte("no section"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeReport(doc, "new\n"); err == nil {
+	if err := writeReport(doc, sectionBegin, "new\n"); err == nil {
 		t.Error("a document without a section was accepted")
 	}
 }

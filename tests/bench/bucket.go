@@ -3,9 +3,11 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +44,7 @@ func createBucket(ctx context.Context, system string, to target, payload string)
 	b := &bucket{name: fmt.Sprintf("bench-%016x", rand.Uint64()), system: system, pids: to.pids, drive: to.drive, filled: map[int64]bool{}}
 	b.endpoints, b.hangUp = store.Target{
 		Endpoints: to.endpoints, AccessKeyID: to.accessKey, SecretAccessKey: to.secret, Dialect: "s3", Region: "us-east-1", Payload: payload,
+		AdjustTransport: func(t *http.Transport) { t.TLSClientConfig = &tls.Config{RootCAs: to.roots} },
 	}.Open(2 * setupClients)
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()

@@ -38,10 +38,8 @@ func compare(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	if o.report != "" {
-		if _, _, err := readAroundResults(o.report); err != nil {
-			return err
-		}
+	if err := checkDocuments(o); err != nil {
+		return err
 	}
 	m := examineMachine(ctx, o)
 	runs, err := loadRuns(o, m, sections)
@@ -77,13 +75,15 @@ func compare(ctx context.Context, o options) (err error) {
 		runs.add(&c)
 		failures = append(failures, runs.save(o.runs))
 	}
-	text := c.markdown()
-	fmt.Print(text)
+	fmt.Print(c.markdown())
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
 	if o.report != "" {
-		failures = append(failures, writeReport(o.report, text))
+		failures = append(failures, c.writePage(o.report))
+	}
+	if o.readme != "" && errors.Join(failures...) == nil {
+		failures = append(failures, writeReport(o.readme, sectionBegin, c.readmeTable()))
 	}
 	return errors.Join(failures...)
 }
@@ -92,9 +92,15 @@ func compare(ctx context.Context, o options) (err error) {
 func (s section) measure(ctx context.Context, o options, other *bucket) (outcomes []outcome, failures error) {
 	measure := func(w workload) outcome { return measureOwn(ctx, o, w) }
 	if !s.own {
-		b, remove, err := s.start(ctx, o)
+		b, remove, err := s.start(ctx, o, startOwn)
 		if err == nil {
 			defer func() { failures = errors.Join(failures, remove()) }()
+		}
+		if err == nil && s.other.command != "" {
+			var removeOther func() error
+			if other, removeOther, err = s.start(ctx, o, startOther); err == nil {
+				defer func() { failures = errors.Join(failures, removeOther()) }()
+			}
 		}
 		buckets := slices.DeleteFunc([]*bucket{b, other}, func(b *bucket) bool { return b == nil })
 		measure = func(w workload) outcome {
@@ -124,8 +130,11 @@ func (s section) measure(ctx context.Context, o options, other *bucket) (outcome
 	return outcomes, failures
 }
 
-// start starts the section's cluster, on a model drive if it needs one, and creates a bucket.
-func (s section) start(ctx context.Context, o options) (b *bucket, remove func() error, err error) {
+// startStore starts the nodes of a store, and creates a bucket in it.
+type startStore func(ctx context.Context, o options, at *site) (b *bucket, stop func(), err error)
+
+// start starts one of the section's stores, on a model drive if it needs one.
+func (s section) start(ctx context.Context, o options, store startStore) (b *bucket, remove func() error, err error) {
 	var drive modelDrive
 	removeDrive := func() error { return nil }
 	if s.spinning {
@@ -134,17 +143,35 @@ func (s section) start(ctx context.Context, o options) (b *bucket, remove func()
 		}
 		o.dir = drive.mountPoint()
 	}
-	c, removeCluster, err := startCluster(ctx, o, s.nodes, o.tls)
+	at, err := newSite(o, s.nodes, s.https)
 	if err != nil {
 		return nil, nil, errors.Join(err, removeDrive())
 	}
-	remove = func() error { removeCluster(); return removeDrive() }
-	to := s3Target(c, nil)
-	to.drive = drive
-	if b, err = createBucket(ctx, own, to, "unsigned"); err != nil {
-		return nil, nil, errors.Join(err, remove())
+	b, stop, err := store(ctx, o, at)
+	if err != nil {
+		return nil, nil, errors.Join(err, at.remove(), removeDrive())
 	}
-	return b, remove, nil
+	b.drive = drive
+	return b, func() error {
+		b.hangUp()
+		stop()
+		return errors.Join(at.remove(), removeDrive())
+	}, nil
+}
+
+func startOwn(ctx context.Context, o options, at *site) (*bucket, func(), error) {
+	c, stop, err := startNodes(ctx, o, at, o.tls)
+	if err != nil {
+		return nil, nil, err
+	}
+	to := s3Target(c, nil)
+	at.certificate.secure(&to)
+	b, err := createBucket(ctx, own, to, "unsigned")
+	if err != nil {
+		stop()
+		return nil, nil, err
+	}
+	return b, stop, nil
 }
 
 // takeTurns gives each store one turn in each round. The store that goes first alternates.

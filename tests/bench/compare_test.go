@@ -40,7 +40,8 @@ func planOf(t *testing.T, args ...string) ([]section, error) {
 
 func TestBadFlagsAreRefused(t *testing.T) {
 	for _, args := range []string{"-repeats 0", "-duration 0s", "-s3-pids 1,x", "-s3-single-pids -1", "-partload -report x", "-partload -s3-single x", "-only PUT 4",
-		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload", "-s3-three x -partload", "-runs x -setting a=b"} {
+		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload", "-s3-three x -partload", "-runs x -setting a=b",
+		"-s3-command x -partload", "-s3-command x -s3-three x", "-readme x", "-readme x -s3-command x -only PUT"} {
 		if _, err := parse(strings.Fields(args)...); err == nil {
 			t.Errorf("%s was accepted", args)
 		}

@@ -50,6 +50,9 @@ func (m machine) fileName(o options) string {
 	if o.tls {
 		name += "-tls"
 	}
+	if o.loopback == nil {
+		name += "-namespaces"
+	}
 	return name + ".jsonl"
 }
 

@@ -1,5 +1,5 @@
 // Bench measures Partstore on this machine through S3, on one, three and six nodes, and compares it with
-// other running S3 stores. It prints tables and can write them into docs/reference/benchmarks.md.
+// another S3 store. It prints tables and can write them into docs/reference/benchmarks.md.
 // It expects partd, partload and slowdisk in -bin, and keeps the nodes' data under -dir.
 //
 // With -partload it instead runs a larger matrix of partload workloads on six nodes, and Go
@@ -41,11 +41,25 @@ type options struct {
 	otherVersion      string
 	runs              string
 	firstRound        int // counts the rounds of the earlier runs in that file
+	readme            string
+	loopback          error // why the nodes have no network namespaces; nil if they do
+}
+
+func (o options) comparesRunningStore() bool {
+	return o.single.endpoints != "" || o.three.endpoints != "" || o.other.endpoints != "" || o.spinning.endpoints != ""
 }
 
 func main() {
+	if os.Getenv(probeVariable) != "" {
+		if err := probeNetwork(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	o, err := parseFlags(flag.CommandLine, os.Args[1:])
 	if err == nil {
+		o.loopback = isolate(o)
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 		err = run(ctx, o)
 		stop()
@@ -62,10 +76,11 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.DurationVar(&o.duration, "duration", defaultTurn, "`time` for each store in each round of a row")
 	f.IntVar(&o.repeats, "repeats", 5, "`number` of rounds for each row")
 	f.StringVar(&o.only, "only", "", "run only the rows whose name or table heading contains `text`")
-	f.BoolVar(&o.summary, "summary", false, "run only the README's rows and the spinning drive")
+	f.BoolVar(&o.summary, "summary", false, "run only the README's rows")
 	f.Float64Var(&o.maxGB, "max-gb", 60, "most `GB` of payload and parity to write to all stores together")
 	f.BoolVar(&o.tls, "tls", true, "mutual TLS between the nodes in all rows, as on separate hosts")
 	f.StringVar(&o.report, "report", "", "write the results section of this Markdown `file`")
+	f.StringVar(&o.readme, "readme", "", "write the comparison table of this Markdown `file`; needs -s3-command")
 	f.StringVar(&o.runs, "runs", "", "add this run to those in `file`, unless a row fails, and report all of them together")
 	f.StringVar(&o.setting, "setting", "", "measure only what this `NAME=VALUE` of partd costs, as a ratio to the default")
 	f.BoolVar(&o.partload, "partload", false, "run the partload matrix and Go's benchmarks instead of the S3 rows")
@@ -77,6 +92,7 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	o.single.flags(f, "s3-single", "one node")
 	o.spinning.flags(f, "s3-spinning", "one node on a model of a spinning drive")
 	f.StringVar((*string)(&o.spinning.drive), "s3-spinning-drive", "", "`directory` of the running slowdisk that holds that store's data")
+	f.StringVar(&o.other.command, "s3-command", "", "`program` that runs one node of another store; see tests/bench/DESIGN.md")
 	f.StringVar(&o.other.name, "s3-name", "s3", "`name` of the other store in the tables")
 	f.StringVar(&o.otherVersion, "s3-version", unknown, "`version` of the other store in the report")
 	if err := f.Parse(args); err != nil {
@@ -87,6 +103,7 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	o.tls = o.tls && (chosen || !o.partload) // that matrix has its own rows with TLS
 	o.single.name, o.spinning.name = o.other.name, o.other.name
 	o.three.name = o.other.name
+	o.single.command, o.three.command, o.spinning.command = o.other.command, o.other.command, o.other.command
 	switch {
 	case f.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q; quote a value that contains spaces", f.Arg(0))
@@ -100,6 +117,12 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 		return o, errors.New("-summary and -s3-spinning apply only to the S3 rows; remove -partload and -setting")
 	case (o.runs != "" || o.three.endpoints != "") && (o.partload || o.setting != ""):
 		return o, errors.New("-runs and -s3-three apply only to the S3 rows; remove -partload and -setting")
+	case o.other.command != "" && (o.partload || o.setting != ""):
+		return o, errors.New("-s3-command applies only to the S3 rows; remove -partload and -setting")
+	case o.other.command != "" && o.comparesRunningStore():
+		return o, errors.New("-s3-command starts the other store; remove the URLs of running ones")
+	case o.readme != "" && (o.other.command == "" || o.only != "" || !o.tls):
+		return o, errors.New("-readme writes the whole comparison with default settings; set -s3-command, and remove -only and -tls")
 	case o.partload && o.single.endpoints != "":
 		return o, errors.New("-partload measures only six nodes; remove -s3-single")
 	}
@@ -107,6 +130,10 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 }
 
 func run(ctx context.Context, o options) error {
+	if o.other.command != "" && o.loopback != nil {
+		return fmt.Errorf("-s3-command needs a host for each node: %w", o.loopback)
+	}
+	fmt.Fprintln(os.Stderr, "bench: using", o.networkText())
 	switch {
 	case o.setting != "":
 		return compareSetting(ctx, o)

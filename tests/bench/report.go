@@ -10,10 +10,11 @@ import (
 	"strings"
 )
 
-// These lines enclose the results section of a document, which comes from one run.
+// These lines enclose a results section of a document, which comes from one run.
 const (
-	sectionBegin = "<!-- results: written by make bench-report -->"
-	sectionEnd   = "<!-- end of results -->"
+	sectionBegin  = "<!-- results: written by make bench-report -->"
+	spinningBegin = "<!-- results on a spinning drive: written by make bench-report -->"
+	sectionEnd    = "<!-- end of results -->"
 )
 
 // printReport writes the measured figures as Markdown.
@@ -124,25 +125,53 @@ func printMicro(w io.Writer, list []micro) {
 	fmt.Fprintln(w)
 }
 
-// readAroundResults returns the text of a document before and after its results section.
-func readAroundResults(path string) (before, after string, err error) {
+// readAroundResults returns the text of a document before and after the results section that starts with begin.
+func readAroundResults(path, begin string) (before, after string, err error) {
 	doc, err := os.ReadFile(path)
 	if err != nil {
 		return "", "", err
 	}
-	before, rest, found := strings.Cut(string(doc), sectionBegin+"\n")
+	before, rest, found := strings.Cut(string(doc), begin+"\n")
 	_, after, ended := strings.Cut(rest, sectionEnd)
 	if !found || !ended {
-		return "", "", fmt.Errorf("%s has no section between %q and %q", path, sectionBegin, sectionEnd)
+		return "", "", fmt.Errorf("%s has no section between %q and %q", path, begin, sectionEnd)
 	}
 	return before, after, nil
 }
 
-// writeReport replaces the results section of a document.
-func writeReport(path, results string) error {
-	before, after, err := readAroundResults(path)
+// checkDocuments finds a wrong path before it wastes a run.
+func checkDocuments(o options) error {
+	for _, s := range []struct{ path, begin string }{{o.report, sectionBegin}, {o.report, spinningBegin}, {o.readme, sectionBegin}} {
+		if s.path == "" {
+			continue
+		}
+		if _, _, err := readAroundResults(s.path, s.begin); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writePage replaces those sections of the benchmarks page that the run has measured.
+func (c comparison) writePage(path string) error {
+	for begin, spinning := range map[string]bool{sectionBegin: false, spinningBegin: true} {
+		part := c
+		part.tables = slices.DeleteFunc(slices.Clone(c.tables), func(t table) bool { return t.spinning != spinning })
+		if len(part.tables) == 0 {
+			continue
+		}
+		if err := writeReport(path, begin, part.markdown()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeReport replaces a results section of a document.
+func writeReport(path, begin, results string) error {
+	before, after, err := readAroundResults(path, begin)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, []byte(before+sectionBegin+"\n\n"+results+"\n"+sectionEnd+after), 0o644)
+	return os.WriteFile(path, []byte(before+begin+"\n\n"+results+"\n"+sectionEnd+after), 0o644)
 }

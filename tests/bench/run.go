@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -86,34 +87,51 @@ func (p phase) measureOn(ctx context.Context, o options, rows []row, repeat int,
 // startCluster starts nodes with more in their environment. Remove only prints what goes
 // wrong: rows that are measured stay so.
 func startCluster(ctx context.Context, o options, count int, tls bool, more ...string) (c *processes.Cluster, remove func(), err error) {
-	if err := os.MkdirAll(o.dir, 0o700); err != nil {
-		return nil, nil, err
-	}
-	dir, err := os.MkdirTemp(o.dir, "cluster-")
+	at, err := newSite(o, count, false)
 	if err != nil {
 		return nil, nil, err
 	}
+	c, stop, err := startNodes(ctx, o, at, tls, more...)
+	if err != nil {
+		return nil, nil, errors.Join(err, at.remove())
+	}
+	return c, func() {
+		stop()
+		if err := at.remove(); err != nil {
+			fmt.Fprintln(os.Stderr, "bench: end of the cluster:", err)
+		}
+	}, nil
+}
+
+// startNodes starts a node on each host of a site.
+func startNodes(ctx context.Context, o options, at *site, tls bool, more ...string) (c *processes.Cluster, stop func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	env := []string{"PARTSTORE_LOG_LEVEL=warn", "PARTSTORE_PEER_TLS=off"}
 	if tls {
 		env[1] = "PARTSTORE_PEER_TLS=on"
 	}
-	if count == nodes {
+	if at.hosts == nodes {
 		env = append(env, "PARTSTORE_SCHEME=4+2")
 	}
-	c, err = processes.Start(ctx, processes.Config{Partd: filepath.Join(o.bin, "partd"), Dir: dir, Nodes: count, Env: append(env, more...)})
-	if err != nil {
-		return nil, nil, errors.Join(err, os.RemoveAll(dir))
+	if at.certificate.roots != nil {
+		env = append(env, "PARTSTORE_CLIENT_TLS_CERT="+at.certificate.certFile, "PARTSTORE_CLIENT_TLS_KEY="+at.certificate.keyFile)
+	}
+	cfg := processes.Config{Partd: filepath.Join(o.bin, "partd"), Dir: at.dir, Nodes: at.hosts, Env: append(env, more...)}
+	if at.network != nil {
+		cfg.Network = at.network
+	}
+	if c, err = processes.Start(ctx, cfg); err != nil {
+		return nil, nil, err
 	}
 	return c, func() {
 		var killErr error
-		for i := 1; i <= count; i++ {
+		for i := 1; i <= at.hosts; i++ {
 			if c.Running(i) { // a graceful stop takes seconds, and the data is deleted anyway
 				killErr = errors.Join(killErr, c.Kill(i))
 			}
 		}
-		if err := errors.Join(killErr, c.Close(), os.RemoveAll(dir)); err != nil {
+		if err := errors.Join(killErr, c.Close()); err != nil {
 			fmt.Fprintln(os.Stderr, "bench: end of the cluster:", err)
 		}
 	}, nil
@@ -126,6 +144,7 @@ type target struct {
 	pids              []int
 	accessKey, secret string
 	drive             modelDrive
+	roots             *x509.CertPool // nil for those of this machine
 }
 
 // measureRow measures a row on the nodes that meet no trouble.
@@ -195,14 +214,16 @@ func resetPeakRSS(pid int) error {
 	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
 }
 
-// otherStore is a store that speaks S3, to be measured in the same run. Somebody
-// else starts and stops it; its credential is in BENCH_S3_ACCESS_KEY_ID and
-// BENCH_S3_SECRET_ACCESS_KEY.
+// otherStore is a store that speaks S3, to be measured in the same run. If it has endpoints, somebody else starts and
+// stops it, and its credential is in BENCH_S3_ACCESS_KEY_ID and BENCH_S3_SECRET_ACCESS_KEY.
 type otherStore struct {
 	name, endpoints string
+	command         string // runs one node
 	pids            []int
 	drive           modelDrive
 }
+
+func (s otherStore) compared() bool { return s.endpoints != "" || s.command != "" }
 
 func (s *otherStore) flags(f *flag.FlagSet, name, size string) {
 	f.StringVar(&s.endpoints, name, "", "comma-separated `URLs` of a running S3 store to compare with "+size)

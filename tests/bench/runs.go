@@ -20,8 +20,9 @@ type savedRuns struct {
 // loadRuns reads the earlier runs. There are none without -runs, or if its file does not exist.
 func loadRuns(o options, m machine, sections []section) (savedRuns, error) {
 	method := fmt.Sprintf("commit %s, %s %s, %d × %s, TLS %t", m.commit(), o.other.name, o.otherVersion, o.repeats, o.duration, o.tls)
+	method += fmt.Sprintf(", namespaces %t", o.loopback == nil)
 	for _, s := range sections {
-		method += fmt.Sprintf("; %s, compared %t: %s", s.title, s.other.endpoints != "", s.workloads)
+		method += fmt.Sprintf("; %s, compared %t: %s", s.title, s.other.compared(), s.workloads)
 	}
 	runs := savedRuns{Method: method, Turns: map[string][2][]turnResult{}}
 	if o.runs == "" {

@@ -69,7 +69,7 @@ func TestReportShowsSeeksAndShortTurns(t *testing.T) {
 
 func TestSummarySelectsTheRowsOfTheReadme(t *testing.T) {
 	sections, err := planOf(t, "-summary")
-	if err != nil || len(sections) != 4 || len(sections[0].workloads) != 5 || !sections[3].spinning {
+	if err != nil || len(sections) != 3 || len(sections[0].workloads) != 5 {
 		t.Errorf("-summary selects %v: %v", sections, err)
 	}
 }

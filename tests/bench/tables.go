@@ -30,20 +30,17 @@ func (c comparison) markdown() string {
 	var b strings.Builder
 	o, m := c.options, c.machine
 	fmt.Fprintf(&b, "- **Partstore:** commit %s, built with %s, measured on %s.\n", m.commit(), m.Go, m.Date)
-	if slices.ContainsFunc(c.tables, func(t table) bool { return t.other.endpoints != "" }) {
+	if slices.ContainsFunc(c.tables, func(t table) bool { return t.other.compared() }) {
 		fmt.Fprintf(&b, "- **Compared with:** %s, version %s.\n", o.other.name, o.otherVersion)
 	}
 	fmt.Fprintf(&b, "- **Machine:** %s.\n", m.hardware())
+	fmt.Fprintf(&b, "- **Network:** %s.\n", o.networkText())
 	if c.driveErr != nil {
 		fmt.Fprintf(&b, "- **Drive limit:** not measured (%s).\n", firstLine(c.driveErr))
 	} else {
 		fmt.Fprintf(&b, "- **Drive limit:** %s MiB/s%s, from\n  `fio %s`.\n", c.drive.number(), c.drive.span(), strings.Join(fioArgs(), " "))
 	}
-	rounds := fmt.Sprintf("%d rounds", o.repeats)
-	if runs := c.earlierRuns + 1; runs > 1 {
-		rounds = fmt.Sprintf("%d rounds in %d separate runs", runs*o.repeats, runs)
-	}
-	fmt.Fprintf(&b, "- **Method:** medians of %s. A turn lasts %s, unless a note below its table says otherwise.\n", rounds, o.duration)
+	fmt.Fprintf(&b, "- **Method:** medians of %s. A turn lasts %s, unless a note below its table says otherwise.\n", c.rounds(), o.duration)
 	if o.tls {
 		b.WriteString("  Partstore's nodes use TLS among themselves, which is their default on separate hosts.\n")
 	}
@@ -60,6 +57,13 @@ func (c comparison) markdown() string {
 		b.WriteString(notes + t.fewerRounds((c.earlierRuns+1)*o.repeats) + t.shortTurns(o.duration))
 	}
 	return b.String()
+}
+
+func (c comparison) rounds() string {
+	if runs := c.earlierRuns + 1; runs > 1 {
+		return fmt.Sprintf("%d rounds in %d separate runs", runs*c.options.repeats, runs)
+	}
+	return fmt.Sprintf("%d rounds", c.options.repeats)
 }
 
 // fewerRounds lists the rows that some runs have skipped.
@@ -105,13 +109,13 @@ func firstLine(err error) string {
 
 func (s section) head() []string {
 	switch {
-	case s.spinning && s.other.endpoints == "":
+	case s.spinning && !s.other.compared():
 		return []string{"workload", "Partstore", "seeks"}
 	case s.spinning:
 		return []string{"workload", "Partstore", s.other.name, "ratio (range)", "seeks, Partstore", "seeks, " + s.other.name}
 	case s.own:
 		return []string{"workload", "Partstore", "CPU ms", "p99 ms", "longest gap ms"}
-	case s.other.endpoints == "":
+	case !s.other.compared():
 		return []string{"workload", "Partstore", "CPU ms", "p99 ms", "share of drive limit"}
 	}
 	return []string{"workload", "Partstore", s.other.name, "ratio (range)", "CPU ms, Partstore", "CPU ms, " + s.other.name, "share of drive limit"}
@@ -129,28 +133,30 @@ func (s section) cells(out outcome, drive series) []string {
 	}
 	name, operation := out.workload.String(), row{operation: string(out.verb)}
 	mine, theirs := figuresOf(operation, reportsOf(out.turns[0])), figuresOf(operation, reportsOf(out.turns[1]))
-	rate := func(f figures) string {
-		if out.large() {
-			return f.mib.number() + " MiB/s"
-		}
-		return f.rate.number() + "/s"
-	}
+	rate := out.rateText
 	share := "-"
 	if out.large() && out.writes() && len(drive) > 0 {
 		share = fmt.Sprintf("%.0f%%", 100*mine.mib.median()*s.expansion()/drive.median())
 	}
 	ratios := out.ratios()
 	switch {
-	case s.spinning && s.other.endpoints == "":
+	case s.spinning && !s.other.compared():
 		return []string{name, rate(mine), out.seeks(0).number()}
 	case s.spinning:
 		return []string{name, rate(mine), rate(theirs), ratios.number() + ratios.span(), out.seeks(0).number(), out.seeks(1).number()}
 	case s.own:
 		return []string{name, rate(mine), cpuText(mine.nodesPerOp), mine.p99.number(), mine.gap.number()}
-	case s.other.endpoints == "":
+	case !s.other.compared():
 		return []string{name, rate(mine), cpuText(mine.nodesPerOp), mine.p99.number(), share}
 	}
 	return []string{name, rate(mine), rate(theirs), ratios.number() + ratios.span(), cpuText(mine.nodesPerOp), cpuText(theirs.nodesPerOp), share}
+}
+
+func (w workload) rateText(f figures) string {
+	if w.large() {
+		return f.mib.number() + " MiB/s"
+	}
+	return f.rate.number() + "/s"
 }
 
 // ratios divides Partstore's rate by the other store's rate in the same round.

@@ -83,7 +83,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // served reports whether the metrics of any node show the sign.
 func served(ctx context.Context, c *processes.Cluster, victims []int, sign *regexp.Regexp) bool {
 	for i := 1; i <= nodes; i++ {
-		if !slices.Contains(victims, i) && sign.Match(scrape(ctx, c.AdminURL(i)+"/metrics")) {
+		if !slices.Contains(victims, i) && sign.Match(scrape(ctx, c.AdminURL(i)+"/metrics", c.AdminToken)) {
 			return true
 		}
 	}
@@ -91,10 +91,13 @@ func served(ctx context.Context, c *processes.Cluster, victims []int, sign *rege
 }
 
 // scrape returns a node's metrics, or nothing if it does not answer.
-func scrape(ctx context.Context, url string) []byte {
+func scrape(ctx context.Context, url, token string) []byte {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil
+	}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

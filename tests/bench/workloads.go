@@ -68,6 +68,14 @@ func comparedWorkloads() []workload {
 	}
 }
 
+// httpsWorkloads are the README's large transfers, where encryption costs most. They need a store that this program starts.
+func httpsWorkloads(o options) []workload {
+	if o.other.command == "" || !o.tls {
+		return nil
+	}
+	return slices.DeleteFunc(comparedWorkloads(), func(w workload) bool { return !w.summary || !w.large() })
+}
+
 // spinningWorkloads run on the model drive. The limits of the large ones are what that drive can
 // transfer in a turn.
 func spinningWorkloads(turn time.Duration) []workload {
@@ -150,9 +158,10 @@ func objectsToRead(size int64) int {
 type section struct {
 	title     string
 	nodes     int
-	other     otherStore // without endpoints if there is none
+	other     otherStore // without endpoints or a command if there is none
 	own       bool       // each workload gets a new cluster
 	spinning  bool       // the stores are on model drives
+	https     bool       // both stores have a certificate for clients
 	workloads []workload
 }
 
@@ -172,11 +181,14 @@ func plan(o options) ([]section, error) {
 		{title: "One node", nodes: 1, other: o.single, workloads: comparedWorkloads()},
 		{title: "Three nodes (2+1)", nodes: 3, other: o.three, workloads: comparedWorkloads()},
 		{title: "Six nodes (4+2)", nodes: nodes, other: o.other, workloads: comparedWorkloads()},
+		{title: "One node, TLS in both stores", nodes: 1, other: o.single, https: true, workloads: httpsWorkloads(o)},
+		{title: "Three nodes (2+1), TLS in both stores", nodes: 3, other: o.three, https: true, workloads: httpsWorkloads(o)},
+		{title: "Six nodes (4+2), TLS in both stores", nodes: nodes, other: o.other, https: true, workloads: httpsWorkloads(o)},
 		{title: "One node on a spinning drive (a model)", nodes: 1, other: o.spinning, spinning: true, workloads: spinningWorkloads(o.duration)},
 		{title: "Signatures, TLS and failures on six nodes", nodes: nodes, own: true, workloads: ownWorkloads()},
 	} {
 		s.workloads = slices.DeleteFunc(s.workloads, func(w workload) bool {
-			return o.summary && !w.summary && !s.spinning || o.tls && w.tls || !strings.Contains(s.title+": "+w.String(), o.only)
+			return o.summary && !w.summary || o.tls && w.tls || !strings.Contains(s.title+": "+w.String(), o.only)
 		})
 		s.extendLimits(o.duration)
 		if len(s.workloads) > 0 {
@@ -239,7 +251,7 @@ func bytesWritten(sections []section, repeats int) float64 {
 				filled[w.size] = true
 			}
 		}
-		if s.other.endpoints != "" {
+		if s.other.compared() {
 			payload *= 2
 		}
 		total += float64(payload) * s.expansion()

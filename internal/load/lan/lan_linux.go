@@ -103,6 +103,18 @@ func (n *Network) Addr(i int) string {
 	return fmt.Sprintf("10.77.%d.%d", n.number, i)
 }
 
+// SetCongestionControl sets the TCP algorithm of the hosts, and of this program's connections to them.
+func (n *Network) SetCongestionControl(name string) error {
+	set := func(link string) error {
+		return run("ip", fmt.Sprintf("route replace 10.77.%d.0/24 dev %s congctl %s", n.number, link, name))
+	}
+	err := set(bridgeName(n.number))
+	for _, h := range n.hosts {
+		err = errors.Join(err, h.do(func() error { return set("eth0") }))
+	}
+	return err
+}
+
 // SetMTU sets the largest packet size of every link.
 func (n *Network) SetMTU(size int) (err error) {
 	set := func(link string) error { return run("ip", fmt.Sprintf("link set %s mtu %d", link, size)) }

@@ -36,6 +36,9 @@ func (*Network) Drop(int, int, float64) (*Fault, error) { return nil, errUnsuppo
 // DropLarger returns an error.
 func (*Network) DropLarger(int, int, int) (*Fault, error) { return nil, errUnsupported }
 
+// SetCongestionControl returns an error.
+func (*Network) SetCongestionControl(string) error { return errUnsupported }
+
 // SetMTU returns an error.
 func (*Network) SetMTU(int) error { return errUnsupported }
 
