@@ -15,6 +15,9 @@ import (
 // otherPort is where each node of the other store listens, on its own host.
 const otherPort = 9000
 
+// settleTime lets a new cluster connect all of its nodes. It accepts uploads as soon as it has a quorum.
+const settleTime = 15 * time.Second
+
 // startOther runs -s3-command on each host, and returns a bucket in that store once all of its nodes accept uploads.
 func startOther(ctx context.Context, o options, at *site) (_ *bucket, _ func(), err error) {
 	to := target{dialect: "s3", accessKey: rand.Text()[:20], secret: rand.Text()}
@@ -47,6 +50,9 @@ func startOther(ctx context.Context, o options, at *site) (_ *bucket, _ func(), 
 		to.pids = append(to.pids, cmd.Process.Pid)
 	}
 	b, err := awaitBucket(ctx, o.other.name, to)
+	if err == nil && at.hosts > 1 {
+		err = sleep(ctx, settleTime)
+	}
 	if err != nil {
 		stop()
 		said, _ := os.ReadFile(log.Name()) // err matters more
