@@ -189,6 +189,7 @@ type diskReader struct {
 	closed    bool
 	windowed  bool  // the reader asks the kernel to read its blocks ahead of time; see readahead.go
 	requested int64 // number of the first block that the kernel has not yet been asked to read ahead
+	singly    int64 // the blocks before this one are read one at a time, because reading them together has failed
 }
 
 // Next implements Reader. It reads the payload straight into buf.
@@ -208,42 +209,48 @@ func (r *diskReader) Next(buf []byte) (int, error) {
 // NextRun implements RunReader. It returns only blocks that are adjacent on the drive, and stops before a damaged
 // block, which the next call reports.
 func (r *diskReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
-	n := min(int64(len(buf)/layout.BlockBufferSize), r.end-r.next, r.chunk.adjacentFrames(r.next))
-	if n > 1 && !r.closed && r.ctx.Err() == nil {
-		if run := r.readTogether(buf, n, dst); len(run) > len(dst) {
-			return run, nil
-		}
+	size, err := r.NextFrames(buf, len(buf)/layout.BlockBufferSize)
+	for frame := range slices.Chunk(buf[:size], MaxFrameSize) {
+		dst = append(dst, frame[:len(frame)-ChecksumSize])
 	}
-	frame, err := r.NextFrame(buf)
-	if err != nil {
-		return dst, err
-	}
-	return append(dst, buf[:frame-ChecksumSize]), nil
+	return dst, err
 }
 
-// readTogether reads the next n frames, which must be adjacent, with one system call. It appends their payloads to
-// dst, stopping at the first frame that fails verification. If the read fails, it appends nothing.
-func (r *diskReader) readTogether(buf []byte, n int64, dst [][]byte) [][]byte {
+// NextFrames is like NextFrame, but reads up to limit frames into buf, without gaps, and returns their total size. It stops
+// where NextRun does.
+func (r *diskReader) NextFrames(buf []byte, limit int) (int, error) {
+	n := min(int64(limit), r.end-r.next, r.chunk.adjacentFrames(r.next))
+	if n > 1 && r.next >= r.singly && !r.closed && r.ctx.Err() == nil {
+		if size := r.readTogether(buf, n); size > 0 {
+			return size, nil
+		}
+		r.singly = r.next + n // a drive can take seconds for each attempt at a bad sector
+	}
+	return r.NextFrame(buf)
+}
+
+// readTogether reads the next n frames, which must be adjacent, with one system call. It returns the size of those
+// before the first that fails verification, or 0 if the read fails.
+func (r *diskReader) readTogether(buf []byte, n int64) (size int) {
 	at, offset := r.chunk.locate(r.next)
 	s, err := r.chunk.segment(at.segment)
 	if err != nil {
-		return dst
+		return 0
 	}
 	defer r.disk.observe("read", time.Now())
 	r.readAhead()
 	frames := buf[:(n-1)*MaxFrameSize+r.blockSize(r.next+n-1)+ChecksumSize]
 	if s.readAt(frames, at.offset()+offset) != nil {
-		return dst
+		return 0
 	}
-	for ; len(frames) > 0; r.next++ {
-		frame := frames[:min(MaxFrameSize, len(frames))]
-		payload, err := r.seal.Payload(r.next, frame)
-		if err != nil {
+	for frame := range slices.Chunk(frames, MaxFrameSize) {
+		if _, err := r.seal.Payload(r.next, frame); err != nil {
 			break
 		}
-		dst, frames = append(dst, payload), frames[len(frame):]
+		size += len(frame)
+		r.next++
 	}
-	return dst
+	return size
 }
 
 // NextFrame implements FrameReader.

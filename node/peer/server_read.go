@@ -72,9 +72,36 @@ type outgoing struct {
 	next int64 // number of the next block
 }
 
-// appendNext reads the next block from the given reader, and appends its record to buf. buf must have at least
+// framesReader is the reader of a local drive, which reads and verifies up to limit frames with one system call.
+type framesReader interface {
+	NextFrames(buf []byte, limit int) (size int, err error)
+}
+
+// appendFrames appends the records of as many blocks as the drive can read at once and buf can hold.
+func (o *outgoing) appendFrames(buf []byte, in framesReader) ([]byte, error) {
+	space := buf[len(buf):cap(buf)]
+	size, err := in.NextFrames(space[headSize:], len(space)/maxRecordSize)
+	if err != nil {
+		return nil, err
+	}
+	frames := space[headSize : headSize+size]
+	count := (size + chunkstore.MaxFrameSize - 1) / chunkstore.MaxFrameSize
+	for i := count - 1; i >= 0; i-- { // move the frames apart to insert their heads, the last one first
+		frame, record := frames[i*chunkstore.MaxFrameSize:], space[i*maxRecordSize:]
+		copy(record[headSize:], frame)
+		appendHead(record[:0], len(frame)-chunkstore.ChecksumSize)
+		frames = frames[:i*chunkstore.MaxFrameSize]
+	}
+	o.next += int64(count)
+	return buf[:len(buf)+count*headSize+size], nil
+}
+
+// appendNext reads one or more blocks from the given reader, and appends their records to buf. buf must have at least
 // maxRecordSize bytes of spare capacity.
 func (o *outgoing) appendNext(buf []byte, in chunkstore.Reader) ([]byte, error) {
+	if in, ok := in.(framesReader); ok {
+		return o.appendFrames(buf, in)
+	}
 	head := len(buf)
 	space := buf[head+headSize : head+maxRecordSize]
 	if in, ok := in.(chunkstore.FrameReader); ok {
