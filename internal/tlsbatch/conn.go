@@ -1,4 +1,4 @@
-// Package tlsbatch saves system calls below crypto/tls, which writes one record of 16 KiB
+// Package tlsbatch saves system calls below crypto/tls, which reads and writes about one record of 16 KiB
 // at a time. Its buffers are held only while data is moving, so an idle connection costs nothing.
 package tlsbatch
 
@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -15,10 +16,10 @@ const (
 
 var writeBuffers = sync.Pool{New: func() any { return new([writeSize]byte) }}
 
-// Conn is the connection below a TLS session. It does not join reads, because the copy would cost
-// as much as it saves.
+// Conn is the connection below a TLS session.
 type Conn struct {
 	net.Conn
+	in atomic.Pointer[input] // nil unless reads are joined
 
 	mu     sync.Mutex       // a TLS session also writes while it reads
 	out    *[writeSize]byte // nil unless records are being joined

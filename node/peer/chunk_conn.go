@@ -58,6 +58,7 @@ func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, f
 		up, err := c.dialUpgrade(ctx, to, streamPath, streamUpgrade)
 		switch {
 		case err == nil:
+			c.readBuffers.Join(up.Conn)
 			conn = &chunkConn{client: c, to: to, conn: up.Conn, in: up.in, raw: links.Socket(up.Conn)}
 		case time.Since(began) >= c.cfg.Timeout && time.Since(stream.Progress().Alive) < c.cfg.Timeout/2:
 			// The dial timed out, but the peer has shown signs of life recently. The link is probably congested

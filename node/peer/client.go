@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tlsbatch"
 	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
@@ -109,6 +110,8 @@ type Client struct {
 	pool      connPool
 	calls     *callConns
 	links     *links.Monitor
+
+	readBuffers tlsbatch.ReadBuffers // for chunk connections
 }
 
 // NewClient returns a Client; Close releases its idle connections.

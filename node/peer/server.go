@@ -105,6 +105,8 @@ type Server struct {
 	writes    openWrites
 	chunks    *chunkConns
 	links     *links.Monitor // limits the data in flight when chunks are sent to a peer
+
+	readBuffers tlsbatch.ReadBuffers // for chunk and call connections
 }
 
 // NewServer returns a Server that does not listen yet.

@@ -42,6 +42,7 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layo
 	}
 	defer s.chunks.remove(up.Conn)
 	s.links.Connected(from, up.Conn)
+	s.readBuffers.Join(up.Conn)
 	c := &serverConn{server: s, from: from, conn: up.Conn, in: up.in}
 	for exchange(ctx, c) {
 	}
