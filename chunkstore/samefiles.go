@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -17,7 +18,20 @@ var errOtherFiles = errors.New("has other files than when it was opened")
 // StatIdentity returns the FileInfo of the identity file, which holds the ID of the store in dir. To detect a
 // swapped drive cheaply, callers compare an earlier result with a new one, using os.SameFile. If the identity file
 // is still the same file, they can assume that the store's other files are too.
-func StatIdentity(dir string) (fs.FileInfo, error) { return os.Stat(path.Join(dir, identityName)) }
+//
+// It also opens the file, because ext4 still answers stat after it has shut down. Neither call wakes a sleeping drive.
+func StatIdentity(dir string) (fs.FileInfo, error) {
+	name := path.Join(dir, identityName)
+	f, err := os.Open(name)
+	if err == nil {
+		defer f.Close()
+		return f.Stat()
+	}
+	if errors.Is(err, syscall.EIO) {
+		return nil, err
+	}
+	return os.Stat(name) // other errors, such as a lack of file descriptors, say nothing about the drive
+}
 
 // SameFiles returns nil if the store's directory still contains the files that the store opened. Call it when a
 // drive may have been swapped. If the directory has been replaced by a copy, or the drive has been unmounted and
