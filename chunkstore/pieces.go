@@ -125,6 +125,7 @@ func (p *pieceWriter) write(pieces [][]byte) error {
 	defer p.freeHeld()
 	l := &p.disk.long
 	defer l.takeTurn()()
+	defer l.depth.leave(l.depth.enter())
 	if err := p.disk.writable(); err != nil {
 		return err
 	}
