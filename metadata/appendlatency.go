@@ -74,6 +74,13 @@ func (p *appendLatency) now() time.Duration {
 	return took[latencySamples-1-latencyOutliers]
 }
 
+// count returns the total number of successful appends.
+func (p *appendLatency) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.appends
+}
+
 // fastest returns the shortest of the last latencySamples durations, which is the sample least affected by a busy
 // CPU. It returns 0 if there are too few samples.
 func (p *appendLatency) fastest() time.Duration {

@@ -91,6 +91,10 @@ type Config struct {
 	// out is retried, for up to about six times Timeout in total. Busy must not block.
 	Busy func() bool
 
+	// DriveBusy, if set, reports whether other I/O saturates the registry's drive, and the drive keeps completing that I/O.
+	// The node then counts as overloaded, and a long write does not mean that the drive is faulty. It must not block.
+	DriveBusy func() bool
+
 	// HeartbeatTimeout is the election timeout. It is roughly how long a follower waits to hear from its leader,
 	// how long a leader waits to hear from a majority, and how long a candidate waits for votes.
 	// Raft.libraryTimeout shortens it slightly, and adaptiveTimeout extends it when messages are delayed. Default

@@ -22,12 +22,13 @@ const (
 
 	// A leader is slow if, in slowChecks consecutive checks, its log appends take at least slowAppend and at least
 	// slowFactor times as long as another voter's. Leadership moves back only if the new leader in turn becomes
-	// that much slower, so small changes in latency do not move it back and forth.
+	// that much slower, so small changes in latency do not move it back and forth. Only checks with a new append
+	// count, so the last check shares no sample with those that came before the first.
 	slowAppend = 50 * time.Millisecond
 	slowFactor = 4
-	slowChecks = 3
+	slowChecks = latencySamples
 
-	// If the other voter's appends also take longer than slowAppend, the leader must be slow in busyChecks
+	// If the other voter's appends also take longer than slowAppend, or this node is overloaded, it must be slow in busyChecks
 	// consecutive checks instead of slowChecks. Both drives may then simply be overloaded, and the latencies of
 	// identical overloaded drives can differ by slowFactor for several seconds.
 	busyChecks = 60
@@ -43,6 +44,7 @@ func (r *Raft) handOverIfBetter(servers []serverState) {
 	if self < 0 {
 		return
 	}
+	r.lead.better.observe(r.latency.count(), r.adaptive.slow() > 0, r.busy())
 	if to, _ := r.lead.better.choose(servers, self); to < 0 || time.Since(r.lead.handedOver) < handOverPause {
 		return
 	}
@@ -57,11 +59,22 @@ func (r *Raft) handOverIfBetter(servers []serverState) {
 	}
 	r.log.Warn("transferred leadership because this node's drive is slow or almost full", "peer", servers[to].node, "because", why)
 	r.cfg.SteppedDown(why)
+	r.lead.better = betterLeader{}
 }
 
 // betterLeader decides whether another voter should lead instead of this node.
 type betterLeader struct {
 	slow int // the number of consecutive checks in which this node was slow
+
+	appends int  // the total at the last check
+	stale   bool // this node's latency has not been measured since the previous check
+	busy    bool // this node is overloaded
+}
+
+// observe begins a check. stalls says that the process stalls repeatedly, which shows without any append.
+func (b *betterLeader) observe(appends int, stalls, busy bool) {
+	b.stale = appends == b.appends && !stalls
+	b.appends, b.busy = appends, busy
 }
 
 // choose returns the position in servers of the voter that should lead instead of servers[self], and the reason.
@@ -76,7 +89,10 @@ func (b *betterLeader) choose(servers []serverState, self int) (to int, why stri
 		b.slow = 0
 		return -1, ""
 	}
-	if b.slow++; b.slow < slowChecks || servers[to].latency > slowAppend && b.slow < busyChecks {
+	if !b.stale {
+		b.slow++
+	}
+	if loaded := b.busy || servers[to].latency > slowAppend; b.slow < slowChecks || loaded && b.slow < busyChecks {
 		return -1, ""
 	}
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.latency, servers[to].latency)
@@ -210,5 +226,5 @@ func (r *Raft) slowness() time.Duration { return max(r.latency.now(), r.adaptive
 
 // stuck reports whether the current log append has taken so long that the disk counts as stuck.
 func (r *Raft) stuck() bool {
-	return r.latency.stuck(r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends))
+	return r.latency.stuck(r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends)) && !r.waitsForBusyDrive(r.latency.running())
 }

@@ -105,6 +105,27 @@ func TestSlownessMustLast(t *testing.T) {
 	}
 }
 
+func TestOnlyNewAppendsShowThatSlownessLasts(t *testing.T) {
+	servers := []serverState{{latency: time.Second}, {votes: true, caughtUp: true, latency: 1}}
+	for name, tc := range map[string]struct {
+		appendsPerCheck int
+		busy            bool
+		want            int // the first check that moves leadership, or 0
+	}{"idle": {0, false, 0}, "writing": {1, false, slowChecks}, "overloaded": {1, true, busyChecks}} {
+		var b betterLeader
+		got := 0
+		for check := 1; check <= 2*busyChecks && got == 0; check++ {
+			b.observe(latencySamples+check*tc.appendsPerCheck, false, tc.busy)
+			if to, _ := b.choose(servers, 0); to >= 0 {
+				got = check
+			}
+		}
+		if got != tc.want {
+			t.Errorf("%s: leadership moves at check %d, want %d", name, got, tc.want)
+		}
+	}
+}
+
 // slowLog is a log on a disk that is slow or stuck.
 type slowLog struct {
 	journal.File

@@ -174,9 +174,10 @@ func (r *Raft) beginMirror(m *mirror) error {
 //
 // If idle exceeds a minute, the mirror's drive may be asleep. In a single-node cluster the mirror is the only
 // other copy, so the write then waits long enough for the drive to spin up. That wait is still shorter than
-// driveTimeout, which limits the whole write.
+// driveTimeout, which limits the whole write. An overloaded node waits as long, because the mirror shares its drive
+// with uploads. If that drive hangs, AbandonMirror ends the wait.
 func (r *Raft) mirrorTimeout(idle time.Duration) time.Duration {
-	if idle > time.Minute && r.isOnlyServer() {
+	if idle > time.Minute && r.isOnlyServer() || r.busy() {
 		return max((maxStretch-2)*r.cfg.Timeout, DefaultTimeout)
 	}
 	return DefaultTimeout

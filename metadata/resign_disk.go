@@ -13,6 +13,9 @@ import (
 // smaller difference is left to handOverIfBetter, which takes longer but needs no election timeout.
 const resignFactor = slowFactor * slowFactor
 
+// resignAppends is how many consecutive appends must be very slow. One pause of the drive can spoil two.
+const resignAppends = 3
+
 // watchLeaderDisk resigns if this node's disk holds up the registry, and the disks of a majority would not.
 func (r *Raft) watchLeaderDisk() {
 	var reported uint64 // the last term in which a stuck append was reported
@@ -35,9 +38,14 @@ func (r *Raft) leaderDiskTimeout() time.Duration {
 	return max(callTimeout, stuckTimeouts*r.cfg.HeartbeatTimeout)
 }
 
+// resignIfAppendsAreSlow leaves a busy drive to handOverIfBetter, because the queues of equal drives differ widely.
 func (r *Raft) resignIfAppendsAreSlow(term uint64) {
 	run := r.latency.slowRun()
-	if run.appends < 2 || run.took < r.leaderDiskTimeout() {
+	lasting := 2 * r.leaderDiskTimeout()
+	if r.busy() { // requests wait longer too
+		lasting = maxStretch * r.leaderDiskTimeout()
+	}
+	if run.appends < resignAppends || run.took < lasting || r.driveBusy() {
 		return
 	}
 	applied := r.fsm.applied.load()
@@ -62,7 +70,16 @@ func (r *Raft) resignIfApplyIsStuck(term uint64) {
 	}
 	// Start counting only once the others are ahead, because an expensive command is slow on every node.
 	ahead := r.votersThatReport(func(a response) bool { return a.index > applied })
-	if r.canElect(ahead) && !advances(r.stretch(max(r.leaderDiskTimeout(), 2*r.adaptive.now()), stuckAppends)) && r.ctx.Err() == nil {
+	began := time.Now()
+	if !r.canElect(ahead) || advances(r.stretch(max(r.leaderDiskTimeout(), 2*r.adaptive.now()), stuckAppends)) {
+		return
+	}
+	for r.waitsForBusyDrive(time.Since(began)) && r.ctx.Err() == nil {
+		if advances(r.cfg.HeartbeatTimeout) {
+			return
+		}
+	}
+	if r.ctx.Err() == nil {
 		r.resign(term, "this node cannot apply registry changes that other voters have applied; check the drive of data_dir")
 	}
 }

@@ -25,6 +25,7 @@ const smallPacket = 1500
 type hardware struct {
 	slowDisk
 	dropsIn, dropsOut atomic.Bool // messages above smallPacket are lost
+	busy              atomic.Bool // see Config.DriveBusy
 	reasons           chan string
 }
 
@@ -50,6 +51,7 @@ func runFaultyWorld(t *testing.T, nodes int, test func(*testing.T, *faultyWorld)
 			h, port := w.of(c.Node), faultyPort{c.Raft, c.Peers, w, c.Node}
 			c.Raft, c.Peers, c.Pledges, c.openLog = port, port, nodeMinVersions{versions, c.Node}, h.slow(c.openLog)
 			c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
+			c.DriveBusy = h.busy.Load
 			c.SteppedDown = func(reason string) { h.reasons <- reason }
 		}
 		w.net.setWeather(weather{delay: time.Millisecond})
@@ -192,6 +194,37 @@ func TestALeaderWithAFailingDiskResigns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALeaderWithABusyDriveStaysUntilTheDriveHangs(t *testing.T) {
+	runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
+		drive := w.of(w.lead.node.id)
+		drive.busy.Store(true)
+		drive.takes.Store(int64(4 * time.Second))
+		w.serve([]*process{w.lead}, 100)
+		w.wantNoElection()
+		if !w.lead.Overloaded() {
+			t.Error("the leader does not report its load")
+		}
+
+		drive.busy.Store(false)
+		drive.takes.Store(int64(time.Minute))
+		w.ending.Go(func() { w.lead.advanceTime() })
+		time.Sleep(15 * time.Second)
+		w.wantReplaced("check the drive")
+		time.Sleep(time.Duration(drive.takes.Swap(0)))
+	})
+}
+
+func TestALeaderOutlastsAShortSlowdown(t *testing.T) {
+	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
+		w.serve(w.others, 100)
+		drive := w.of(w.lead.node.id)
+		drive.takes.Store(int64(700 * time.Millisecond))
+		time.AfterFunc(3*time.Second, func() { drive.takes.Store(0) })
+		w.serve(w.others, 100)
+		w.wantNoElection()
+	})
 }
 
 func TestALeaderThatCannotApplyResigns(t *testing.T) {

@@ -34,7 +34,21 @@ func (r *Raft) driveTimeout() time.Duration {
 	return r.stretch(r.cfg.Timeout, commitAppends)
 }
 
-func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
+func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() || r.driveBusy() }
+
+func (r *Raft) driveBusy() bool { return r.cfg.DriveBusy != nil && r.cfg.DriveBusy() }
+
+// Overloaded reports whether load may be the only reason why the registry is slow. The node must be overloaded (see
+// Config.Busy), have caught up since it started, know a leader, and have a drive that is not stuck.
+func (r *Raft) Overloaded() bool {
+	_, leader := r.raft.LeaderWithID()
+	return r.busy() && r.synced.Load() != 0 && leader != "" && !r.stuck()
+}
+
+// waitsForBusyDrive reports whether the queue of a working drive explains a wait. That ends when requests time out.
+func (r *Raft) waitsForBusyDrive(waited time.Duration) bool {
+	return waited < maxStretch*r.cfg.Timeout && r.driveBusy()
+}
 
 // getsMoreTime reports whether an operation that has timed out should be retried, given its start time. The
 // operation should be retried if the node is overloaded (see Config.Busy), because the load may be the only cause

@@ -83,6 +83,8 @@ type core struct {
 	keeper     *groups.Keeper
 	operator   *operator.Operator
 	adminAPI   http.Handler
+
+	registryCheck registryCheck
 }
 
 // newCore creates the components, but does not start them. The caller creates clusterClock, because it needs it
@@ -178,7 +180,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	})
 	c.objects = object.New(object.Config{
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
-		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
+		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Busy: c.view.Busy, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: c.clock.Now, Logger: c.log,
 		DefaultEncryption: cfg.DefaultEncryption, Redundancy: c.redundancyGuard(),

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+
+	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // Ready returns nil if the node can serve clients, and otherwise an error that says why not. A node is ready if
@@ -41,14 +44,14 @@ func (c *core) ready(ctx context.Context) error {
 	case !c.attempts.Begun():
 		return errors.New("node is not registered yet")
 	}
-	topology, err := c.registry.Topology(ctx)
+	err := c.registryCheck.run(ctx, c.readRegistry, c.registry.Overloaded)
 	if damage := c.dir.Identity().Damage; err != nil && damage != "" {
 		return fmt.Errorf("the registry was damaged and is resyncing from other nodes: %w (%s)", err, damage)
 	}
 	if err != nil {
 		return err
 	}
-	if len(topology.Groups) == 0 {
+	if topology, _ := c.registry.LocalTopology(); len(topology.Groups) == 0 {
 		return errors.New("there are no placement groups yet")
 	}
 	if len(c.view.Current().Groups) == 0 {
@@ -66,4 +69,40 @@ func (c *core) ready(ctx context.Context) error {
 		return err
 	}
 	return c.driveManager.CheckWritable(ctx)
+}
+
+func (c *core) readRegistry(ctx context.Context) error {
+	_, err := c.registry.Topology(ctx)
+	return err
+}
+
+// registryCheck tests whether the registry can be read. Under load, a read can take longer than a load balancer waits.
+// It then continues in the background, with the timeout of a client's read, and the node stays ready unless that fails.
+type registryCheck struct {
+	background probe.Probe[struct{}]
+	failed     atomic.Bool // a read in the background has failed, and no read has succeeded since
+}
+
+func (rc *registryCheck) run(ctx context.Context, read func(context.Context) error, overloaded func() bool) error {
+	excused := func() bool { return !rc.failed.Load() && overloaded() }
+	if overloaded() {
+		_, err := rc.background.Start(func() (struct{}, error) {
+			err := read(context.WithoutCancel(ctx))
+			rc.failed.Store(err != nil)
+			return struct{}{}, err
+		}).Result()
+		if !errors.Is(err, probe.ErrPending) {
+			return err
+		}
+		if excused() {
+			return nil
+		}
+	}
+	err := read(ctx)
+	if err == nil {
+		rc.failed.Store(false)
+	} else if errors.Is(err, context.DeadlineExceeded) && excused() { // the load began during the read
+		return nil
+	}
+	return err
 }

@@ -22,6 +22,8 @@ type Activity struct {
 	Bytes int64         // bytes written, or read from the device
 	Busy  time.Duration // how long at least one call was running
 	Stuck bool          // a call has been running for the whole interval
+
+	Backlog int64 // bytes that the calls which are still running have to write or sync
 }
 
 // Add extends a by the following interval.
@@ -33,6 +35,7 @@ func (a *Activity) Add(next Activity) {
 	a.Bytes += next.Bytes
 	a.Busy += next.Busy
 	a.Stuck = next.Stuck
+	a.Backlog = next.Backlog
 }
 
 // meter collects an Activity. The zero value is ready.
@@ -41,6 +44,7 @@ type meter struct {
 	activity  Activity
 	interval  uint64 // number of the current interval
 	running   int
+	backlog   int64
 	older     int       // running calls that began in an earlier interval
 	busySince time.Time // start of the time that is not yet in activity.Busy
 }
@@ -49,15 +53,17 @@ type meter struct {
 type meteredCall struct {
 	began    time.Time
 	interval uint64
+	transfer transfer
 }
 
 // transfer says what a call does, as far as a meter needs to know.
 type transfer struct {
 	read, written int
 	sync          bool
+	flushed       int64 // by a sync: the bytes written to its file since the previous one
 }
 
-func (m *meter) begin() meteredCall {
+func (m *meter) begin(t transfer) meteredCall {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -65,11 +71,12 @@ func (m *meter) begin() meteredCall {
 		m.busySince = now
 	}
 	m.running++
-	return meteredCall{began: now, interval: m.interval}
+	m.backlog += int64(t.written) + t.flushed
+	return meteredCall{began: now, interval: m.interval, transfer: t}
 }
 
-func (m *meter) end(c meteredCall, t transfer) {
-	took := time.Since(c.began)
+func (m *meter) end(c meteredCall) {
+	t, took := c.transfer, time.Since(c.began)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	a := &m.activity
@@ -77,6 +84,7 @@ func (m *meter) end(c meteredCall, t transfer) {
 		m.older--
 	}
 	m.running--
+	m.backlog -= int64(t.written) + t.flushed
 	if m.running == 0 {
 		a.Busy += max(0, c.began.Add(took).Sub(m.busySince))
 	}
@@ -104,6 +112,7 @@ func (m *meter) take() Activity {
 		a.Busy += now.Sub(m.busySince)
 	}
 	a.Stuck = m.older > 0
+	a.Backlog = m.backlog
 	m.activity, m.older, m.busySince = Activity{}, m.running, now
 	m.interval++
 	return a

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Revocable is a file system whose use can be ended at any time, whatever its users are doing.
@@ -69,7 +70,7 @@ func guarded[T any](r *Revocable, call func() (T, error)) (none T, _ error) {
 		return none, fs.ErrClosed
 	}
 	defer r.running.Done()
-	defer r.meter.end(r.meter.begin(), transfer{})
+	defer r.meter.end(r.meter.begin(transfer{}))
 	return call()
 }
 
@@ -80,7 +81,7 @@ func (r *Revocable) doTransfer(t transfer, call func() error) error {
 		return fs.ErrClosed
 	}
 	defer r.running.Done()
-	defer r.meter.end(r.meter.begin(), t)
+	defer r.meter.end(r.meter.begin(t))
 	return call()
 }
 
@@ -182,7 +183,8 @@ func (l *revocableLock) Close() error {
 // revocableFile does not guard reads: they change nothing, and fail once the file is closed.
 type revocableFile struct {
 	File
-	of *Revocable
+	of       *Revocable
+	unsynced atomic.Int64 // bytes written since the last sync began
 }
 
 func (f *revocableFile) Close() error {
@@ -193,7 +195,7 @@ func (f *revocableFile) Close() error {
 }
 
 func (f *revocableFile) ReadAt(b []byte, off int64) (int, error) {
-	defer f.of.meter.end(f.of.meter.begin(), transfer{read: len(b)})
+	defer f.of.meter.end(f.of.meter.begin(transfer{read: len(b)}))
 	return f.File.ReadAt(b, off)
 }
 
@@ -202,6 +204,7 @@ func (f *revocableFile) WriteAt(b []byte, off int64) (n int, err error) {
 		n, err = f.File.WriteAt(b, off)
 		return err
 	})
+	f.unsynced.Add(int64(n))
 	return n, err
 }
 
@@ -210,6 +213,7 @@ func (f *revocableFile) WriteBuffers(buffers [][]byte, off int64) error {
 	for _, b := range buffers {
 		t.written += len(b)
 	}
+	defer f.unsynced.Add(int64(t.written))
 	return f.of.doTransfer(t, func() error { return f.File.WriteBuffers(buffers, off) })
 }
 
@@ -225,7 +229,9 @@ func (f *revocableFile) Truncate(size int64) error {
 	return f.of.do(func() error { return f.File.Truncate(size) })
 }
 
-func (f *revocableFile) Sync() error { return f.of.doTransfer(transfer{sync: true}, f.File.Sync) }
+func (f *revocableFile) Sync() error {
+	return f.of.doTransfer(transfer{sync: true, flushed: f.unsynced.Swap(0)}, f.File.Sync)
+}
 
 func (f *revocableFile) Medium() (Medium, error) {
 	return guarded(f.of, func() (Medium, error) { return MediumOf(f.File) })

@@ -31,6 +31,8 @@ type chunkWriter struct {
 	done int       // number of steps that have finished
 	last time.Time // when the writer last finished a step, or was given a new step while it had none to do
 
+	longest  time.Duration // its longest step while it was good
+	excused  time.Time     // when its drive was last known to be busy
 	reported bool
 	drive    queuedWriter // nil unless the chunk is written to a drive of this node
 }

@@ -70,7 +70,7 @@ type RunReader interface {
 type Config struct {
 	// Hedge is the longest time that a read or write waits for a chunk that makes no progress, if it can continue
 	// without that chunk. Once the engine has measured the usual latency of chunks, it waits for the shorter of
-	// Hedge and a multiple of that latency. Default 500ms.
+	// Hedge and a multiple of that latency. Writes wait longer while most chunks are slow. Default 500ms.
 	Hedge time.Duration
 
 	// Stall is how long a read or write waits for a chunk that makes no progress, if it cannot continue without
@@ -99,6 +99,7 @@ type Engine struct {
 	open      atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
 	// for writes, the usual duration of the slowest drive operation; for reads, the usual time to read a stripe
 	writes, reads latency
+	medianWrites  latency // like writes, but of the median chunk, so that a faulty drive does not raise it
 	rebuilds      latency // usual time to read a stripe in Engine.Rebuild
 
 	mu     sync.Mutex

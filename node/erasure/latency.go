@@ -43,3 +43,20 @@ func (p *latency) timeout(limit time.Duration) time.Duration {
 	}
 	return min(max(p.factor*(p.mean+4*p.deviation), limit/p.least), limit)
 }
+
+// usual returns the mean duration, or 0 if there are too few samples.
+func (p *latency) usual() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.samples < minSamples {
+		return 0
+	}
+	return p.mean
+}
+
+// writeHedge returns how long a write waits for a chunk that it can do without. Config.Hedge does not limit that time
+// while most chunks are slow, as they are if CPUs or links are saturated: a chunk is late only if it differs from the others.
+func (e *Engine) writeHedge() time.Duration {
+	const lateFactor, maxHedges = 4, 10
+	return max(e.writes.timeout(e.cfg.Hedge), min(lateFactor*e.medianWrites.usual(), maxHedges*e.cfg.Hedge))
+}

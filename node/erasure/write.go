@@ -65,6 +65,10 @@ type Sink struct {
 	// work, with the time of that chunk's last progress, but only while some other chunk has finished all its
 	// queued work. If GiveUp returns true, the chunk is abandoned, unless fewer than Floor would remain.
 	GiveUp func(index int, since time.Time) bool
+
+	// Busy, if set, reports whether the drive of a chunk is saturated but working. Such a chunk is waited for, even if the
+	// write could do without it, because healing it later would only add to the load.
+	Busy func(index int) bool
 }
 
 // Write reads the body to its end and writes its shards, but does not commit the chunks. A chunk that fails or is
@@ -250,7 +254,9 @@ func (p *Pending) Commit() (durable uint32, err error) {
 	chunks.commit()
 	err = chunks.await(p.write.ctx, chunks.allDone)
 	durable = chunks.done()
-	p.write.engine.writes.learn(chunks.slowestStep())
+	median, slowest := chunks.longestSteps()
+	p.write.engine.writes.learn(slowest)
+	p.write.engine.medianWrites.learn(median)
 	p.Abort()
 	return durable, err
 }

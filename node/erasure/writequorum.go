@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
@@ -27,21 +28,22 @@ type chunkWriters struct {
 	stall  time.Duration
 	report ReportFunc
 	giveUp func(index int, since time.Time) bool
+	busy   func(index int) bool
 	wake   chan struct{} // signaled when a chunk becomes idle or fails, or a batch is freed
 
-	mu      sync.Mutex // guards slowest and, in each chunkWriter, the field `err` and all later fields
-	all     []*chunkWriter
-	slowest time.Duration // duration of the slowest step of a good chunk
+	mu  sync.Mutex // guards, in each chunkWriter, the field `err` and all later fields
+	all []*chunkWriter
 }
 
 // startChunks starts one goroutine for each chunk of a write. Each goroutine begins by creating its chunk.
 func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 	ws := &chunkWriters{
 		quorum: cmp.Or(sink.Quorum, sink.Scheme.WriteQuorum()),
-		hedge:  e.writes.timeout(e.cfg.Hedge),
+		hedge:  e.writeHedge(),
 		stall:  e.cfg.Stall,
 		floor:  sink.Floor,
 		giveUp: sink.GiveUp,
+		busy:   sink.Busy,
 		wake:   make(chan struct{}, 1),
 	}
 	ws.needed = ws.quorum
@@ -207,16 +209,23 @@ func (ws *chunkWriters) done() (mask uint32) {
 	return mask
 }
 
-func (ws *chunkWriters) slowestStep() time.Duration {
+// longestSteps returns the longest step of the median chunk, and that of the slowest chunk.
+func (ws *chunkWriters) longestSteps() (median, slowest time.Duration) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	return ws.slowest
+	steps := make([]time.Duration, 0, layout.MaxShards)
+	for _, c := range ws.all {
+		steps = append(steps, c.longest)
+	}
+	slices.Sort(steps)
+	return steps[(len(steps)-1)/2], steps[len(steps)-1]
 }
 
 // abandonStragglers abandons the chunks that hold up the others. It cancels their goroutines without waiting for
 // them, and releases their queued batches. Each goroutine keeps only the batches that it is currently writing.
 func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	ws.mu.Lock()
+	ws.excuseBusy(now)
 	var left []*batch
 	for _, c := range append(ws.hung(), stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now)...) {
 		c.err = fmt.Errorf("%w for %s", ErrSlow, now.Sub(c.last).Round(time.Millisecond))
@@ -237,6 +246,18 @@ func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	ws.mu.Unlock()
 	for _, b := range left {
 		b.release()
+	}
+}
+
+// excuseBusy restarts the timeouts of the chunks that wait for a busy drive. The caller must hold ws.mu.
+func (ws *chunkWriters) excuseBusy(now time.Time) {
+	if ws.busy == nil {
+		return
+	}
+	for _, c := range ws.all {
+		if c.err == nil && !c.idle() && now.Sub(c.last) < links.MaxBusyWait && ws.busy(c.index) {
+			c.excused = now
+		}
 	}
 }
 
@@ -265,7 +286,7 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 
 func (ws *chunkWriters) hangs(c *chunkWriter) bool {
 	p := c.link.Progress()
-	return p.Blocked || ws.giveUp(c.index, links.Latest(c.progressed(), p.Own))
+	return p.Blocked || ws.giveUp(c.index, links.Latest(c.progressed(), links.Latest(p.Own, p.Drive)))
 }
 
 // stragglers returns the good chunks that are too slow and should be abandoned. How long a chunk may go without
@@ -295,7 +316,7 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 		}
 	}
 	late := func(c *chunkWriter) bool {
-		if now.Sub(c.last) < limit || c.queued(now, limit) {
+		if now.Sub(links.Latest(c.last, c.excused)) < limit || c.queued(now, limit) {
 			return false
 		}
 		p := c.link.Progress()
@@ -340,7 +361,7 @@ func (ws *chunkWriters) finished(c *chunkWriter, steps int) {
 	c.done += steps
 	now := time.Now()
 	if c.err == nil {
-		ws.slowest = max(ws.slowest, now.Sub(c.last))
+		c.longest = max(c.longest, now.Sub(c.last))
 	}
 	c.last = now
 	idle := c.idle()

@@ -56,3 +56,37 @@ func TestAChunkInAMovingQueueIsNotLate(t *testing.T) {
 		}
 	}
 }
+
+func TestAChunkOnABusyDriveIsWaitedFor(t *testing.T) {
+	now := time.Now()
+	for _, tc := range []struct {
+		waited        time.Duration
+		busy, dropped bool
+	}{{time.Minute, true, false}, {time.Minute, false, true}, {time.Hour, true, true}} {
+		for quorum := 1; quorum <= 2; quorum++ {
+			late := &chunkWriter{last: now.Add(-tc.waited), due: 1, cancel: func() {}}
+			ws := chunkWriters{
+				quorum: quorum, hedge: time.Second, stall: 30 * time.Second,
+				all: []*chunkWriter{{last: late.last}, late}, busy: func(int) bool { return tc.busy },
+			}
+			ws.abandonStragglers(now)
+			if (late.err != nil) != tc.dropped {
+				t.Errorf("%+v with a quorum of %d: %v", tc, quorum, late.err)
+			}
+		}
+	}
+}
+
+func TestWritesWaitLongerOnlyIfMostChunksAreSlow(t *testing.T) {
+	for second, want := range map[time.Duration]time.Duration{time.Millisecond: time.Second / 2, time.Second: 4 * time.Second} {
+		e := New(Config{})
+		ws := chunkWriters{all: []*chunkWriter{{longest: time.Minute}, {longest: time.Millisecond}, {longest: second}}}
+		median, _ := ws.longestSteps()
+		for range minSamples {
+			e.medianWrites.learn(median)
+		}
+		if got := e.writeHedge(); got != want {
+			t.Errorf("with a median step of %s, writes wait %s, want %s", second, got, want)
+		}
+	}
+}

@@ -311,6 +311,7 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label, ful
 			return store.Create(ctx, layout.ChunkID{Attempt: id, Index: uint8(i)}, encoded)
 		},
 		GiveUp: func(i int, since time.Time) bool { return s.cfg.GiveUp != nil && s.cfg.GiveUp(place.Store(i), since) },
+		Busy:   func(i int) bool { return s.cfg.Busy != nil && s.cfg.Busy(place.Store(i)) },
 		Report: func(i int, err error) {
 			if place.Store(i).IsZero() {
 				return

@@ -41,7 +41,7 @@ func New(cfg Config) *Service {
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
 
-// Config holds the dependencies and settings of a Service. Sealing, KMS, GiveUp, Split, SplitSize, Limits, Hosts and
+// Config holds the dependencies and settings of a Service. Sealing, KMS, GiveUp, Busy, Split, SplitSize, Limits, Hosts and
 // DefaultEncryption are optional.
 type Config struct {
 	Registry Registry // must also implement Editor
@@ -64,6 +64,8 @@ type Config struct {
 	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the
 	// given time.
 	GiveUp func(id layout.StoreID, since time.Time) bool
+	// Busy, if set, reports whether a drive is saturated but working. Writes wait for such a drive.
+	Busy func(layout.StoreID) bool
 	// FullMessage, if set, returns what to tell a client whose write is refused because the drives are full. "" selects
 	// the usual message of the API, which advises deleting objects.
 	FullMessage func() string

@@ -63,6 +63,10 @@ type peer struct {
 	rates    [2]rate
 	window   window
 	probe    probe
+
+	busy      []layout.StoreID // see NoteBusy
+	busyUntil time.Time
+	blocked   time.Time // when a stream was last found to be blocked
 }
 
 // NewMonitor returns a Monitor that ends a stream after timeout without progress. ping reports

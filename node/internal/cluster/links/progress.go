@@ -53,16 +53,23 @@ func (s *Stream) Progress() Progress {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	blocked := s.blocked(now)
+	if blocked {
+		s.peer.blocked = now
+	}
 	return Progress{
 		Own: s.own, Drive: s.peer.progress[s.direction][s.drive], Alive: s.alive(now),
 		Congested: s.congested(now), Slow: s.peer.rates[s.direction].confirmed && m.slow(s.peer, s.direction, now, retryAfter),
-		Blocked: s.blocked(now),
+		Blocked: blocked,
 	}
 }
 
 // alive needs both locks.
 func (s *Stream) alive(now time.Time) time.Time {
 	drive, timeout := s.peer.progress[s.direction][s.drive], s.monitor.timeout
+	if s.peer.isBusy(s.drive, now) { // pings still have to show that the peer is running
+		return extend(s.own, s.peer.heard, MaxBusyWait)
+	}
 	if s.queued { // behind other streams, which time out by themselves
 		return Latest(s.own, s.peer.heard)
 	}

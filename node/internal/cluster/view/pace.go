@@ -32,10 +32,11 @@ const (
 type PaceReport struct {
 	Slow    []layout.StoreID `json:"slow,omitempty"`
 	Stalled []layout.StoreID `json:"stalled,omitempty"`
+	Busy    []layout.StoreID `json:"busy,omitempty"` // saturated, but working
 }
 
 // Empty reports whether all drives work at their normal pace.
-func (r PaceReport) Empty() bool { return len(r.Slow)+len(r.Stalled) == 0 }
+func (r PaceReport) Empty() bool { return len(r.Slow)+len(r.Stalled)+len(r.Busy) == 0 }
 
 type receivedReport struct {
 	PaceReport
@@ -59,7 +60,13 @@ func (tr *Tracker) NotePace(node layout.NodeID, r PaceReport) {
 	tr.mu.Lock()
 	tr.reports[node] = receivedReport{PaceReport: r, at: time.Now()}
 	tr.mu.Unlock()
+	tr.cfg.Peers.Links().NoteBusy(node, r.Busy, time.Now().Add(reportLifetime))
 	tr.invalidate()
+}
+
+// Busy reports whether a drive's node says that the drive is saturated but working. Its delays are then no fault.
+func (tr *Tracker) Busy(id layout.StoreID) bool {
+	return tr.cfg.Peers.Links().Busy(tr.Last().Stores[id].Node, id)
 }
 
 // WriteFailed makes uploads avoid a drive until it passes a trial. If the error concerns the drive's node or the
@@ -109,4 +116,16 @@ func observe(state cluster.StoreState, pace layout.Pace, err error, avoidedFor t
 		return state, layout.PaceStalled
 	}
 	return state, layout.PaceSlow
+}
+
+// avoidedFor returns for how long a drive has been avoided without load to explain it, and the latest error. The
+// caller holds tr.mu.
+func (tr *Tracker) avoidedFor(node layout.NodeID, id layout.StoreID) (time.Duration, error) {
+	since, why := tr.Avoid.Since(id)
+	if why == nil {
+		delete(tr.lastBusy, id)
+	} else if tr.cfg.Peers.Links().Busy(node, id) {
+		tr.lastBusy[id] = time.Now()
+	}
+	return time.Since(links.Latest(since, tr.lastBusy[id])), why
 }

@@ -53,6 +53,7 @@ type Tracker struct {
 	cfg      Config
 	mu       sync.Mutex                       // serializes Refresh, so that an older View never replaces a newer one
 	reports  map[layout.NodeID]receivedReport // guarded by mu
+	lastBusy map[layout.StoreID]time.Time     // of avoided drives; guarded by mu
 	steering layout.Steering                  // guarded by mu
 	view     atomic.Pointer[layout.View]
 	stale    chan struct{}
@@ -60,7 +61,9 @@ type Tracker struct {
 
 // NewTracker returns a Tracker with its first View.
 func NewTracker(cfg Config) *Tracker {
-	tr := &Tracker{cfg: cfg, reports: map[layout.NodeID]receivedReport{}, stale: make(chan struct{}, 1)}
+	tr := &Tracker{
+		cfg: cfg, reports: map[layout.NodeID]receivedReport{}, lastBusy: map[layout.StoreID]time.Time{}, stale: make(chan struct{}, 1),
+	}
 	tr.Avoid = object.NewAvoidance(tr.probeFunc(object.TrialWrite), tr.invalidate, cfg.Logger.With("for", "writing"))
 	tr.AvoidReads = object.NewAvoidance(tr.probeFunc(object.TrialRead), nil, cfg.Logger.With("for", "reading"))
 	tr.Holders = &holders.Lookup{View: tr.Current, Store: tr.Store, Links: cfg.Peers.Links(), Encrypted: cfg.PeerTLS}
@@ -130,8 +133,8 @@ func (tr *Tracker) Refresh() uint64 {
 		v.Nodes[m.ID] = layout.NodeState{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive}
 	}
 	for _, s := range topology.Stores {
-		since, why := tr.Avoid.Since(s.ID)
-		state, pace := observe(live[s.Node].StoreState(s.ID), tr.reports[s.Node].paceOf(s.ID), why, time.Since(since))
+		avoidedFor, why := tr.avoidedFor(s.Node, s.ID)
+		state, pace := observe(live[s.Node].StoreState(s.ID), tr.reports[s.Node].paceOf(s.ID), why, avoidedFor)
 		v.Stores[s.ID] = layout.StoreState{
 			ID: s.ID, Node: s.Node, Pace: pace,
 			Alive: state != 0, Writable: state == cluster.StoreWritable, Full: state == cluster.StoreFull,

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/view"
 )
 
-// This file decides from a drive's I/O whether the drive is slow or stalled. DESIGN.md has the reasons.
+// This file decides from a drive's I/O whether the drive is busy, slow or stalled. DESIGN.md has the reasons.
 
 const (
 	// A poor but working disk needs at most poorCallTime for each call, and transfers poorRate bytes per second.
@@ -24,7 +24,7 @@ const (
 	// reportSlowAfter is how long a drive must be slow before health names it.
 	reportSlowAfter = 10 * time.Second
 
-	// maxStalledAfter limits the extra time that a drive with long calls gets before it counts as stalled.
+	// maxStalledAfter limits the extra time that a drive with long calls or a large backlog gets before it counts as stalled.
 	maxStalledAfter = 10 * time.Second
 )
 
@@ -37,6 +37,9 @@ type pace struct {
 	slowFor     time.Duration // how long the drive has been slow; 0 if it is not
 	stuckFor    time.Duration // how long a call has been running without a sign of progress
 	awakeFor    time.Duration // how much longer the drive is assumed not to have spun down
+	busyFor     time.Duration // how much longer load is assumed to explain the drive's delays
+	syncedFor   time.Duration // how much longer its last sync shows that the drive stores data
+	backlog     int64         // bytes that its running calls have to store
 }
 
 // update adds the activity since the previous check. tested says that a trial write has ended in that time.
@@ -53,6 +56,8 @@ func (p *pace) update(a vfs.Activity, tested bool) {
 		p.awakeFor = max(0, p.awakeFor-checkInterval)
 	}
 
+	p.updateLoad(a)
+
 	p.sample.Add(a)
 	// A slow drive gets few writes, so only a sample with a trial write shows how it would cope with uploads.
 	complete := tested || p.slowFor == 0 && p.sample.Calls >= sampleCalls
@@ -68,10 +73,37 @@ func (p *pace) update(a vfs.Activity, tested bool) {
 	p.sample = vfs.Activity{}
 }
 
+// updateLoad looks for signs that the drive is working through a queue.
+func (p *pace) updateLoad(a vfs.Activity) {
+	p.syncedFor = max(0, p.syncedFor-checkInterval)
+	if a.Syncs > 0 {
+		p.syncedFor = view.StalledAfter
+	}
+	// A drive that is faulty rather than busy is also occupied all the time, but gets little done.
+	productive := a.Busy <= 2*poorTime(a.Calls, a.Bytes+p.backlog)
+	switch {
+	case isSaturated(a) && (productive || p.busy() || p.suspect()):
+		p.busyFor = view.StalledAfter
+	case !a.Stuck: // a long call ends the state only if it makes the drive stalled
+		p.busyFor = max(0, p.busyFor-checkInterval)
+	}
+	p.backlog = a.Backlog
+}
+
+// isSaturated reports whether the drive was occupied for most of an interval, and finished calls that were long enough
+// to delay a request. An SSD that keeps up with its load is occupied too, but its calls are short.
+func isSaturated(a vfs.Activity) bool {
+	return a.Busy >= checkInterval/2 && (a.Long > 0 || a.Took > time.Duration(a.Calls)*poorCallTime/2)
+}
+
+// poorTime returns how long a poor disk needs for an amount of work.
+func poorTime(calls int, bytes int64) time.Duration {
+	return time.Duration(calls)*poorCallTime + time.Duration(float64(bytes)/poorRate*float64(time.Second))
+}
+
 // isPoor reports whether at least half of the calls were long, and the amount of work does not explain that.
 func isPoor(a vfs.Activity) bool {
-	needed := time.Duration(a.Calls)*poorCallTime + time.Duration(float64(a.Bytes)/poorRate*float64(time.Second))
-	return a.Long > 0 && 2*a.Long >= a.Calls && a.Busy > needed
+	return a.Long > 0 && 2*a.Long >= a.Calls && a.Busy > poorTime(a.Calls, a.Bytes)
 }
 
 // suspect reports whether the drive is slow, unless other drives are no faster.
@@ -98,9 +130,15 @@ func isOutlier(latency time.Duration, others []time.Duration) bool {
 // reportedSlow reports whether the drive has been slow for long enough to tell the operator.
 func (p *pace) reportedSlow() bool { return p.slowFor >= reportSlowAfter && !p.hung() }
 
+// busy reports whether the drive is saturated, but completes I/O and is not much slower than the others.
+func (p *pace) busy() bool { return p.busyFor > 0 && p.slowFor == 0 && !p.stalled() }
+
+// working reports whether recent I/O shows that a write which has not finished yet is merely waiting for its turn.
+func (p *pace) working() bool { return p.busy() || p.syncedFor > 0 && p.stuckFor == 0 }
+
 // stalled reports whether uploads should continue without the drive.
 func (p *pace) stalled() bool {
-	return p.stuckFor >= min(max(view.StalledAfter, slowFactor*p.latency), maxStalledAfter)
+	return p.stuckFor >= min(max(view.StalledAfter, slowFactor*p.latency, slowFactor*poorTime(0, p.backlog)), maxStalledAfter)
 }
 
 // stalledAwake reports whether the drive is stalled, and a spin-up cannot explain that.

@@ -103,3 +103,38 @@ func TestOnlyATrialWriteEndsSlowness(t *testing.T) {
 		}
 	}
 }
+
+func TestADriveIsBusyOnlyWhileItWorksThroughAQueue(t *testing.T) {
+	const second = time.Second
+	var (
+		idle      = vfs.Activity{}
+		ssd       = vfs.Activity{Calls: 900, Syncs: 900, Took: 2 * second, Busy: second, Bytes: 1 << 30}
+		saturated = vfs.Activity{Calls: 40, Long: 40, Took: 8 * second, Busy: second, Bytes: 20 << 20}
+		faulty    = vfs.Activity{Calls: 4, Long: 4, Took: second, Busy: second, Bytes: 1 << 20}
+		stuck     = vfs.Activity{Busy: second, Stuck: true, Backlog: 2 << 20}
+		flushing  = vfs.Activity{Busy: second, Stuck: true, Backlog: 100 << 20}
+	)
+	for name, tc := range map[string]struct {
+		seconds       []vfs.Activity
+		busy, working bool
+	}{
+		"an SSD that keeps up":  {[]vfs.Activity{ssd}, false, true},
+		"an SSD that hangs":     {[]vfs.Activity{ssd, stuck}, false, false},
+		"saturated":             {[]vfs.Activity{saturated}, true, true},
+		"the load has ended":    {[]vfs.Activity{ssd, saturated, idle, idle, idle}, false, false},
+		"faulty":                {[]vfs.Activity{faulty}, false, false},
+		"briefly slower":        {[]vfs.Activity{saturated, faulty, faulty}, true, true},
+		"lastingly slower":      {[]vfs.Activity{saturated, faulty, faulty, faulty}, false, false},
+		"hangs under load":      {[]vfs.Activity{saturated, stuck, stuck, stuck}, false, false},
+		"syncs a large backlog": {[]vfs.Activity{saturated, flushing, flushing, flushing, flushing}, true, true},
+	} {
+		var p pace
+		for _, a := range tc.seconds {
+			p.update(a, false)
+			p.compare([]time.Duration{25 * time.Millisecond})
+		}
+		if p.busy() != tc.busy || p.working() != tc.working {
+			t.Errorf("%s: busy = %t and working = %t, want %t and %t", name, p.busy(), p.working(), tc.busy, tc.working)
+		}
+	}
+}

@@ -18,7 +18,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// This file checks the pace of the node's drives, and tells the other nodes about those that are slow or stalled.
+// This file checks the pace of the node's drives, and tells the other nodes about those that are busy, slow or stalled.
 
 const (
 	// comparedNodes is how many nodes are asked for the latencies of their drives while there is nothing to report.
@@ -47,8 +47,8 @@ func (d *Drive) pace() *pace {
 	return new(pace)
 }
 
-// WatchPace looks for slow and stalled drives until ctx ends. It never waits for a drive. While all drives work
-// normally, it causes no I/O and no traffic.
+// WatchPace looks for busy, slow and stalled drives until ctx ends. It never waits for a drive. While all drives keep up
+// with their load, it causes no I/O and no traffic.
 func (dm *Manager) WatchPace(ctx context.Context) error {
 	var previous view.PaceReport
 	var remote []time.Duration // latencies of other nodes' drives
@@ -61,6 +61,8 @@ func (dm *Manager) WatchPace(ctx context.Context) error {
 				report.Stalled = append(report.Stalled, d.ID())
 			} else if p.slowFor > 0 {
 				report.Slow = append(report.Slow, d.ID())
+			} else if p.busy() {
+				report.Busy = append(report.Busy, d.ID())
 			}
 			suspects = suspects || p.poorSamples > 0 && p.awakeFor > 0
 		}
@@ -137,6 +139,11 @@ func (ds *Set) latencies(skipped *Drive) (all []time.Duration) {
 		}
 	}
 	return all
+}
+
+// DataDirBusy reports whether the data directory shares its file system with a drive that is saturated but working.
+func (ds *Set) DataDirBusy() bool {
+	return slices.ContainsFunc(ds.List(), func(d *Drive) bool { return !d.separate && d.pace().busy() })
 }
 
 // otherNodes returns the other online nodes in random order.

@@ -15,7 +15,7 @@ import (
 )
 
 // CheckWritable is the part of the node's readiness check that tests the drives. It returns nil if at least one
-// drive accepts a test write, or refuses it only because the drive is full; see tryWrites.
+// drive stores data, or refuses a test write only because the drive is full; see tryWrites.
 //
 // Frequent readiness checks must not keep idle drives from spinning down. CheckWritable therefore skips the write
 // if all of these hold:
@@ -52,6 +52,8 @@ func (dm *Manager) drivesLookHealthy() (responds bool) {
 // tryWrites makes a test write to the open drives, and returns nil as soon as one drive has stored it durably or
 // reports that it is full. A node with full drives is still ready, because clients can read and delete, and other
 // nodes may have free space.
+//
+// A test write waits behind the clients' I/O. While it does, the I/O that the drive has recently completed counts instead.
 func (dm *Manager) tryWrites(ctx context.Context) error {
 	open := dm.List()
 	if len(open) == 0 {
@@ -68,6 +70,9 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 			}
 			_, err := trials[i].Result()
 			if err == nil || errors.Is(err, chunkstore.ErrFull) {
+				return nil
+			}
+			if errors.Is(err, probe.ErrPending) && d.pace().working() && d.Fenced() == nil {
 				return nil
 			}
 			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", d.Dir, err))

@@ -1,0 +1,45 @@
+package links
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testbubble"
+)
+
+func TestAStreamWaitsForABusyDriveWhileItsNodeResponds(t *testing.T) {
+	for responds, want := range map[bool]time.Duration{true: time.Minute, false: 5 * time.Second} {
+		testbubble.Run(t, func(t *testing.T) {
+			m := fakeMonitor()
+			m.ping = func(context.Context, layout.NodeID) bool { return responds }
+			s, socket := fakeStream(t, m)
+			socket.acked.Store(minWindow)
+			m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))
+			s.Wait(false)
+			_, err := s.conn.Read(make([]byte, 1))
+			if waited := time.Since(s.began).Round(time.Second); waited != want {
+				t.Errorf("%v after %s, want a timeout after %s", err, waited, want)
+			}
+		})
+	}
+}
+
+func TestABusyDriveDoesNotExcuseABrokenLink(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		m := fakeMonitor()
+		s, socket := fakeStream(t, m)
+		m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))
+		s.Wait(true)
+		time.Sleep(6 * time.Second)
+		if !s.Progress().Blocked || m.Busy(s.peer.id, s.drive) {
+			t.Error("the stream is excused although no data arrives")
+		}
+		socket.acked.Add(1500)
+		time.Sleep(time.Second)
+		if !m.Busy(s.peer.id, s.drive) {
+			t.Error("the report is ignored although data arrives again")
+		}
+	})
+}
