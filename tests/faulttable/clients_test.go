@@ -25,6 +25,7 @@ const (
 	longParts     streamName = "long-parts"
 	smallObjects  streamName = "small-objects"
 	longDownloads streamName = "long-downloads"
+	crowd         streamName = "crowd"
 )
 
 const (
@@ -35,14 +36,14 @@ const (
 	requestTimeout = 30 * time.Second
 )
 
-// stream is an open loop of one kind of request.
+// stream is a loop of one kind of request.
 type stream struct {
 	name     streamName
 	api      string
 	workload string // a classic workload, or else
 	mix      string
 	size     int           // of a classic workload's only part
-	every    time.Duration // between arrivals
+	every    time.Duration // between arrivals; 0 for a crowd, whose clients never pause
 	until    time.Duration // when arrivals end
 	takes    time.Duration // how long the client stretches each transfer
 }
@@ -78,9 +79,15 @@ func (st stream) config(s *site) load.Config {
 	cfg.AccessKeyID, cfg.SecretAccessKey, cfg.Dialect = s.AccessKeyID, s.SecretAccessKey, st.api
 	cfg.Retries, cfg.Timeout, cfg.Keep = 0, st.takes+requestTimeout, true
 	cfg.Workload, cfg.PartSize, cfg.Parts, cfg.Objects = st.workload, strconv.Itoa(st.size), 1, 1
-	cfg.Rate, cfg.Duration = mix.Rate{To: 1 / st.every.Seconds()}, st.until
-	// With a client for each arrival, none waits for another, and every part is kept for verification.
-	cfg.Clients = int(st.until/st.every) + 1
+	cfg.Clients, cfg.Duration = crowdClients, st.until
+	if st.every > 0 {
+		cfg.Rate = mix.Rate{To: 1 / st.every.Seconds()}
+		// With a client for each arrival, none waits for another, and every part is kept for verification.
+		cfg.Clients = int(st.until/st.every) + 1
+	}
+	if s.cell.fault.under != nil {
+		cfg.Timeout = st.takes + saturatedTimeout
+	}
 	if st.mix != "" {
 		m, err := mix.Parse([]byte(st.mix))
 		s.Must(err)
@@ -100,20 +107,29 @@ func (st stream) config(s *site) load.Config {
 type clients struct {
 	site    *site
 	ledgers map[streamName]*ledger.File
+	loads   []*load.Load
 	running sync.WaitGroup
 
 	mu       sync.Mutex
 	requests requests
 }
 
-func startClients(s *site) *clients {
+func prepareClients(s *site) *clients {
 	c := &clients{site: s, ledgers: map[streamName]*ledger.File{}}
-	var loads []*load.Load
 	for _, st := range streams() {
-		loads = append(loads, c.prepare(st))
+		c.loads = append(c.loads, c.prepare(st))
+	}
+	if under := s.cell.fault.under; under != nil {
+		st := stream{name: crowd, api: "s3", workload: "upload", size: under.partBytes, until: beforeFault + afterFault()}
+		c.loads = append(c.loads, c.prepare(st))
 	}
 	c.requests = nil // those of the preparation
-	for _, l := range loads {
+	return c
+}
+
+func (c *clients) start() {
+	s := c.site
+	for _, l := range c.loads {
 		c.running.Go(func() {
 			r, err := l.Measure(s.T.Context())
 			if err := errors.Join(err, r.Found.Err(), l.CleanUp(s.T.Context())); err != nil {
@@ -122,7 +138,6 @@ func startClients(s *site) *clients {
 		})
 	}
 	s.T.Cleanup(c.running.Wait)
-	return c
 }
 
 func (c *clients) prepare(st stream) *load.Load {

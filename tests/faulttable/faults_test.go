@@ -30,8 +30,11 @@ type fault struct {
 	name      string
 	target    target
 	needsDisk bool
-	inject    func(*site) confirmation
+	inject    func(*site) confirmation // nil if nothing fails
+	under     *saturation              // nil for a light load
 }
+
+func (f fault) onlyLoad() bool { return f.under != nil && f.inject == nil }
 
 // confirmation runs after the load. It returns an error unless the fault has taken effect.
 type confirmation func() error
@@ -57,6 +60,11 @@ var (
 		{name: "slow-drive", target: dataDrive, needsDisk: true, inject: delayDrive(slowOperation)},
 		{name: "full-drive", target: dataDrive, inject: fillDrive},
 		{name: "slow-registry", target: registryDrive, needsDisk: true, inject: delayDrive(slowOperation)},
+		{name: "busy-drives", under: busyDrives},
+		{name: "busy-links", under: busyLinks},
+		{name: "cpu-quota", under: busyCPUs},
+		{name: "busy-drives-kill", under: busyDrives, inject: signalNode(syscall.SIGKILL)},
+		{name: "busy-drives-hung", under: busyDrives, target: dataDrive, needsDisk: true, inject: delayDrive(time.Hour)},
 	}
 )
 

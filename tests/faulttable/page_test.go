@@ -45,7 +45,14 @@ func renderTable() string {
 	fmt.Fprintf(&b, "\n|---|---|%s\n", strings.Repeat("---|", len(shapes)))
 	for _, f := range allFaults {
 		for _, r := range roles {
-			fmt.Fprintf(&b, "| %s | %s |", f.name, r)
+			switch {
+			case !f.onlyLoad():
+				fmt.Fprintf(&b, "| %s | %s |", f.name, r)
+			case r == leader:
+				fmt.Fprintf(&b, "| %s | cluster |", f.name)
+			default:
+				continue
+			}
 			for _, s := range shapes {
 				fmt.Fprintf(&b, " %s |", renderCell(cell{s, f, r}))
 			}
@@ -64,7 +71,7 @@ func renderCell(c cell) string {
 		return "not run"
 	}
 	ratio := "–"
-	if base, err := readResult(c.baseline()); err == nil && base.MedianPart > 0 && r.MedianPart > 0 {
+	if base, err := readResult(c.baseline()); err == nil && c.fault.under == nil && base.MedianPart > 0 && r.MedianPart > 0 {
 		ratio = fmt.Sprintf("%.1f×", r.MedianPart.Seconds()/base.MedianPart.Seconds())
 	}
 	text := fmt.Sprintf("%d / %.1f / %s", r.Failed, r.Pause.Seconds(), ratio)

@@ -31,8 +31,9 @@ type site struct {
 	cell     cell
 	network  *lan.Network
 	victimID layout.NodeID
-	driveDir string            // of the faulty drive, if there is one
-	disk     *testprocess.Disk // nil unless the fault needs a block device
+	driveDir string              // of the faulty drive, if there is one
+	disk     *testprocess.Disk   // nil unless the fault needs a block device
+	disks    []*testprocess.Disk // all block devices
 }
 
 func must(t testing.TB, err error) {
@@ -77,9 +78,13 @@ func (s *site) mountDrives(t *testing.T, cfg testprocess.Config) {
 	}
 	for node := 1; node <= cfg.Nodes; node++ {
 		for _, dir := range cfg.DriveDirs(node) {
-			if dir == s.driveDir && s.cell.fault.needsDisk {
+			switch f := s.cell.fault; {
+			case dir == s.driveDir && f.needsDisk:
 				s.disk = testprocess.MountDisk(t, dir)
-			} else {
+				s.disks = append(s.disks, s.disk)
+			case f.under != nil && f.under.needsDisks:
+				s.disks = append(s.disks, testprocess.MountDisk(t, dir))
+			default:
 				mountMemory(t, dir)
 			}
 		}
@@ -103,10 +108,10 @@ func (s *site) killNodes() {
 	}
 }
 
-// clientNodes returns the nodes that clients use: all but the victim, unless it is alone.
+// clientNodes returns the nodes that clients use: all but the victim, unless it is alone or nothing fails.
 func (s *site) clientNodes() (nodes []int) {
 	for node := 1; node <= s.Nodes(); node++ {
-		if node != victim || s.Nodes() == 1 {
+		if node != victim || s.Nodes() == 1 || s.cell.fault.onlyLoad() {
 			nodes = append(nodes, node)
 		}
 	}

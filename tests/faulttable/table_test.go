@@ -53,6 +53,12 @@ func (c cell) String() string { return fmt.Sprintf("%s/%s/%s", c.shape, c.fault.
 
 // exists reports whether the table has the cell. A single node gets only the faults of a data drive.
 func (c cell) exists() bool {
+	if c.fault.under != nil && c.shape.nodes*c.shape.drives > maxSaturatedDrives {
+		return false
+	}
+	if c.fault.onlyLoad() { // it affects all nodes, so one role is enough
+		return c.role == leader
+	}
 	return c.shape.nodes > 1 || c.fault.target == dataDrive && c.role == leader
 }
 
@@ -113,13 +119,21 @@ func runCell(t *testing.T, c cell, partd string) {
 	s := startSite(t, c, partd)
 	s.assignRole()
 	s.awaitClean()
-	clients := startClients(s)
+	clients := prepareClients(s)
+	endWatch := s.watchUndisturbed()
+	lift := s.saturate()
+	clients.start()
 	time.Sleep(beforeFault)
 	s.assignRole()      // a busy machine can cause an election
 	began := time.Now() // a partition or a full drive takes a moment to inject
-	confirm := c.fault.inject(s)
+	confirm := func() error { return nil }
+	if !c.fault.onlyLoad() {
+		confirm = c.fault.inject(s)
+	}
 	hit := time.Now()
 	requests := clients.wait()
+	lift()
+	endWatch()
 
 	outcome.measure(requests, hit)
 	s.Must(os.WriteFile(filepath.Join(c.dir(), "requests.txt"), []byte(requests.describe(hit)), 0o600))

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -22,6 +24,7 @@ type faultyDisk struct {
 	image *os.File
 
 	delay  atomic.Int64 // a time.Duration
+	rate   atomic.Int64 // bytes per second; 0 means unlimited
 	pulled atomic.Bool
 	ended  chan struct{} // closed to release delayed operations
 
@@ -73,15 +76,26 @@ func (d *faultyDisk) execute(line string, unmount func()) error {
 		fmt.Println("pulled")
 		return nil
 	}
+	if value, ok := strings.CutPrefix(line, "rate "); ok {
+		rate, err := strconv.ParseInt(value, 10, 64)
+		d.rate.Store(rate)
+		return err
+	}
 	delay, err := time.ParseDuration(line)
 	d.delay.Store(int64(delay))
 	return err
 }
 
-// access applies the current fault to one operation.
-func (d *faultyDisk) access() syscall.Errno {
-	if delay := time.Duration(d.delay.Load()); delay > 0 {
+// access applies the current fault and rate to one operation.
+func (d *faultyDisk) access(bytes int) syscall.Errno {
+	delay := time.Duration(d.delay.Load())
+	if delay > 0 {
 		d.reported.Do(func() { fmt.Println("delayed") })
+	}
+	if rate := d.rate.Load(); rate > 0 {
+		delay += time.Duration(bytes) * time.Second / time.Duration(rate)
+	}
+	if delay > 0 {
 		d.busy.Lock()
 		defer d.busy.Unlock()
 		select {
@@ -105,7 +119,7 @@ func (d *faultyDisk) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrO
 }
 
 func (d *faultyDisk) Read(_ context.Context, _ fs.FileHandle, dest []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
-	if errno := d.access(); errno != 0 {
+	if errno := d.access(len(dest)); errno != 0 {
 		return nil, errno
 	}
 	n, err := d.image.ReadAt(dest, offset)
@@ -113,11 +127,11 @@ func (d *faultyDisk) Read(_ context.Context, _ fs.FileHandle, dest []byte, offse
 }
 
 func (d *faultyDisk) Write(_ context.Context, _ fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
-	if errno := d.access(); errno != 0 {
+	if errno := d.access(len(data)); errno != 0 {
 		return 0, errno
 	}
 	n, err := d.image.WriteAt(data, offset)
 	return uint32(n), fs.ToErrno(err)
 }
 
-func (d *faultyDisk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno { return d.access() }
+func (d *faultyDisk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno { return d.access(0) }

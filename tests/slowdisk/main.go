@@ -15,7 +15,8 @@
 // With -faulty, it mounts a drive of 512 MiB on MOUNTPOINT, and keeps the image in DIR. That drive adds
 // no delay until standard input has a line with a duration, such as 200ms, which every operation
 // then takes. It prints "delayed" at the first such operation. The line "pull" fails all operations,
-// unmounts the drive and prints "pulled". The end of the input ends any delay, and the program.
+// unmounts the drive and prints "pulled". The line "rate N" limits it to N bytes per second, or lifts
+// the limit if N is 0. The end of the input ends any delay, and the program.
 //
 // It is a separate module, so that Partstore does not depend on FUSE.
 package main

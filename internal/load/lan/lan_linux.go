@@ -189,6 +189,17 @@ func (h *host) do(f func() error) error {
 	return <-done
 }
 
+// LimitRate limits every link to a number of bits per second in each direction, with a queue of 50 ms.
+func (n *Network) LimitRate(bits int64) (err error) {
+	set := func(link string) error {
+		return run("tc", fmt.Sprintf("qdisc replace dev %s root tbf rate %dbit burst 128kb latency 50ms", link, bits))
+	}
+	for i, h := range n.hosts {
+		err = errors.Join(err, set(n.link(i+1)), h.do(func() error { return set("eth0") }))
+	}
+	return err
+}
+
 // Fault drops a fraction of the packets from one host to another.
 type Fault struct {
 	to   *host

@@ -42,6 +42,9 @@ func (*Network) SetCongestionControl(string) error { return errUnsupported }
 // SetMTU returns an error.
 func (*Network) SetMTU(int) error { return errUnsupported }
 
+// LimitRate returns an error.
+func (*Network) LimitRate(int64) error { return errUnsupported }
+
 // Close does nothing.
 func (*Network) Close() {}
 

@@ -62,7 +62,7 @@ func MountDisk(t *testing.T, dir string) *Disk {
 // Release ends any delay, and unmounts the disk.
 func (d *Disk) Release() { d.commands.Close() }
 
-// Send gives slowdisk a command: "pull", or the delay of each operation.
+// Send gives slowdisk a command: "pull", "rate" with the bytes per second, or the delay of each operation.
 func (d *Disk) Send(command string) error {
 	_, err := fmt.Fprintln(d.commands, command)
 	return err
