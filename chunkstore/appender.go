@@ -10,7 +10,7 @@ import (
 // is a stream of appends that fills one segment at a time. Each appended buffer is either a piece (eight blocks of
 // a chunk) or a record (the last blocks of a chunk, and its header). doc.go describes the format.
 
-// run is a series of buffers that are adjacent in one segment, and are written with one system call. The fields
+// run is a series of buffers that are adjacent in one segment, and are written together (see writeRun). The fields
 // `unit` and `end` are the offsets at which the run starts and ends.
 type run struct {
 	segment   *segment
@@ -80,7 +80,7 @@ func (a *appender) write() error {
 	for _, r := range a.runs[a.written:] {
 		a.written++
 		a.lane.noteWritten(r.end - r.unit)
-		if err := r.segment.writer.WriteBuffers(r.buffers, int64(r.unit)*unitSize); err != nil {
+		if err := a.lane.writeRun(r); err != nil {
 			return a.lane.disk.writeError(err)
 		}
 	}

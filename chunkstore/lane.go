@@ -35,6 +35,8 @@ type lane struct {
 	// commits.running
 	gathers int
 
+	writeLimit atomic.Int64 // the most bytes for one call, or 0 before the first; see writeRun
+
 	mu      sync.Mutex // guards the fields below
 	segment *segment   // the growing segment; nil until reserve needs one
 	drained time.Time  // when the drive is expected to have flushed the lane's writes so far from its cache; see backlog
