@@ -42,7 +42,7 @@ func (r *Raft) watchElections() {
 	}
 }
 
-// reloadTimeouts sets the library's heartbeat and election timeouts, both to the same value. The value depends on
+// reloadTimeouts sets the library's heartbeat and election timeouts, normally to the same value. The value depends on
 // this node's role. Below, "the configured timeout" means Config.HeartbeatTimeout.
 //
 //   - A follower gets the adaptive timeout.
@@ -51,6 +51,9 @@ func (r *Raft) watchElections() {
 //     transfer.
 //   - Any other leader gets twice the configured timeout. On a leader, the library uses the timeout only to send
 //     heartbeats, at intervals of 10% to 20% of the timeout. Doubling the timeout halves the number of heartbeats.
+//
+// On an overloaded node, an election gets the time that a voter needs to store its vote. Otherwise each one would end
+// before its votes arrive. A follower that knows no leader waits as long, so that it does not disturb that election.
 //
 // reloadTimeouts also sets how many log entries are kept after a snapshot, because the library reloads all these
 // settings together.
@@ -64,16 +67,26 @@ func (r *Raft) reloadTimeouts() {
 	case state == raft.Leader && !r.lead.transfers.Load():
 		want = 2 * r.cfg.HeartbeatTimeout
 	}
+	election := want
+	if r.raft.State() != raft.Leader && r.busy() {
+		election = max(want, min(voteAppends*r.latency.slowest(), r.cfg.Timeout))
+		if _, leader := r.raft.LeaderWithID(); leader == "" {
+			want = election
+		}
+	}
 	c := r.raft.ReloadableConfig()
 	trailing := r.trailingEntries(c.TrailingLogs)
-	if c.HeartbeatTimeout == want && c.TrailingLogs == trailing {
+	if c.HeartbeatTimeout == want && c.ElectionTimeout == election && c.TrailingLogs == trailing {
 		return
 	}
-	c.HeartbeatTimeout, c.ElectionTimeout, c.TrailingLogs = want, want, trailing
+	c.HeartbeatTimeout, c.ElectionTimeout, c.TrailingLogs = want, election, trailing
 	if err := r.raft.ReloadConfig(c); err != nil {
 		r.log.Error("cannot change the election timeout", "timeout", want, "err", err)
 	}
 }
+
+// voteAppends is how many log appends take as long as a vote, for which Raft makes three durable writes.
+const voteAppends = 3
 
 // libraryTimeout returns the value to give the Raft library for the desired timeout d, which is d minus an eighth
 // of Config.HeartbeatTimeout. The library checks how long ago a follower last heard from its leader only at random

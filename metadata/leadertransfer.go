@@ -68,13 +68,14 @@ type betterLeader struct {
 
 	appends int  // the total at the last check
 	stale   bool // this node's latency has not been measured since the previous check
+	stalls  bool // its process stalls repeatedly, which is lasting evidence by itself
 	busy    bool // this node is overloaded
 }
 
 // observe begins a check. stalls says that the process stalls repeatedly, which shows without any append.
 func (b *betterLeader) observe(appends int, stalls, busy bool) {
 	b.stale = appends == b.appends && !stalls
-	b.appends, b.busy = appends, busy
+	b.appends, b.stalls, b.busy = appends, stalls, busy
 }
 
 // choose returns the position in servers of the voter that should lead instead of servers[self], and the reason.
@@ -92,7 +93,7 @@ func (b *betterLeader) choose(servers []serverState, self int) (to int, why stri
 	if !b.stale {
 		b.slow++
 	}
-	if loaded := b.busy || servers[to].latency > slowAppend; b.slow < slowChecks || loaded && b.slow < busyChecks {
+	if loaded := b.busy || servers[to].latency > slowAppend; b.slow < slowChecks && !b.stalls || loaded && b.slow < busyChecks {
 		return -1, ""
 	}
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.latency, servers[to].latency)
