@@ -22,14 +22,24 @@ const (
 	extractHeader     = "X-Minio-Extract"
 	rdmaTokenHeader   = "X-Amz-Rdma-Token"
 	rdmaReplyHeader   = "X-Amz-Rdma-Reply"
+
+	serverRequestHeader = "X-Minio-Source-Replication-Request"
 )
 
-// acceptedOnWrites are the only headers with minioPrefix that a write may have.
+// acceptedOnWrites are the headers with minioPrefix that any write may have.
 var acceptedOnWrites = []string{
 	forceDeleteHeader,              // see checkForcedDelete; a bucket with objects is never deleted
 	"X-Minio-Force-Create",         // an existing bucket is still reported
 	extractHeader,                  // on a write, it only asks to index the archive early
 	"X-Minio-Source-Proxy-Request", // asks not to pass the request on to another site
+}
+
+// acceptedFromServers are also accepted together with the first of them, which marks a request of a MinIO server. Its
+// batch replication sends them even to a target that it knows to be another S3 store, and expects no effect there.
+var acceptedFromServers = []string{
+	serverRequestHeader, "X-Minio-Source-Mtime", "X-Minio-Source-Etag", "X-Minio-Replication-Actual-Object-Size",
+	"X-Minio-Source-Replication-Tagging-Timestamp", "X-Minio-Source-Replication-Retention-Timestamp",
+	"X-Minio-Source-Replication-Legalhold-Timestamp",
 }
 
 func (c *call) checkExtensions() error {
@@ -72,7 +82,11 @@ func (c *call) checkMinIOWrite() error {
 	if dialect.Reads(c.r) {
 		return nil
 	}
+	fromServer := c.r.Header[serverRequestHeader] != nil
 	for name := range c.r.Header {
+		if fromServer && slices.Contains(acceptedFromServers, name) {
+			continue
+		}
 		if strings.HasPrefix(name, minioPrefix) && !slices.Contains(acceptedOnWrites, name) {
 			return object.Refuse(signature.NotImplemented, "MinIO's header %.100q is not supported", strings.ToLower(name))
 		}

@@ -28,7 +28,7 @@ func TestRefusedExtensionsChangeNothing(t *testing.T) {
 		call("GET", "/a.zip/file", "", insideZip), call("GET", "?list-type=2&prefix=a.zip/", "", insideZip),
 		call("GET", "/object?lambdaArn=a", ""), call("POST", "/object?lambdaArn=", "{}"),
 	}
-	for name := range strings.FieldsSeq(`Meta-A Source-Mtime Source-Etag Source-DeleteMarker Source-Replication-Request
+	for name := range strings.FieldsSeq(`Meta-A Source-Mtime Source-Etag Source-DeleteMarker
 		Source-Replication-Check Source-Replication-Tagging-Timestamp Source-Replication-Retention-Timestamp
 		Source-Replication-LegalHold-Timestamp`) {
 		for _, r := range []request{put, create, put.with(s3Source + "object"), call("DELETE", "/object", "")} {
@@ -46,6 +46,16 @@ func TestRefusedExtensionsChangeNothing(t *testing.T) {
 	if got := s.must(call("GET", "/object", ""), 200).body; got != "old" {
 		t.Errorf("the object is now %q", got)
 	}
+}
+
+func TestBatchReplicationFromMinIOIsAccepted(t *testing.T) {
+	const server, modified = "X-Minio-Source-Replication-Request: true", "X-Minio-Source-Mtime: 2020-01-01T00:00:00Z"
+	s := newBucket(t)
+	s.must(call("PUT", "/object", "data", server, modified, "X-Minio-Source-Etag: a", "X-Minio-Replication-Actual-Object-Size: 4"), 200)
+	s.refuses(call("DELETE", "/object", "", server, "X-Minio-Source-Replication-Check: true"), 501, "NotImplemented")
+	s.must(call("GET", "/object", ""), 200)
+	s.must(call("DELETE", "/object", "", server, modified), 204)
+	s.refuses(call("GET", "/object", ""), 404, "NoSuchKey")
 }
 
 func TestHarmlessExtensions(t *testing.T) {
