@@ -27,6 +27,8 @@ const (
 	slowAppend = 50 * time.Millisecond
 	slowFactor = 4
 	slowChecks = latencySamples
+	// stallChecks replaces slowChecks if the process stalls repeatedly, because counting its stalls has already taken time.
+	stallChecks = 3
 
 	// If the other voter's appends also take longer than slowAppend, or this node is overloaded, it must be slow in busyChecks
 	// consecutive checks instead of slowChecks. Both drives may then simply be overloaded, and the latencies of
@@ -69,13 +71,14 @@ type betterLeader struct {
 	appends int  // the total at the last check
 	stale   bool // this node's latency has not been measured since the previous check
 	stalls  bool // its process stalls repeatedly, which is lasting evidence by itself
-	busy    bool // this node is overloaded
+	busy    bool // this node has been overloaded since it became slow
 }
 
 // observe begins a check. stalls says that the process stalls repeatedly, which shows without any append.
 func (b *betterLeader) observe(appends int, stalls, busy bool) {
 	b.stale = appends == b.appends && !stalls
-	b.appends, b.stalls, b.busy = appends, stalls, busy
+	b.appends, b.stalls = appends, stalls
+	b.busy = busy || b.busy && b.slow > 0
 }
 
 // choose returns the position in servers of the voter that should lead instead of servers[self], and the reason.
@@ -93,10 +96,20 @@ func (b *betterLeader) choose(servers []serverState, self int) (to int, why stri
 	if !b.stale {
 		b.slow++
 	}
-	if loaded := b.busy || servers[to].latency > slowAppend; b.slow < slowChecks && !b.stalls || loaded && b.slow < busyChecks {
+	if b.slow < b.checksNeeded(servers[to]) {
 		return -1, ""
 	}
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.latency, servers[to].latency)
+}
+
+func (b *betterLeader) checksNeeded(candidate serverState) int {
+	switch {
+	case b.busy || candidate.latency > slowAppend:
+		return busyChecks
+	case b.stalls:
+		return stallChecks
+	}
+	return slowChecks
 }
 
 // bestCandidate returns the position in servers of the best new leader, or -1 if there is none. It considers the

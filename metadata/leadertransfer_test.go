@@ -109,13 +109,16 @@ func TestOnlyNewAppendsShowThatSlownessLasts(t *testing.T) {
 	servers := []serverState{{latency: time.Second}, {votes: true, caughtUp: true, latency: 1}}
 	for name, tc := range map[string]struct {
 		appendsPerCheck int
-		busy            bool
-		want            int // the first check that moves leadership, or 0
-	}{"idle": {0, false, 0}, "writing": {1, false, slowChecks}, "overloaded": {1, true, busyChecks}} {
+		stalls, busy    bool // it is busy in every other check
+		want            int  // the first check that moves leadership, or 0
+	}{
+		"idle": {0, false, false, 0}, "writing": {1, false, false, slowChecks}, "overloaded": {1, false, true, busyChecks},
+		"stalling": {0, true, false, stallChecks}, "stalling under load": {1, true, true, busyChecks},
+	} {
 		var b betterLeader
 		got := 0
 		for check := 1; check <= 2*busyChecks && got == 0; check++ {
-			b.observe(latencySamples+check*tc.appendsPerCheck, false, tc.busy)
+			b.observe(latencySamples+check*tc.appendsPerCheck, tc.stalls, tc.busy && check%2 == 1)
 			if to, _ := b.choose(servers, 0); to >= 0 {
 				got = check
 			}

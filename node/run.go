@@ -153,4 +153,8 @@ const busyTransfers = 24
 // busy reports whether the node is overloaded, in which case the registry extends its timeouts. busy counts only
 // data transfers, not all requests. When Raft loses its quorum, requests pile up waiting for the registry.
 // Counting them would extend the timeouts just when those requests should fail quickly.
-func (n *Node) busy() bool { return n.engine.Writes()+n.peerServer.Transfers() >= busyTransfers }
+//
+// A saturated drive counts wherever it is, because the registry of a lightly loaded node waits for the leader's drive.
+func (n *Node) busy() bool {
+	return n.engine.Writes()+n.peerServer.Transfers() >= busyTransfers || n.calls.Peers.Links().AnyBusy()
+}

@@ -27,6 +27,19 @@ func (m *Monitor) Busy(node layout.NodeID, drive layout.StoreID) bool {
 	return p != nil && p.isBusy(drive, time.Now())
 }
 
+// AnyBusy reports whether some drive of the cluster is saturated but working.
+func (m *Monitor) AnyBusy() bool {
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.peers {
+		if len(p.busy) > 0 && p.isBusy(p.busy[0], now) {
+			return true
+		}
+	}
+	return false
+}
+
 // isBusy ignores the report of a peer that data does not reach, because reports are small enough to pass a broken link.
 func (p *peer) isBusy(drive layout.StoreID, now time.Time) bool {
 	return now.Before(p.busyUntil) && !p.blocked.After(p.acked) && slices.Contains(p.busy, drive)

@@ -33,12 +33,12 @@ func TestABusyDriveDoesNotExcuseABrokenLink(t *testing.T) {
 		m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))
 		s.Wait(true)
 		time.Sleep(6 * time.Second)
-		if !s.Progress().Blocked || m.Busy(s.peer.id, s.drive) {
+		if !s.Progress().Blocked || m.Busy(s.peer.id, s.drive) || m.AnyBusy() {
 			t.Error("the stream is excused although no data arrives")
 		}
 		socket.acked.Add(1500)
 		time.Sleep(time.Second)
-		if !m.Busy(s.peer.id, s.drive) {
+		if !m.Busy(s.peer.id, s.drive) || !m.AnyBusy() {
 			t.Error("the report is ignored although data arrives again")
 		}
 	})

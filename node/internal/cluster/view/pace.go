@@ -36,7 +36,9 @@ type PaceReport struct {
 }
 
 // Empty reports whether all drives work at their normal pace.
-func (r PaceReport) Empty() bool { return len(r.Slow)+len(r.Stalled)+len(r.Busy) == 0 }
+func (r PaceReport) Empty() bool { return !r.hasFaults() && len(r.Busy) == 0 }
+
+func (r PaceReport) hasFaults() bool { return len(r.Slow)+len(r.Stalled) > 0 }
 
 type receivedReport struct {
 	PaceReport
@@ -58,10 +60,13 @@ func (r receivedReport) paceOf(id layout.StoreID) layout.Pace {
 // NotePace replaces the report of a node, which may be this one.
 func (tr *Tracker) NotePace(node layout.NodeID, r PaceReport) {
 	tr.mu.Lock()
+	previous := tr.reports[node]
 	tr.reports[node] = receivedReport{PaceReport: r, at: time.Now()}
 	tr.mu.Unlock()
 	tr.cfg.Peers.Links().NoteBusy(node, r.Busy, time.Now().Add(reportLifetime))
-	tr.invalidate()
+	if r.hasFaults() || previous.hasFaults() {
+		tr.invalidate()
+	}
 }
 
 // Busy reports whether a drive's node says that the drive is saturated but working. Its delays are then no fault.

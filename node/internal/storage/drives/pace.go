@@ -87,7 +87,9 @@ func (p *pace) updateLoad(a vfs.Activity) {
 	case !a.Stuck: // a long call ends the state only if it makes the drive stalled
 		p.busyFor = max(0, p.busyFor-checkInterval)
 	}
-	p.backlog = a.Backlog
+	if p.stuckFor == 0 { // calls that pile up behind a stuck one do not explain it
+		p.backlog = a.Backlog
+	}
 }
 
 // isSaturated reports whether the drive was occupied for most of an interval, and finished calls that were long enough
@@ -118,13 +120,16 @@ func (p *pace) compare(others []time.Duration) {
 	}
 }
 
-// isOutlier reports whether the median of others is normal, and latency is far above it.
+// isOutlier reports whether latency is far above the median of others. Drives whose calls are all long differ more.
 func isOutlier(latency time.Duration, others []time.Duration) bool {
 	if len(others) == 0 {
 		return false
 	}
 	median := slices.Sorted(slices.Values(others))[len(others)/2]
-	return median < vfs.LongCall && latency >= slowFactor*median
+	if median >= vfs.LongCall {
+		return latency >= slowFactor*slowFactor*median
+	}
+	return latency >= slowFactor*median
 }
 
 // reportedSlow reports whether the drive has been slow for long enough to tell the operator.

@@ -112,6 +112,7 @@ func TestADriveIsBusyOnlyWhileItWorksThroughAQueue(t *testing.T) {
 		saturated = vfs.Activity{Calls: 40, Long: 40, Took: 8 * second, Busy: second, Bytes: 20 << 20}
 		faulty    = vfs.Activity{Calls: 4, Long: 4, Took: second, Busy: second, Bytes: 1 << 20}
 		stuck     = vfs.Activity{Busy: second, Stuck: true, Backlog: 2 << 20}
+		cached    = vfs.Activity{Calls: 40, Long: 40, Took: 8 * second, Busy: second, Bytes: 20 << 20, Backlog: 100 << 20}
 		flushing  = vfs.Activity{Busy: second, Stuck: true, Backlog: 100 << 20}
 	)
 	for name, tc := range map[string]struct {
@@ -126,7 +127,8 @@ func TestADriveIsBusyOnlyWhileItWorksThroughAQueue(t *testing.T) {
 		"briefly slower":        {[]vfs.Activity{saturated, faulty, faulty}, true, true},
 		"lastingly slower":      {[]vfs.Activity{saturated, faulty, faulty, faulty}, false, false},
 		"hangs under load":      {[]vfs.Activity{saturated, stuck, stuck, stuck}, false, false},
-		"syncs a large backlog": {[]vfs.Activity{saturated, flushing, flushing, flushing, flushing}, true, true},
+		"syncs a large backlog": {[]vfs.Activity{cached, flushing, flushing, flushing, flushing}, true, true},
+		"writes pile up":        {[]vfs.Activity{saturated, stuck, flushing, flushing}, false, false},
 	} {
 		var p pace
 		for _, a := range tc.seconds {
@@ -135,6 +137,34 @@ func TestADriveIsBusyOnlyWhileItWorksThroughAQueue(t *testing.T) {
 		}
 		if p.busy() != tc.busy || p.working() != tc.working {
 			t.Errorf("%s: busy = %t and working = %t, want %t and %t", name, p.busy(), p.working(), tc.busy, tc.working)
+		}
+	}
+}
+
+func TestAFailingDriveStandsOutAmongSaturatedOnes(t *testing.T) {
+	for latency, want := range map[time.Duration]bool{time.Second: false, 4 * time.Second: true} {
+		if got := isOutlier(latency, []time.Duration{100 * time.Millisecond, 200 * time.Millisecond}); got != want {
+			t.Errorf("%s per call: got %t", latency, got)
+		}
+	}
+}
+
+func TestRecentIODoesNotStandInForATestWriteThatFailsOrNeverEnds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		pace         pace
+		age          time.Duration
+		failed, want bool
+	}{
+		"behind reads":        {pace{busyFor: time.Second}, time.Second, false, true},
+		"only reads finish":   {pace{busyFor: time.Second}, time.Minute, false, false},
+		"behind writes":       {pace{syncedFor: time.Second}, time.Minute, false, true},
+		"the last one failed": {pace{syncedFor: time.Second}, time.Second, true, false},
+	} {
+		d := new(Drive)
+		d.watch.latest.Store(&tc.pace)
+		d.probes.trialFailed.Store(tc.failed)
+		if got := d.trialIsOnlyQueued(tc.age); got != tc.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

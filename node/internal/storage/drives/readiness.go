@@ -66,13 +66,17 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 			// Concurrent callers share one write per drive, so the end of this caller's ctx must not cancel the
 			// write.
 			if trials[i] == nil {
-				trials[i] = d.probes.trial.Start(func() (struct{}, error) { return struct{}{}, dm.trialWrite(context.WithoutCancel(ctx), d) })
+				trials[i] = d.probes.trial.Start(func() (struct{}, error) {
+					err := dm.trialWrite(context.WithoutCancel(ctx), d)
+					d.probes.trialFailed.Store(err != nil && !errors.Is(err, chunkstore.ErrFull))
+					return struct{}{}, err
+				})
 			}
 			_, err := trials[i].Result()
 			if err == nil || errors.Is(err, chunkstore.ErrFull) {
 				return nil
 			}
-			if errors.Is(err, probe.ErrPending) && d.pace().working() && d.Fenced() == nil {
+			if errors.Is(err, probe.ErrPending) && d.trialIsOnlyQueued(trials[i].Age()) && d.Fenced() == nil {
 				return nil
 			}
 			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", d.Dir, err))
@@ -81,6 +85,13 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 			return errs
 		}
 	}
+}
+
+// trialIsOnlyQueued reports whether other I/O explains why a test write is still running after the given time.
+func (d *Drive) trialIsOnlyQueued(age time.Duration) bool {
+	p := d.pace()
+	writesFinish := p.syncedFor > 0 || age < OfflineTimeout // reads alone can keep a drive busy
+	return p.working() && writesFinish && !d.probes.trialFailed.Load()
 }
 
 // PollInterval is how often a caller that waits for a slow drive checks for the result.
