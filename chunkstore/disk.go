@@ -176,6 +176,7 @@ type Disk struct {
 	tombstoneBatches batcher[[]tombstone] // lets concurrent deletes share one sync; tombstoneBatches.running guards tombstoneFile
 	files            openFiles
 	ahead            readAhead
+	reads            queueDepth
 	taskQueue        taskQueue
 	moves            lane // where compaction appends the chunks that it moves
 	compactor        compactor

@@ -196,7 +196,7 @@ type diskReader struct {
 func (r *diskReader) Next(buf []byte) (int, error) {
 	return r.read(func(s *segment, offset int64, size int) (int, error) {
 		var sum [ChecksumSize]byte
-		if err := s.readAt(buf[:size], offset); err != nil {
+		if err := r.readAt(s, buf[:size], offset); err != nil {
 			return 0, err
 		}
 		if err := s.readAt(sum[:], offset+int64(size)); err != nil {
@@ -240,7 +240,7 @@ func (r *diskReader) readTogether(buf []byte, n int64) (size int) {
 	defer r.disk.observe("read", time.Now())
 	r.readAhead()
 	frames := buf[:(n-1)*MaxFrameSize+r.blockSize(r.next+n-1)+ChecksumSize]
-	if s.readAt(frames, at.offset()+offset) != nil {
+	if r.readAt(s, frames, at.offset()+offset) != nil {
 		return 0
 	}
 	for frame := range slices.Chunk(frames, MaxFrameSize) {
@@ -257,7 +257,7 @@ func (r *diskReader) readTogether(buf []byte, n int64) (size int) {
 func (r *diskReader) NextFrame(buf []byte) (int, error) {
 	return r.read(func(s *segment, offset int64, size int) (int, error) {
 		frame := buf[:size+ChecksumSize]
-		if err := s.readAt(frame, offset); err != nil {
+		if err := r.readAt(s, frame, offset); err != nil {
 			return 0, err
 		}
 		_, err := r.seal.Payload(r.next, frame)
@@ -289,6 +289,10 @@ func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, e
 	}
 	r.next++
 	return n, nil
+}
+
+func (r *diskReader) readAt(s *segment, b []byte, offset int64) error {
+	return r.disk.queueRead(r.ctx, s, offset+int64(len(b)), func() error { return s.readAt(b, offset) })
 }
 
 // blockSize returns the payload size of block number n, in bytes.

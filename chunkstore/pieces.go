@@ -125,7 +125,8 @@ func (p *pieceWriter) write(pieces [][]byte) error {
 	defer p.freeHeld()
 	l := &p.disk.long
 	defer l.takeTurn()()
-	defer l.depth.leave(l.depth.enter())
+	l.depth.enter(nil)
+	defer l.depth.leave(time.Now())
 	if err := p.disk.writable(); err != nil {
 		return err
 	}

@@ -23,6 +23,9 @@ const (
 	// maxTurnWait limits how long a reader waits for the semaphore readAhead.turn, before it requests its window
 	// without it. The semaphore's holder may be blocked because the drive's request queue is full.
 	maxTurnWait = time.Second
+	// manyReaders is the number of readers from which windows pass through Disk.queueRead. A reader then waits for its
+	// window, while the others keep the drive working.
+	manyReaders = 5
 )
 
 // readAhead is the state that the readers of a drive share.
@@ -38,8 +41,9 @@ func (r *diskReader) beginReadAhead() {
 	switch {
 	case r.end-r.next > 2:
 		r.windowed = true
-		r.disk.ahead.readers.Add(1)
-		r.readAhead()
+		if r.disk.ahead.readers.Add(1) < manyReaders { // Open must not wait for I/O
+			r.requestWindow(min(r.next+maxWindowBlocks, r.end))
+		}
 	case r.next < r.end:
 		// This reader has only one or two blocks to read. When the node is short of memory, a download reads a
 		// chunk through many such readers, one after another. To avoid a seek for each of them, the reader whose
@@ -56,34 +60,68 @@ func (r *diskReader) readAhead() {
 	if !r.windowed || r.requested >= r.end {
 		return
 	}
-	shared := &r.disk.ahead
-	window := min(max(driveWindowBlocks/shared.readers.Load(), pieceBlocks), maxWindowBlocks)
+	readers := r.disk.ahead.readers.Load()
+	window := min(max(driveWindowBlocks/readers, pieceBlocks), maxWindowBlocks)
 	if r.requested-r.next > window/2 {
 		return
 	}
-	if window > pieceBlocks {
+	if end := min(r.requested+window, r.end); readers < manyReaders {
+		r.requestWindow(end)
+	} else {
+		r.loadWindow(end)
+	}
+}
+
+// requestWindow requests the pieces up to the block number end.
+func (r *diskReader) requestWindow(end int64) {
+	if shared := &r.disk.ahead; end-r.requested > pieceBlocks {
 		select {
 		case shared.turn <- struct{}{}:
 			defer func() { <-shared.turn }()
 		case <-time.After(maxTurnWait):
 		}
 	}
-	for end := min(r.requested+window, r.end); r.requested < end; {
-		blocks := min(r.chunk.adjacentFrames(r.requested), r.end-r.requested)
-		r.chunk.request(r.requested, blocks)
-		r.requested += blocks
+	r.requested = r.hintPieces(vfs.ReadAhead, r.requested, end)
+}
+
+// loadWindow is like requestWindow, but holds a place in the drive's queue until the data has arrived. It ignores
+// errors, because the read that follows will report them.
+func (r *diskReader) loadWindow(end int64) {
+	at, offset := r.chunk.locate(end - 1)
+	s, err := r.chunk.segment(at.segment)
+	if err != nil {
+		return
 	}
+	_ = r.disk.queueRead(r.ctx, s, at.offset()+offset+r.blockSize(end-1), func() error {
+		first := r.requested
+		r.requestWindow(end)
+		r.hintPieces(vfs.AwaitReadAhead, first, end)
+		return nil
+	})
+}
+
+// hintPieces passes the reader's blocks from first to the end of the piece that contains block end-1 to hint. It returns
+// the number of the next block.
+func (r *diskReader) hintPieces(hint func(f vfs.File, start, end int64), first, end int64) int64 {
+	for first < end {
+		blocks := min(r.chunk.adjacentFrames(first), r.end-first)
+		r.chunk.hintBlocks(hint, first, blocks)
+		first += blocks
+	}
+	return first
 }
 
 // request asks the kernel to read blocks that are contiguous on the drive into the page cache. It ignores errors,
 // because the read that follows will report them.
-func (c *chunk) request(first, blocks int64) {
+func (c *chunk) request(first, blocks int64) { c.hintBlocks(vfs.ReadAhead, first, blocks) }
+
+func (c *chunk) hintBlocks(hint func(f vfs.File, start, end int64), first, blocks int64) {
 	at, start := c.locate(first)
 	end := start + blocks*MaxFrameSize
 	if first+blocks == blockCount(c.size) {
 		end = int64(c.units()) * unitSize // include the chunk's metadata, which follows the last block and which Disk.Stat reads
 	}
-	c.advise(vfs.ReadAhead, at, start, end)
+	c.advise(hint, at, start, end)
 }
 
 // advise gives the kernel a hint about the bytes from start to end, counted from at. It does nothing if the segment

@@ -36,6 +36,19 @@ func ReadAhead(file File, start, end int64) {
 	}
 }
 
+// AwaitReadAhead waits until a range that was passed to ReadAhead has arrived, if the file supports that.
+func AwaitReadAhead(file File, start, end int64) {
+	if f, ok := file.(interface{ AwaitReadAhead(start, end int64) }); ok {
+		f.AwaitReadAhead(start, end)
+	}
+}
+
+// Uncached reports whether the byte at an offset is known not to be in the page cache. It causes no I/O.
+func Uncached(file File, offset int64) bool {
+	f, ok := file.(interface{ Uncached(offset int64) bool })
+	return ok && f.Uncached(offset)
+}
+
 // Evict removes a range of a file from the page cache, if the file supports that. Unlike DropCache, it is only a hint.
 func Evict(file File, start, end int64) {
 	if f, ok := file.(interface{ Evict(start, end int64) }); ok {

@@ -237,5 +237,11 @@ func (f *revocableFile) Medium() (Medium, error) {
 	return guarded(f.of, func() (Medium, error) { return MediumOf(f.File) })
 }
 
+func (f *revocableFile) AwaitReadAhead(start, end int64) {
+	defer f.of.meter.end(f.of.meter.begin(transfer{read: int(end - start)}))
+	AwaitReadAhead(f.File, start, end)
+}
+
+func (f *revocableFile) Uncached(offset int64) bool { return Uncached(f.File, offset) }
 func (f *revocableFile) ReadAhead(start, end int64) { ReadAhead(f.File, start, end) }
 func (f *revocableFile) Evict(start, end int64)     { Evict(f.File, start, end) }

@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-func TestTheWriteDepthFollowsTheDrive(t *testing.T) {
+func TestTheQueueDepthFollowsTheDrive(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		var q writeDepth
+		var q queueDepth
 		for _, phase := range []struct {
 			takes time.Duration
 			want  int
@@ -21,7 +21,8 @@ func TestTheWriteDepthFollowsTheDrive(t *testing.T) {
 			var writers sync.WaitGroup
 			for range 1000 {
 				writers.Go(func() {
-					defer q.leave(q.enter())
+					q.enter(nil)
+					defer q.leave(time.Now())
 					time.Sleep(phase.takes)
 				})
 			}

@@ -2,6 +2,8 @@ package chunkstore
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,49 +12,87 @@ import (
 
 // This file limits how much data waits in the queue of a device.
 
-// The limits of a writeDepth, in concurrent writes.
+// The limits of a queueDepth, in concurrent calls.
 const minDepth, maxDepth = 2, 64
 
-// writeDepth limits how many pieces are being written to a drive at once. A saturated device gains nothing from a
-// longer queue, but every read and sync has to pass it, including those of the registry. The limit falls while writes
-// are long, and otherwise rises while writers wait. The zero value is ready.
-type writeDepth struct {
+// queueDepth limits how many reads, or writes of pieces, a drive gets at once. A saturated device gains nothing from a
+// longer queue, but every sync has to pass it, including those of the registry. The limit falls while calls are long,
+// and otherwise rises. The zero value is ready.
+type queueDepth struct {
 	mu      sync.Mutex
 	extra   int // the limit is minDepth plus this
 	running int
 	waiting []chan struct{} // in order of arrival
 }
 
-// enter waits until a write may begin. The caller must pass the result to leave.
-func (q *writeDepth) enter() (began time.Time) {
+// tryEnter begins a call if that needs no waiting. The caller must then call leave.
+func (q *queueDepth) tryEnter() bool {
 	q.mu.Lock()
-	if q.running < minDepth+q.extra {
-		q.running++
-		q.mu.Unlock()
-		return time.Now()
+	defer q.mu.Unlock()
+	if q.running >= minDepth+q.extra {
+		return false
 	}
-	admitted := make(chan struct{})
-	q.waiting = append(q.waiting, admitted)
-	q.mu.Unlock()
-	<-admitted
-	return time.Now()
+	q.running++
+	return true
 }
 
-func (q *writeDepth) leave(began time.Time) {
+// enter waits until a call may begin, and returns true. The caller must then call leave. It returns false if cancel is
+// closed first.
+func (q *queueDepth) enter(cancel <-chan struct{}) bool {
+	admitted := make(chan struct{})
+	q.mu.Lock()
+	q.waiting = append(q.waiting, admitted)
+	q.admit()
+	q.mu.Unlock()
+	select {
+	case <-admitted:
+		return true
+	case <-cancel:
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	i := slices.Index(q.waiting, admitted)
+	if i >= 0 {
+		q.waiting = slices.Delete(q.waiting, i, i+1)
+	}
+	return i < 0
+}
+
+func (q *queueDepth) leave(began time.Time) {
 	took := time.Since(began)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running--
 	if took >= vfs.LongCall {
 		q.extra = max(q.extra-1, 0)
-	} else if len(q.waiting) > 0 {
+	} else {
 		q.extra = min(q.extra+1, maxDepth-minDepth)
 	}
+	q.admit()
+}
+
+// admit needs q.mu.
+func (q *queueDepth) admit() {
 	for len(q.waiting) > 0 && q.running < minDepth+q.extra {
 		close(q.waiting[0])
 		q.waiting = q.waiting[1:]
 		q.running++
 	}
+}
+
+// queueRead calls read, which reads the segment up to the offset end, when the drive's queue has room. Cached data does
+// not wait.
+func (d *Disk) queueRead(ctx context.Context, s *segment, end int64, read func() error) error {
+	if !d.reads.tryEnter() {
+		if f, err := s.file(); err != nil || !vfs.Uncached(f, end-1) {
+			return read()
+		}
+		if !d.reads.enter(ctx.Done()) {
+			return ctx.Err()
+		}
+	}
+	defer d.reads.leave(time.Now())
+	return read()
 }
 
 // The limits of the size of one write, unless it consists of a single buffer.
