@@ -212,9 +212,6 @@ func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc,
 		return codec.Server{}, nil, nil, errNotLeader // this node has become the leader; the caller retries locally
 	}
 	timeout := r.stretch(callTimeout, commitAppends)
-	if r.busy() {
-		timeout = max(timeout, r.cfg.Timeout)
-	}
-	ctx, cancel := context.WithTimeout(known.ctx, timeout)
+	ctx, cancel := context.WithTimeout(known.ctx, r.allowForLoad(timeout))
 	return known.server, ctx, cancel, nil
 }

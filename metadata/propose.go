@@ -61,7 +61,8 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		if r.raft.State() == raft.Leader {
 			to = r.local
 		}
-		try, cancel := context.WithDeadline(ctx, began.Add(r.driveTimeout())) // computed for each attempt, because the timeout grows if the drive slows down
+		// The deadline is computed for each attempt, because the timeout grows if the drive slows down.
+		try, cancel := context.WithDeadline(ctx, began.Add(r.allowForLoad(r.driveTimeout())))
 		out, expired := to.submit(try, p)[0], try.Err() != nil
 		cancel()
 		if out.err == nil {
@@ -128,7 +129,7 @@ func (r *Raft) flushToLog(commands []*waiting) {
 func (r *Raft) proposeBatch(p txn.CommandBatch) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
-		future = r.raft.Apply(txn.EncodeBatch(p), callTimeout)
+		future = r.raft.Apply(txn.EncodeBatch(p), r.allowForLoad(callTimeout))
 		return future
 	}
 	if err := r.await(r.ctx, apply); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/metadata/internal/link"
 )
 
 const smallPacket = 1500
@@ -213,6 +214,39 @@ func TestALeaderWithABusyDriveStaysUntilTheDriveHangs(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		w.wantReplaced("check the drive")
 		time.Sleep(time.Duration(drive.takes.Swap(0)))
+	})
+}
+
+func TestWritesSucceedIfEveryAppendTakesLongerThanACall(t *testing.T) {
+	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
+		setAll := func(takes time.Duration) {
+			for _, p := range w.running() {
+				w.of(p.node.id).busy.Store(true)
+				w.of(p.node.id).takes.Store(int64(takes))
+			}
+		}
+		setAll(link.CallTimeout + time.Second/10)
+		w.of(w.lead.node.id).takes.Store(int64(callTimeout + time.Second/10))
+		w.serve(w.others, 100)
+		w.wantNoElection()
+		setAll(0)
+		time.Sleep(10 * time.Second)
+	})
+}
+
+func TestAnOverloadedLeaderOutlastsLateResponses(t *testing.T) {
+	runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
+		w.of(w.lead.node.id).busy.Store(true)
+		time.Sleep(time.Second)
+		for _, p := range w.others {
+			w.crash(p, 0, 0, 0)
+		}
+		for _, want := range []bool{true, false} {
+			time.Sleep(4 * time.Second)
+			if _, leads := w.lead.leads(); leads != want {
+				t.Errorf("leads = %t, want %t", leads, want)
+			}
+		}
 	})
 }
 

@@ -3,6 +3,8 @@ package metadata
 import (
 	"context"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 const (
@@ -43,6 +45,22 @@ func (r *Raft) driveBusy() bool { return r.cfg.DriveBusy != nil && r.cfg.DriveBu
 func (r *Raft) Overloaded() bool {
 	_, leader := r.raft.LeaderWithID()
 	return r.busy() && r.synced.Load() != 0 && leader != "" && !r.stuck()
+}
+
+// allowForLoad extends the timeout of one attempt if the node is overloaded. Otherwise every attempt might end just
+// before its result arrives, and each retry would add to the load.
+func (r *Raft) allowForLoad(timeout time.Duration) time.Duration {
+	if r.busy() {
+		return max(timeout, maxStretch*r.cfg.Timeout)
+	}
+	return timeout
+}
+
+// tolerates is like adaptiveTimeout.tolerates. An overloaded leader allows a silence of Config.Timeout, because load can
+// begin before any delay has been measured. If the members do not hear it either, they elect another as early as always.
+func (r *Raft) tolerates(member raft.ServerID, term uint64) bool {
+	silent, ever := r.adaptive.silent(member, term)
+	return r.adaptive.tolerates(member, term) || ever && silent < r.cfg.Timeout && r.busy()
 }
 
 // waitsForBusyDrive reports whether the queue of a working drive explains a wait. That ends when requests time out.

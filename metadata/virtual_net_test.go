@@ -219,11 +219,11 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 	delay, lost, duplicate := p.net.passage(there)
 	if duplicate > 0 {
 		p.net.hit("calls repeated")
-		p.net.busy.Go(func() { p.net.deliver(delay+duplicate, to, b, h) })
+		p.net.busy.Go(func() { p.net.deliver(ctx, delay+duplicate, to, b, h) })
 	}
 	if !lost {
 		p.net.busy.Go(func() {
-			answer, err := p.net.deliver(delay, to, b, h)
+			answer, err := p.net.deliver(ctx, delay, to, b, h)
 			delay, lost, _ := p.net.passage(back)
 			if lost {
 				return
@@ -240,13 +240,14 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 	}
 }
 
-func (n *virtualNet) deliver(delay time.Duration, to layout.NodeID, b []byte, h virtualHandler) ([]byte, error) {
+func (n *virtualNet) deliver(ctx context.Context, delay time.Duration, to layout.NodeID, b []byte, h virtualHandler) ([]byte, error) {
 	time.Sleep(delay)
 	r := n.find(to)
 	if r == nil {
 		return nil, errVirtualRefused
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*callTimeout)
+	deadline, _ := ctx.Deadline() // a handler runs for as long as its caller waits, and may outlast it
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(2*callTimeout, time.Until(deadline)))
 	defer cancel()
 	answer, err := h(r, ctx, slices.Clone(b))
 	if n.find(to) != r {

@@ -45,6 +45,7 @@ type ClientConfig struct {
 
 	// Timeout limits each service call, and each request to stat, delete or list chunks. A chunk transfer may take
 	// longer, but fails if it makes no progress for this long. Default: 5s.
+	// A registry proposal may last until the deadline of its context.
 	Timeout time.Duration
 
 	// Observe, if set, receives the duration of each request, whether or not it succeeded. The first argument is
@@ -220,7 +221,11 @@ func (c *Client) doRequest(ctx context.Context, to target, method, path string, 
 	if path != callPath+ServiceCarry {
 		defer c.observe("call", time.Now())
 	}
-	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
+	timeout := c.cfg.Timeout
+	if deadline, ok := ctx.Deadline(); ok && path == callPath+url.PathEscape(ServicePropose) {
+		timeout = max(timeout, time.Until(deadline)) // only the registry knows how long a commit may take
+	}
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := c.request(bounded, to, method, path, bytes.NewReader(body))
 	if err != nil {

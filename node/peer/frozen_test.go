@@ -99,6 +99,18 @@ func TestFrozenPeerCostsOneTimeout(t *testing.T) {
 	}
 }
 
+func TestAProposalGetsTheTimeThatItsCallerAllows(t *testing.T) {
+	c := clientTo(t, frozen(t), func(cfg *peer.ClientConfig) {
+		cfg.Timeout, cfg.Dial = time.Millisecond, new(net.Dialer).DialContext
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	if _, err := (peer.Registry{Client: c}).Propose(ctx, serverID, nil); err == nil || time.Now().Before(deadline) {
+		t.Errorf("got %v, %s before the deadline", err, time.Until(deadline))
+	}
+}
+
 func TestContextFreesFromFrozenPeer(t *testing.T) {
 	c := clientTo(t, frozen(t), func(cfg *peer.ClientConfig) { cfg.Timeout = time.Hour })
 	for range 3 {

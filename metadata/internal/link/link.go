@@ -63,6 +63,9 @@ type Config struct {
 	// successful, so that the leader does not step down when machines are merely slow.
 	Tolerates func(member raft.ServerID, term uint64) bool
 
+	// AllowForLoad, if set, returns the timeout to use in place of a given one for a message and its response.
+	AllowForLoad func(time.Duration) time.Duration
+
 	// InTerm calls `do` if the given term equals the stored term, and reports whether it made the call. The stored
 	// term does not change while `do` runs.
 	InTerm func(term uint64, do func()) bool

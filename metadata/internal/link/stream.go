@@ -41,6 +41,21 @@ func (c *stream) Close() error {
 	return c.Conn.Close()
 }
 
+// SetDeadline and SetReadDeadline extend the library's fixed timeout under load. A member responds only once it has stored
+// the entries or its vote, which can take longer on a saturated drive.
+func (c *stream) SetDeadline(t time.Time) error { return c.Conn.SetDeadline(c.extend(t)) }
+
+func (c *stream) SetReadDeadline(t time.Time) error { return c.Conn.SetReadDeadline(c.extend(t)) }
+
+func (c *stream) extend(deadline time.Time) time.Time {
+	allow, left := c.owner.cfg.AllowForLoad, time.Until(deadline)
+	if allow == nil || left <= 0 { // that includes the zero time, which means no deadline
+		return deadline
+	}
+	const maxFactor = 4 // a broken connection must be replaced while requests are still waiting
+	return time.Now().Add(min(allow(left), maxFactor*left))
+}
+
 func (s *streams) track(conn net.Conn, err error, accepted bool) (net.Conn, error) {
 	if err != nil {
 		return nil, err
