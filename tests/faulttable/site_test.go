@@ -54,7 +54,13 @@ func startSite(t *testing.T, c cell, partd string) *site {
 	network, err := lan.New(c.shape.nodes)
 	must(t, err)
 	t.Cleanup(network.Close)
-	must(t, network.SetMTU(jumboFrame))
+	if c.fault.under == busyLinks {
+		// Use the defaults of Linux. With jumbo frames, the link's queue would hold less than one packet per client, and TCP
+		// itself would starve some clients for minutes.
+		must(t, network.SetCongestionControl("cubic"))
+	} else {
+		must(t, network.SetMTU(jumboFrame))
+	}
 	dir, err := filepath.Abs(c.dir())
 	must(t, err)
 	cfg := testprocess.Config{Partd: partd, Dir: dir, Nodes: c.shape.nodes, Drives: c.shape.drives, Network: network}
