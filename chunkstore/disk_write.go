@@ -194,7 +194,8 @@ func (w *diskWriter) flush() (err error) {
 // QueueMoved is safe for concurrent use.
 //
 // Writers queue in two cases. On a slow drive, the writers of chunks that have pieces take turns (see
-// lane.takeTurn). On any drive, only a few writers at a time may write out a partly filled buffer (see spill.go).
+// lane.takeTurn). On any drive, only a few writers at a time may write pieces (see queueDepth) or a partly filled
+// buffer (see spill.go).
 func (w *diskWriter) QueueMoved() time.Time {
 	if at := w.disk.long.turned.Load(); at != nil {
 		return *at

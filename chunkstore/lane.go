@@ -27,7 +27,7 @@ type lane struct {
 	writers  atomic.Int32              // number of open writers whose chunks have at least one piece
 	turn     sync.Mutex                // gives one writer at a time access to a slow drive; see takeTurn
 	depth    queueDepth                // limits the concurrent writes of pieces, which take no turns on a fast drive
-	turned   atomic.Pointer[time.Time] // when a writer last finished a turn or a spill (see spill.go); read by diskWriter.QueueMoved
+	turned   atomic.Pointer[time.Time] // when a writer last finished a turn, a piece or a spill; read by diskWriter.QueueMoved
 	// when a batch last had several records, or was committed while the lane had several open writers; guarded by
 	// commits.running
 	shared time.Time

@@ -138,6 +138,7 @@ func (p *pieceWriter) write(pieces [][]byte) error {
 	if err := out.write(); err != nil {
 		return err
 	}
+	l.turned.Store(new(time.Now()))
 	l.syncEarly(p.segments[len(p.segments)-1], &p.syncs)
 	return nil
 }

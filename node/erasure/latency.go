@@ -54,11 +54,9 @@ func (p *latency) usual() time.Duration {
 	return p.mean
 }
 
-// A chunk may take lateFactor times as long as the median chunk, up to maxHedges times Config.Hedge.
-const lateFactor, maxHedges = 4, 10
-
 // writeHedge returns how long a write waits for a chunk that it can do without. Config.Hedge does not limit that time
 // while most chunks are slow, as they are if CPUs or links are saturated: a chunk is late only if it differs from the others.
 func (e *Engine) writeHedge() time.Duration {
+	const lateFactor, maxHedges = 4, 10
 	return max(e.writes.timeout(e.cfg.Hedge), min(lateFactor*e.medianWrites.usual(), maxHedges*e.cfg.Hedge))
 }

@@ -31,8 +31,6 @@ type chunkWriters struct {
 	busy   func(index int) bool
 	wake   chan struct{} // signaled when a chunk becomes idle or fails, or a batch is freed
 
-	maxHedge time.Duration // limits how far slow chunks extend hedge
-
 	mu  sync.Mutex // guards, in each chunkWriter, the field `err` and all later fields
 	all []*chunkWriter
 }
@@ -48,7 +46,7 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 		busy:   sink.Busy,
 		wake:   make(chan struct{}, 1),
 	}
-	ws.needed, ws.maxHedge = ws.quorum, maxHedges*e.cfg.Hedge
+	ws.needed = ws.quorum
 	ws.report = func(i int, err error) {
 		if sink.Report != nil && ctx.Err() == nil { // if the request was cancelled, the error is not the drive's fault
 			sink.Report(i, err)
@@ -226,9 +224,8 @@ func (ws *chunkWriters) longestSteps() (median, slowest time.Duration) {
 // abandonStragglers abandons the chunks that hold up the others. It cancels their goroutines without waiting for
 // them, and releases their queued batches. Each goroutine keeps only the batches that it is currently writing.
 func (ws *chunkWriters) abandonStragglers(now time.Time) {
-	median, _ := ws.longestSteps()
 	ws.mu.Lock()
-	ws.excuseBusy(now, median)
+	ws.excuseBusy(now)
 	var left []*batch
 	for _, c := range append(ws.hung(), stragglers(ws.all, ws.quorum, ws.hedge, ws.stall, now)...) {
 		c.err = fmt.Errorf("%w for %s", ErrSlow, now.Sub(c.last).Round(time.Millisecond))
@@ -252,17 +249,13 @@ func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	}
 }
 
-// excuseBusy restarts the timeouts of the chunks that wait for a busy drive. When load begins, no drive has been reported
-// yet, but the longest step of this write's median chunk shows it. The caller must hold ws.mu.
-func (ws *chunkWriters) excuseBusy(now time.Time, median time.Duration) {
+// excuseBusy restarts the timeouts of the chunks that wait for a busy drive. The caller must hold ws.mu.
+func (ws *chunkWriters) excuseBusy(now time.Time) {
+	if ws.busy == nil {
+		return
+	}
 	for _, c := range ws.all {
-		if c.err != nil || c.idle() {
-			continue
-		}
-		waited := now.Sub(c.last)
-		reported := ws.busy != nil && waited < links.MaxBusyWait && ws.busy(c.index)
-		// On a congested link, pings tell a slow peer from a silent one.
-		if reported || waited < min(lateFactor*median, ws.maxHedge) && !c.link.Progress().Congested {
+		if c.err == nil && !c.idle() && now.Sub(c.last) < links.MaxBusyWait && ws.busy(c.index) {
 			c.excused = now
 		}
 	}

@@ -90,17 +90,3 @@ func TestWritesWaitLongerOnlyIfMostChunksAreSlow(t *testing.T) {
 		}
 	}
 }
-
-func TestASpareChunkIsComparedWithTheOthersOfItsWrite(t *testing.T) {
-	now := time.Now()
-	for others, dropped := range map[time.Duration]bool{time.Millisecond: true, time.Second / 2: false} {
-		late := &chunkWriter{last: now.Add(-time.Second), due: 1, cancel: func() {}}
-		ws := chunkWriters{
-			quorum: 2, hedge: time.Second / 4, maxHedge: 5 * time.Second,
-			all: []*chunkWriter{{last: late.last, longest: others}, {last: late.last, longest: others}, late},
-		}
-		if ws.abandonStragglers(now); (late.err != nil) != dropped {
-			t.Errorf("beside steps of %s: %v", others, late.err)
-		}
-	}
-}

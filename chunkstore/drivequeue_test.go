@@ -84,3 +84,18 @@ func TestOnlyUncachedReadsWaitForASaturatedDrive(t *testing.T) {
 		}
 	})
 }
+
+func TestAWriterSeesTheProgressOfOthersOnAFastDrive(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		d := openDisk(t, chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir})
+		waiting, err := d.Create(t.Context(), chunkstoretest.ID(1), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer waiting.Abort()
+		defer writeInTurns(t, d, 1, mib)[0].Abort()
+		if moved := waiting.(interface{ QueueMoved() time.Time }).QueueMoved(); !moved.Equal(time.Now()) {
+			t.Errorf("the queue last moved at %v", moved)
+		}
+	})
+}
