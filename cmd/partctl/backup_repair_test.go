@@ -312,6 +312,7 @@ func TestBackupRepairAfterGrowth(t *testing.T) {
 	s.cluster.AwaitStatus(1, "both drives are used", func(status admin.Status) bool {
 		return status.Stores.Up == 2 && status.Groups.Empty == 0
 	})
+	s.must("wait --for clean") // a part can be written twice while its slots move, and Damage would hit the discarded copy
 	s.put("/plain/new", 1000)
 	s.must("wait --for clean")
 	s.must("backup create", s.dir)
