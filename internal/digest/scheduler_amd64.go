@@ -37,12 +37,11 @@ func (c *scheduler) run(s *stream) {
 		c.step(s.alone[:])
 		return
 	}
-	if s.wake == nil {
-		s.wake = make(chan struct{}, 1)
-	}
+	s.wake.Lock()
+	defer s.wake.Unlock()
 	g, leads := c.join(s, runtime.GOMAXPROCS(0))
 	if !leads {
-		<-s.wake
+		s.wake.Lock() // waits for releaseFinished
 	}
 	for yield := true; !s.done(); {
 		if yield {
@@ -114,13 +113,13 @@ func (c *scheduler) releaseFinished(g *group) {
 		if !s.done() {
 			remaining = append(remaining, s)
 		} else if s != leader {
-			s.wake <- struct{}{}
+			s.wake.Unlock()
 		}
 	}
 	g.streams = remaining
 	if len(remaining) == 0 {
 		c.groups = slices.DeleteFunc(c.groups, func(other *group) bool { return other == g })
 	} else if remaining[0] != leader {
-		remaining[0].wake <- struct{}{}
+		remaining[0].wake.Unlock()
 	}
 }

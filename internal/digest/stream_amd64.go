@@ -1,6 +1,9 @@
 package digest
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"sync"
+)
 
 // state is how far both digests are.
 type state struct {
@@ -37,9 +40,9 @@ func (s state) sumSHA256(in *input) (sum [32]byte) {
 type stream struct {
 	state
 	forMD5    []byte
-	forSHA256 []byte        // as long as forMD5, or empty if only the MD5 is wanted
-	wake      chan struct{} // signals that the blocks are hashed, or that this stream now leads its group
-	alone     [1]*stream    // saves an allocation for each small piece
+	forSHA256 []byte     // as long as forMD5, or empty if only the MD5 is wanted
+	wake      sync.Mutex // unlocked when the blocks are hashed or this stream leads; a channel could not cross synctest bubbles
+	alone     [1]*stream // saves an allocation for each small piece
 }
 
 func (s *stream) advance(size int) {
