@@ -14,7 +14,7 @@ import (
 // sectionScripts returns the scripts that decide which tests run, without their comments.
 func sectionScripts(t *testing.T) string {
 	t.Helper()
-	scripts := textFiles(t, `^(\.ci/run|scripts/(test|lint|slow|lib-sections|smoke|clients))$`)
+	scripts := textFiles(t, `^(\.ci/run|scripts/(test|lint|slow|lib-sections|smoke|clients|machines))$`)
 	return regexp.MustCompile(`(?m)(^|\s)#.*$`).ReplaceAllString(strings.Join(slices.Collect(maps.Values(scripts)), "\n"), "")
 }
 

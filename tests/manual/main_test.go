@@ -194,8 +194,6 @@ func (m *machine) mount(dir, size string) {
 // set gives a placeholder such as DRIVE a value in the commands that any machine follows.
 func (m *machine) set(placeholder, value string) { m.words[placeholder] = value }
 
-var placeholder = regexp.MustCompile(`\b[A-Z][A-Z0-9_]+\b`)
-
 // follow runs the commands of a section such as "guides/drives.md#add-a-drive", or only of some
 // of its steps, and returns their output. A command must print what the page shows below it;
 // if the page shows nothing, it must exit with status 0.
@@ -249,27 +247,7 @@ func withSettingsApplied(s manual.Section) manual.Section {
 	return s
 }
 
-func (m *machine) attempt(ref string, steps []int) (all string, _ error) {
+func (m *machine) attempt(ref string, steps []int) (string, error) {
 	m.t.Helper()
-	commands := withSettingsApplied(manual.Read(m.t, ref, steps...)).Commands()
-	if len(commands) == 0 {
-		m.t.Fatalf("docs/%s has no commands", ref)
-	}
-	for _, c := range commands {
-		script := placeholder.ReplaceAllStringFunc(c.Script, func(word string) string {
-			if value, ok := m.words[word]; ok {
-				return value
-			}
-			return word
-		})
-		out, err := m.try(script)
-		all += out
-		switch {
-		case c.Output != "" && !c.Matches(out):
-			return all, fmt.Errorf("docs/%s, step %d:\n%sprinted:\n%sthe page shows:\n%s", ref, c.Step, script, out, c.Output)
-		case c.Output == "" && err != nil:
-			return all, fmt.Errorf("docs/%s, step %d:\n%s%w:\n%s", ref, c.Step, script, err, out)
-		}
-	}
-	return all, nil
+	return withSettingsApplied(manual.Read(m.t, ref, steps...)).Follow(m.words, m.try)
 }

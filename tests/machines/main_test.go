@@ -1,0 +1,42 @@
+//go:build system
+
+// Package machines follows the guides on machines with real systemd, and reboots them after every procedure. Run it with
+// scripts/machines.
+//
+// A machine is a Debian system under systemd-nspawn, with the package installed and default settings. node1 is at 10.0.0.1.
+// A client on another host writes throughout each procedure, and then checks its ledger through every node.
+package machines
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/partstore/partstore/internal/load/lan"
+)
+
+var (
+	debian     = flag.String("debian", "", "a Debian tree with systemd; it is not changed")
+	newPackage = flag.String("new", "", "the package to test")
+	oldPackage = flag.String("old", "", "the package to upgrade from")
+)
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *debian == "" {
+		fmt.Println("SKIPPED: run these tests with scripts/machines")
+		return
+	}
+	if err := lan.Isolate(); err != nil {
+		panic(err)
+	}
+	os.Exit(m.Run())
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
