@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/internal/cluster/former"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/rollback"
 )
@@ -41,6 +42,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("drive pace", c.driveManager.WatchPace)
 	w.spawn("drive sizes", c.driveManager.WatchSizes)
 	w.spawn("membership", c.member.Join)
+	w.spawn("readmission", c.member.RejoinIfRemoved)
 	w.spawn("peers", func(ctx context.Context) error { return c.member.KeepPeers(ctx, c.status.DrivesOf) })
 	w.spawn("clock", func(ctx context.Context) error { return c.clock.Watch(ctx, c.clocks()) })
 	w.spawn("keys", c.keys.Run)
@@ -100,6 +102,11 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 // is the Raft leader.
 func (c *core) startLeaderWork(w *workers) {
 	restores := &rollback.Worker{Registry: c.registry, Leads: c.registry.Leads, Ring: c.ring, Logger: c.log.With("component", "bucket-restore")}
+	retirer := &former.Retirer{
+		Registry: c.registry, Logger: c.log, Candidates: c.view.FormerMembers, Nodes: c.status.Nodes, Responds: c.status.Responds,
+		CheckNotRestoring: c.gate.CheckNotRestoring, AllReadable: c.planner.AllReadable, RecordChange: c.events.RecordChange,
+	}
+	w.spawn("former identities", retirer.Run)
 	w.spawn("version", c.upgrade.Run)
 	w.spawn("groups", c.keeper.CreateFirst)
 	w.spawn("end groups", c.keeper.RetireOld)

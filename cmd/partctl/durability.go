@@ -100,7 +100,7 @@ func (e *env) durability(ctx context.Context, c *admin.Client, w whatIf) error {
 	if err != nil {
 		return err
 	}
-	r := w.inputs(status, list.Nodes, time.Now())
+	r := w.inputs(status, append(list.Nodes, list.Former...), time.Now())
 	schemes := append([]layout.Scheme{status.Scheme, {Data: 1, Parity: status.Scheme.Parity}}, asked...)
 	for _, s := range schemes {
 		loss, err := durability.Compute(durability.Input{

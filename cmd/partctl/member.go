@@ -92,6 +92,11 @@ func printMembers(w io.Writer, l admin.MemberList) {
 		t.AppendRow(row(or(m.Name), m.ID, m.Role, m.Wish, yesNo(m.Alive), or(applied)))
 	}
 	t.Render()
+	for _, m := range l.Members {
+		if !m.Successor.IsZero() {
+			printFormer(w, m.NodeRef)
+		}
+	}
 	if len(l.Removed) > 0 {
 		fmt.Fprintln(w, "\nRemoved:")
 		for _, n := range l.Removed {
@@ -266,6 +271,12 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 	if err != nil {
 		return err
 	}
+	if node, err = m.subject(ctx, c, l, node); err != nil {
+		return err
+	}
+	if by, err = unshared(ctx, c, by, currentNode); err != nil {
+		return err
+	}
 	if err := m.approve(ctx, l, node, by); err != nil {
 		return err
 	}
@@ -286,6 +297,20 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 }
 
 const memberAttempts = 5
+
+// subject returns a name or an ID that only the node to change has.
+func (m *memberChange) subject(ctx context.Context, c *admin.Client, l admin.MemberList, name string) (string, error) {
+	if !m.removes() {
+		return unshared(ctx, c, name, currentNode)
+	}
+	if _, err := unshared(ctx, c, name, onlyNode); err != nil {
+		return "", err
+	}
+	if _, err := findMember(l, name, true); errors.Is(err, errUsage) { // a successor is a member before it is listed as a node
+		return "", err
+	}
+	return name, nil
+}
 
 // decisions returns what operators have decided about each node.
 func decisions(l admin.MemberList) map[layout.NodeID]string {

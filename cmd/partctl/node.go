@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,7 +66,7 @@ func countNodes(ctx context.Context, c *admin.Client) int {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	l, _ := c.Members(ctx) // the command has succeeded, and must not fail for a hint
-	return len(l.Members)
+	return len(slices.DeleteFunc(l.Members, func(m admin.Member) bool { return !m.Successor.IsZero() }))
 }
 
 const joinAdvice = `Run it as root on the new machine. With the Debian package or the systemd unit, it starts the
@@ -94,16 +94,17 @@ examine in five seconds, the result is "not checked yet", also with status 4.`,
 }
 
 func (e *env) okToStop(ctx context.Context, c *admin.Client, names []string) error {
-	list, err := c.Nodes(ctx)
+	list, err := c.AllNodes(ctx)
 	if err != nil {
 		return err
 	}
-	all := refs(list.Nodes)
 	nodes := make([]layout.NodeID, len(names))
 	for i, name := range names {
-		if nodes[i], err = findNode(all, name, "node of the cluster"); err != nil {
+		node, err := currentNode(list.Nodes, name)
+		if err != nil {
 			return err
 		}
+		nodes[i] = node.ID
 	}
 	v, err := c.JudgeStop(ctx, nodes)
 	if err != nil {
@@ -243,54 +244,4 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 		fmt.Fprintf(e.err, "Node %s is still draining. \"partctl status\" shows the progress.\n", name)
 	}
 	return errDegraded
-}
-
-// findNodeOf returns the node of a name or an ID.
-func findNodeOf(ctx context.Context, c *admin.Client, name string) (admin.Node, error) {
-	list, err := c.Nodes(ctx)
-	if err != nil {
-		return admin.Node{}, err
-	}
-	id, err := findNode(refs(list.Nodes), name, "node of the cluster")
-	if errors.Is(err, admin.ErrNotFound) { // it may be one that was replaced
-		if list, err = c.AllNodes(ctx); err != nil {
-			return admin.Node{}, err
-		}
-		id, err = findNode(refs(list.Nodes), name, "node of the cluster")
-	}
-	for _, n := range list.Nodes {
-		if err == nil && n.ID == id {
-			return n, nil
-		}
-	}
-	return admin.Node{}, err
-}
-
-func refs(nodes []admin.Node) (all []admin.NodeRef) {
-	for _, n := range nodes {
-		all = append(all, n.Ref())
-	}
-	return all
-}
-
-// findNode returns the one of the nodes that has a name or an ID. A name may be
-// that of several: the nodes that lived in one place after another.
-func findNode(nodes []admin.NodeRef, want, what string) (found layout.NodeID, err error) {
-	var ids []string
-	for _, m := range nodes {
-		if m.ID.String() == want {
-			return m.ID, nil
-		}
-		if m.Name == want {
-			found = m.ID
-			ids = append(ids, m.ID.String())
-		}
-	}
-	switch len(ids) {
-	case 1:
-		return found, nil
-	case 0:
-		return found, fmt.Errorf("%w: %q is not a %s; see \"partctl node list\"", admin.ErrNotFound, want, what)
-	}
-	return found, fmt.Errorf("%w: %d nodes are named %q; use the ID: %s", errUsage, len(ids), want, strings.Join(ids, ", "))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,10 +42,16 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 	}
 	return e.print(l, func(w io.Writer) {
 		printNodes(w, l.Nodes)
-		printMaintenance(w, l.Nodes)
+		all := slices.Concat(l.Nodes, l.Former)
+		for _, n := range all {
+			if n.IsFormer() {
+				printFormer(w, n.Ref())
+			}
+		}
+		printMaintenance(w, all)
 		printSlowLinks(w, l.Nodes)
 		io.WriteString(w, "\n")
-		printStores(w, l.Nodes)
+		printStores(w, all)
 	})
 }
 
@@ -65,6 +72,10 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 			or(a.S3), or(a.Client), or(cmp.Or(a.Peer, n.LastAddress)), or(a.Gossip), or(a.Admin), or(n.Version), or(seen)))
 	}
 	t.Render()
+}
+
+func printFormer(w io.Writer, n admin.NodeRef) {
+	fmt.Fprintf(w, "\nFormer identity of %s: %s.\n", terminal.Word(n.Name), n.ID)
 }
 
 func printMaintenance(w io.Writer, nodes []admin.Node) {

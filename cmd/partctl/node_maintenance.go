@@ -87,12 +87,22 @@ type maintenanceEnd struct {
 }
 
 func (e *env) endMaintenance(ctx context.Context, c *admin.Client, node admin.Node, dryRun bool) error {
-	if !dryRun { // also if the list shows no maintenance, because that may lag
-		if _, err := admin.EndMaintenance.Call(ctx, c, node.ID); err != nil {
-			return err
+	list, err := c.AllNodes(ctx)
+	if err != nil {
+		return err
+	}
+	result := maintenanceEnd{Done: !dryRun}
+	for _, n := range list.Nodes {
+		if n.ID != node.ID && n.Successor != node.ID { // the maintenance may have begun under a former identity
+			continue
+		}
+		result.WasInMaintenance = result.WasInMaintenance || !n.MaintenanceUntil.IsZero()
+		if !dryRun { // also if the list shows no maintenance, because that may lag
+			if _, err := admin.EndMaintenance.Call(ctx, c, n.ID); err != nil {
+				return err
+			}
 		}
 	}
-	result := maintenanceEnd{Done: !dryRun, WasInMaintenance: !node.MaintenanceUntil.IsZero()}
 	return e.print(result, func(w io.Writer) {
 		switch name := terminal.Word(node.Name); {
 		case !result.WasInMaintenance:

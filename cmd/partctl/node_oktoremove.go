@@ -71,6 +71,9 @@ func evaluateRemoval(members []admin.Member, nodes []admin.Node, names []string)
 			}
 			known = true
 			word := terminal.Word(name)
+			if len(nodesNamed(nodes, name)) > 1 {
+				word = n.ID.String()
+			}
 			switch {
 			case n.Needed() > 0:
 				v.Problems = append(v.Problems, fmt.Sprintf("%d slots of node %s are still needed; run: partctl node drain %s", n.Needed(), word, word))

@@ -29,7 +29,7 @@ node drain" first. If the command is interrupted, run it again.`,
 	}
 	m := newMemberChange(e, cmd, metadata.MembersRemove)
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		node, err := findNodeOf(ctx, c, args[0])
+		node, err := pickNode(ctx, c, args[0], drainedNode)
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ run it again.`,
 
 // findReplaced returns the node to replace. It must be offline, and by must name an online member.
 func findReplaced(ctx context.Context, c *admin.Client, name, by string) (admin.Node, error) {
-	old, err := findNodeOf(ctx, c, name)
+	old, err := pickNode(ctx, c, name, onlyNode)
 	if err != nil {
 		return old, err
 	}
@@ -106,6 +106,9 @@ func findReplaced(ctx context.Context, c *admin.Client, name, by string) (admin.
 	}
 	l, err := c.Members(ctx)
 	if err != nil {
+		return old, err
+	}
+	if by, err = unshared(ctx, c, by, currentNode); err != nil {
 		return old, err
 	}
 	id, err := findMember(l, by, false)

@@ -47,7 +47,11 @@ func (e *env) transfer(ctx context.Context, c *admin.Client, args []string) erro
 		if err != nil {
 			return err
 		}
-		if to, err = findMember(members, args[0], false); err != nil {
+		name, err := unshared(ctx, c, args[0], currentNode)
+		if err != nil {
+			return err
+		}
+		if to, err = findMember(members, name, false); err != nil {
 			return err
 		}
 	}

@@ -126,7 +126,7 @@ func printRegistry(w io.Writer, s admin.Status) {
 	}
 	var voters []string
 	for _, v := range s.Voters {
-		voters = append(voters, v.Name)
+		voters = append(voters, s.Label(v))
 	}
 	printField(w, "cluster", s.Cluster.String())
 	printField(w, "seen by", fmt.Sprintf("%s, version %s", s.Node.Name, s.Version))

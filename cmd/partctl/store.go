@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,14 +41,16 @@ func nodesOf(c *admin.Client, all bool) func(context.Context) (admin.NodeList, e
 type listedStore struct {
 	admin.Store
 	Node admin.NodeRef `json:"node"`
+
+	owner admin.Node
 }
 
 func storesOf(ctx context.Context, nodes func(context.Context) (admin.NodeList, error)) ([]listedStore, error) {
 	list, err := nodes(ctx)
 	stores := []listedStore{}
-	for _, n := range list.Nodes {
+	for _, n := range slices.Concat(list.Nodes, list.Former) {
 		for _, s := range n.Stores {
-			stores = append(stores, listedStore{s, n.Ref()})
+			stores = append(stores, listedStore{Store: s, Node: n.Ref(), owner: n})
 		}
 	}
 	return stores, err
@@ -89,7 +92,11 @@ func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Comman
 			if err != nil {
 				return err
 			}
-			s, err := findStore(stores, args[0])
+			find := findStoreToRemove
+			if state == "draining" && !d.NoRoom {
+				find = findStore
+			}
+			s, err := find(stores, args[0])
 			if err != nil {
 				return err
 			}

@@ -16,7 +16,8 @@ import (
 const driveNameHelp = `
 
 DRIVE is NODE:PATH or an ID, as "partctl drive list" shows them. If several
-drives have had one path, it means the one that is not marked dead.`
+drives have had one path, it means the one that is not marked dead. If several
+nodes have had one name, commands that give up a drive ask for the ID.`
 
 // driveName returns NODE:PATH as a word of the shell, or the ID if the path is unknown.
 func driveName(node, dir string, id layout.StoreID) string {
@@ -81,7 +82,7 @@ func storesNamed(stores []listedStore, name string) (named []listedStore) {
 
 // findStore returns the drive that an ID or a NODE:PATH means.
 func findStore(stores []listedStore, name string) (listedStore, error) {
-	named := storesNamed(stores, name)
+	named := preferring(storesNamed(stores, name), func(s listedStore) bool { return isCurrent(s.owner) && !hasLeft(s.owner) })
 	found := slices.DeleteFunc(slices.Clone(named), func(s listedStore) bool {
 		return s.Duty == "dead" && slices.ContainsFunc(named, func(other listedStore) bool { return other.Duty != "dead" || other.Replaces == s.ID })
 	})
@@ -98,9 +99,39 @@ func findStore(stores []listedStore, name string) (listedStore, error) {
 	return listedStore{}, fmt.Errorf("%w: %d drives have been at %q; use the ID: %s", errUsage, len(found), name, strings.Join(ids, ", "))
 }
 
+// findStoreToRemove is findStore for a command that gives up the drive.
+func findStoreToRemove(stores []listedStore, name string) (listedStore, error) {
+	if err := checkOneNode(stores, name); err != nil {
+		return listedStore{}, err
+	}
+	return findStore(stores, name)
+}
+
+// checkOneNode refuses a NODE:PATH that may mean drives of several nodes with one name. A command that was meant for a
+// former identity would otherwise reach its successor. A drive whose path is unknown may have been at any path.
+func checkOneNode(stores []listedStore, name string) error {
+	nodes := map[layout.NodeID]bool{}
+	var ids []string
+	for _, s := range stores {
+		if dir, onNode := s.pathIn(name); onNode && (s.isAt(dir) || s.Dir == "") {
+			nodes[s.Node.ID] = true
+			ids = append(ids, fmt.Sprintf("%s (%s, %s, of the %s)", s.ID, stateOf(s.Store), s.Duty, describeIdentity(s.owner)))
+		}
+	}
+	if len(nodes) < 2 {
+		return nil
+	}
+	return fmt.Errorf("%w: %q can mean drives of %d nodes with that name; use the ID: %s", errUsage, name, len(nodes), strings.Join(ids, ", "))
+}
+
 // findOldDrive is findStore for a replacement by the directory with. When a replacement at the same path is
 // repeated, NODE:PATH already leads to the new drive, but still means the old one.
 func findOldDrive(stores []listedStore, name, with string) (listedStore, error) {
+	// A node that has left cannot get a new drive, so it is not meant.
+	remaining := slices.DeleteFunc(slices.Clone(stores), func(s listedStore) bool { return hasLeft(s.owner) })
+	if err := checkOneNode(remaining, name); err != nil {
+		return listedStore{}, err
+	}
 	named := storesNamed(stores, name)
 	for _, s := range named {
 		old := slices.IndexFunc(named, func(old listedStore) bool { return old.ID == s.Replaces })

@@ -12,7 +12,7 @@ func TestDriveNames(t *testing.T) {
 	var stores []listedStore
 	add := func(node string, s admin.Store) layout.StoreID {
 		s.ID = layout.StoreID{byte(len(stores) + 1)}
-		stores = append(stores, listedStore{s, admin.NodeRef{Name: node, ID: layout.NodeID{node[0]}}})
+		stores = append(stores, listedStore{Store: s, Node: admin.NodeRef{Name: node, ID: layout.NodeID{node[0]}}})
 		return s.ID
 	}
 	old := add("n3", admin.Store{Dir: "/p", Duty: "dead"})

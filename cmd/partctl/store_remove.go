@@ -47,7 +47,7 @@ to keep waiting.` + safetyCheckHelp + driveNameHelp,
 		if err != nil {
 			return err
 		}
-		s, err := findStore(stores, args[0])
+		s, err := findStoreToRemove(stores, args[0])
 		if err != nil {
 			return err
 		}

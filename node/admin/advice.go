@@ -113,6 +113,9 @@ func (s *Status) MeasureOutage(nodes []Node, now time.Time, uptime, grace time.D
 		}
 	}
 	for _, n := range nodes {
+		if slices.Contains(s.Former, n.Ref()) && !n.LastSeen.IsZero() {
+			shortest = min(shortest, now.Sub(n.LastSeen))
+		}
 		for _, drive := range n.Stores {
 			if drive.State == StoreDown && (!n.MaintenanceUntil.IsZero() || n.Contact == ContactRunning) { // it is expected back
 				shortest = 0

@@ -29,7 +29,7 @@ func (d nodeDrive) title() string { return d.node.Name + ": " + cmp.Or(d.Dir, "d
 
 // argument names the drive in a command.
 func (d nodeDrive) argument() string {
-	if d.superseded() || d.Duty == "dead" || !filepath.IsAbs(d.Dir) {
+	if d.superseded() || d.node.NameShared || d.Duty == "dead" || !filepath.IsAbs(d.Dir) {
 		return d.ID.String()
 	}
 	return d.node.Name + ":" + d.Dir

@@ -24,7 +24,7 @@ func checkNetwork(why, node string) Remedy {
 
 // isolation suspects the responding node if all others are silent, because one fault is more likely than several.
 func (s causeSearch) isolation() []Cause {
-	stopped := slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Contact == ContactStopped })
+	stopped := slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Contact == ContactStopped && !n.IsFormer() })
 	if s.Nodes.Up != 1 || len(s.Down) < 2 || stopped {
 		return nil
 	}
@@ -42,6 +42,10 @@ func (s causeSearch) nodeCause(n Node) []Cause {
 		c.Findings = slices.Clone(outageCodes)
 	}
 	switch {
+	case n.IsFormer():
+		s.describeFormer(&c, n)
+	case s.hasReturned(n):
+		describeReturned(&c, n)
 	case !n.Alive:
 		s.describeOffline(&c, n)
 	case slices.Contains(s.CutOff, n.Ref()):
@@ -141,7 +145,8 @@ func (s causeSearch) adviseOnLoss(c *Cause, n Node) {
 			c.Steps = append(c.Steps, s.in.addNode(ifLost))
 			return
 		}
-		c.IfLost = append(c.IfLost, Remedy{Text: ifLost + "remove it, which cannot be undone", Commands: commands("partctl", "node", "decommission", n.Name)})
+		remove := commands("partctl", "node", "decommission", s.toRemove(n.Ref()))
+		c.IfLost = append(c.IfLost, Remedy{Text: ifLost + "remove it, which cannot be undone", Commands: remove})
 	case s.Leader == nil:
 		c.IfLost = []Remedy{{Text: "if a majority of the voters is lost permanently, follow docs/guides/recover-quorum.md"}}
 	case s.unreadable() && n.Needed() > 0:

@@ -93,7 +93,7 @@ func goOnWithoutData(s *Status) [][]string {
 
 // recoverQuorum adds the preview of a recovery if too many voters are down for an election.
 func recoverQuorum(s *Status) [][]string {
-	up := slices.DeleteFunc(slices.Clone(s.Voters), func(n NodeRef) bool { return slices.Contains(s.Down, n) })
+	up := slices.DeleteFunc(slices.Clone(s.Voters), s.isOffline)
 	if len(s.Voters) == 0 || len(up) > len(s.Voters)/2 || s.DataDir == "" {
 		return askDoctor(s)
 	}
@@ -107,9 +107,9 @@ func removeIdle(s *Status) (all [][]string) {
 		switch {
 		case needed:
 		case slices.Contains(s.Voters, n) && s.Nodes.Up < 3:
-			all = append(all, []string{"partctl", "node", "decommission", n.Name, "--force"})
+			all = append(all, []string{"partctl", "node", "decommission", s.toRemove(n), "--force"})
 		default:
-			all = append(all, []string{"partctl", "node", "decommission", n.Name})
+			all = append(all, []string{"partctl", "node", "decommission", s.toRemove(n)})
 		}
 	}
 	return all
@@ -119,7 +119,7 @@ func removeIdle(s *Status) (all [][]string) {
 func forgetMissing(s *Status) [][]string {
 	all := commands("partctl", "node", "list")
 	for _, l := range s.Lost {
-		if !l.Needed && !slices.Contains(s.Down, l.Node) {
+		if !l.Needed && !s.isOffline(l.Node) {
 			all = append(all, []string{"partctl", "drive", "replace", l.ID.String()})
 		}
 	}

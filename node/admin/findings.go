@@ -422,14 +422,18 @@ var findings = []finding{
 		risk:  "the registry tolerates fewer node failures before it loses its quorum",
 		do:    "start the node if it still exists, or add a node. If at least three other voters remain, you can remove the lost node instead",
 		found: func(s *Status) string {
-			return when(len(s.Absentees) > 0, "permanently lost, but still a registry voter: "+names(s.Absentees))
+			return when(len(s.Absentees) > 0, "permanently lost, but still a registry voter: "+s.labels(s.Absentees))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Absentees },
 		cure: func(s *Status) [][]string {
 			if len(s.Voters)-len(s.Absentees) < 3 { // "member remove" would be refused
 				return inviteNode(s)
 			}
-			return forEach(s.Absentees, "partctl", "member", "remove")
+			var all [][]string
+			for _, n := range s.Absentees {
+				all = append(all, []string{"partctl", "member", "remove", s.toRemove(n)})
+			}
+			return all
 		},
 	},
 	{
@@ -938,7 +942,7 @@ func (s *Status) down() []NodeRef { return s.Down }
 // OthersDown reports whether the only voter is without the other copies of the registry.
 func (s *Status) OthersDown() bool {
 	return len(s.Voters) == 1 && len(s.Copies) > 0 &&
-		!slices.ContainsFunc(s.Copies, func(n NodeRef) bool { return !slices.Contains(s.Down, n) })
+		!slices.ContainsFunc(s.Copies, func(n NodeRef) bool { return !s.isOffline(n) })
 }
 
 func (s *Status) cutOff() string {

@@ -42,6 +42,8 @@ type Member struct {
 	Wish         string  `json:"wish"` // the desired role that an operator set: "none", "vote", "no-vote" or "gone"
 	Alive        bool    `json:"alive"`
 	AppliedIndex *uint64 `json:"applied_index"` // null if the node could not be asked
+	// Successor is as in Node.
+	Successor layout.NodeID `json:"successor,omitzero"`
 }
 
 var (

@@ -48,6 +48,10 @@ type Node struct {
 	LastAddress string    `json:"last_address,omitempty"`
 	LastSeen    time.Time `json:"last_seen,omitzero"`
 	Contact     Contact   `json:"contact,omitempty"`
+	// NameShared says that another node has or had the same name. Commands that remove a node then need its ID.
+	NameShared bool `json:"name_shared,omitempty"`
+	// Successor is set for a former identity: an offline node whose name the node with this ID has taken.
+	Successor layout.NodeID `json:"successor,omitzero"`
 	// DataDir is absent if the node could not be asked, or runs an earlier release.
 	DataDir string `json:"data_dir,omitempty"`
 	// Host is the same for nodes that run on one kernel, and DataVolume is where the data directory is.
@@ -186,6 +190,8 @@ type Addresses struct {
 // NodeList is the answer to "node list".
 type NodeList struct {
 	Nodes []Node `json:"nodes"`
+	// Former has the former identities that still have data or a vote. A list of all nodes has them in Nodes instead.
+	Former []Node `json:"former_identities,omitempty"`
 }
 
 var listNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
@@ -209,7 +215,7 @@ func (h *handler) nodes(ctx context.Context, all *string) (_ NodeList, err error
 	}
 	nodes, err := h.cfg.Service.Nodes(ctx)
 	if !withReplaced {
-		nodes = Present(nodes)
+		return splitFormer(Present(nodes)), err
 	}
 	return NodeList{Nodes: nodes}, err
 }
@@ -243,13 +249,13 @@ func (n Node) Retired() bool {
 func (s Store) replaced() bool { return s.Duty == "dead" && s.State == StoreDown && s.Retired() }
 
 // replaced reports whether the node is permanently gone: its drives were replaced, or it was removed from the registry
-// after other nodes took over its data.
+// or has a successor, and other nodes have taken over its data.
 func (n Node) replaced() bool {
 	if !n.Retired() || n.Role == RoleLeader || n.Role == RoleVoter {
 		return false
 	}
 	for _, s := range n.Stores {
-		if !s.replaced() && n.Role != RoleUnknown {
+		if !s.replaced() && n.Role != RoleUnknown && !n.IsFormer() {
 			return false
 		}
 	}

@@ -114,7 +114,7 @@ func (l Look) overview(events []Event, now time.Time) Overview {
 	l.Status.Assess()
 	l.Status.date(events)
 	nodes := Present(l.Nodes)
-	summaries, drives := summarize(nodes, l.Status.Reasons), space(nodes, l.Growth, l.Status.Usable)
+	summaries, drives := summarize(Machines(nodes), l.Status.Reasons), space(nodes, l.Growth, l.Status.Usable)
 	recent := slices.Clone(events[max(0, len(events)-overviewEvents):])
 	namesIn(events, l.Nodes).describe(recent)
 	work := slices.Concat(l.Work, scrubbing(nodes, now))

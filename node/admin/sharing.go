@@ -39,7 +39,7 @@ func SharingOf(nodes []Node) *Sharing {
 	var drives []drive
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			if !s.Retired() {
+			if !s.Retired() && !n.IsFormer() {
 				drives = append(drives, drive{StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, s.Volume})
 			}
 		}
@@ -68,7 +68,7 @@ func SharingOf(nodes []Node) *Sharing {
 	return &sharing
 }
 
-func hostInUse(n Node) string { return when(!n.Retired(), n.Host) }
+func hostInUse(n Node) string { return when(!n.Retired() && !n.IsFormer(), n.Host) }
 
 // withSameKey returns the sets of two or more items that have the same key, other than "".
 func withSameKey[T any](items []T, key func(T) string) (sets [][]T) {

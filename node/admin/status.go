@@ -75,6 +75,10 @@ type Status struct {
 	// Down are the nodes that are down and not retired.
 	Down []NodeRef `json:"down,omitempty"`
 
+	// Former are the former identities that still have data or a vote. They count as voters, and their drives count, but
+	// they are not in Nodes or Down.
+	Former []NodeRef `json:"former_identities,omitempty"`
+
 	// Offline says where the nodes in Down were last seen.
 	Offline []OfflineNode `json:"offline,omitempty"`
 
@@ -186,7 +190,7 @@ type WrongClock struct {
 	AheadSeconds float64 `json:"ahead_seconds"`
 }
 
-// NodeCounts counts nodes. Those that were replaced do not count.
+// NodeCounts counts nodes. Former identities and nodes that were replaced do not count.
 type NodeCounts struct {
 	Total int `json:"total"`
 	Up    int `json:"up"`

@@ -86,7 +86,7 @@ func (s *Status) registryTolerance(domains map[layout.NodeID]string) int {
 	if len(s.Voters) == 1 && !s.OthersDown() && len(countBy(slices.Concat(s.Voters, s.Copies), domains)) > 1 {
 		return 1
 	}
-	working := slices.DeleteFunc(slices.Clone(s.Voters), func(n NodeRef) bool { return slices.Contains(s.Faulty, n) })
+	working := slices.DeleteFunc(slices.Clone(s.Voters), s.cannotVote)
 	majority := len(s.Voters)/2 + 1
 	return layout.FailuresTolerated(countBy(working, domains), max(0, len(working)-majority))
 }
@@ -162,7 +162,7 @@ func (s *Status) describeTolerance() string {
 	case s.onlySharedDiskIsFatal():
 	case s.Survives == layout.LevelNone.String() || t != nil && t.DataDrives == 0:
 		return "none. A drive failure will lose data."
-	case t != nil && t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty) > 0:
+	case t != nil && t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty)+len(s.Former) > 0:
 		return "none. Another drive failure can leave the registry without a quorum."
 	case s.registryOnOneDrive() || t != nil && t.Drives == 0:
 		return "none. A failure of the drive that holds the registry will lose data."

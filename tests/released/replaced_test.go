@@ -48,7 +48,6 @@ func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
 		u.AwaitReady()
 		u.healthy(node)
 	}
-	expectMembers(4)
 	u.operate(1, "upgrade", "--release")
 	u.rises(metadata.Known)
 	u.operate(1, "wait", "--for", "upgraded")

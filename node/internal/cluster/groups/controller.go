@@ -19,6 +19,9 @@ func (k *Keeper) NewController() *control.Controller {
 		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
 			s, err := k.cfg.Status.Of(ctx, node)
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
+			// A removed node cannot finish its start or heal, so its drives stay out until it is a member again.
+			isMember := slices.ContainsFunc(k.cfg.Registry.Status().Servers, func(s metadata.Server) bool { return s.Node == node })
+			r.Starting = r.Starting || !isMember
 			r.Spaces = s.Spaces()
 			r.Disks = disksIn(s)
 			r.Replaces = map[layout.StoreID]layout.StoreID{}

@@ -65,7 +65,8 @@ func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, adde
 			return true
 		case errors.Is(err, metadata.ErrRemoved) && !removed:
 			removed = true
-			a.cfg.Logger.Warn("an operator removed this node from the cluster; to add it again as a new node, empty its data directory and store_dirs")
+			a.cfg.Logger.Warn("this node was removed from the cluster; to let it rejoin with its data, run the command on another node",
+				"command", "partctl member reset "+a.cfg.Dir.self.String())
 		case err != nil:
 			a.cfg.Logger.Debug("cannot join the registry yet", "err", err)
 		}

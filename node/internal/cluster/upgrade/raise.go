@@ -4,9 +4,9 @@
 package upgrade
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -66,8 +66,8 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	}
 	u := ra.survey(ctx)
 	waits, slow := u.Waits, slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return m.Knows == 0 })
-	if next := min(u.Common(), metadata.Known); next > u.Version && !u.Held() {
-		if err := ra.raise(ctx, next); err != nil {
+	if next := min(u.Common(), metadata.Known); next > u.Version && !u.Held() && len(ra.cfg.View.FormerMembers()) == 0 {
+		if err := ra.cfg.Registry.RaiseVersion(ctx, next); err != nil {
 			waits, slow, again = err.Error(), true, errors.Is(err, metadata.ErrMembersChanged)
 		}
 	}
@@ -77,21 +77,29 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return !ra.isOnline(m.ID) })
 }
 
-// raise raises the cluster version to v. If a former identity is still a member, it starts its removal instead, and returns
-// metadata.ErrMembersChanged.
-func (ra *Raiser) raise(ctx context.Context, v metadata.Version) error {
-	if _, former := ra.members(); len(former) > 0 {
-		return cmp.Or(ra.removeFormerIdentity(ctx, former[0]), metadata.ErrMembersChanged)
-	}
-	return ra.cfg.Registry.RaiseVersion(ctx, v)
+func (ra *Raiser) isOnline(node layout.NodeID) bool {
+	_, online := ra.cfg.Gossip.Member(node)
+	return online
+}
+
+// awaitsRetirement says why a former identity delays an upgrade: it cannot confirm a new version.
+func awaitsRetirement(former admin.NodeRef) string {
+	return fmt.Sprintf("the former identity of %s (ID %s) is not retired yet; the leader retires it once its data is rebuilt, "+
+		"all data is readable and no restore hold is active", former.Name, former.ID)
 }
 
 // survey asks every member for its release, the newest version that it supports (Knows), its minimum version
 // (Pledged) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
-// respond. Former identities (see former.go) are left out.
+// respond. Former identities (see package former) are left out.
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
-	current, _ := ra.members()
+	former := ra.cfg.View.FormerMembers()
+	var current []layout.NodeID
+	for _, server := range ra.cfg.Registry.Status().Servers {
+		if !slices.Contains(former, server.Node) {
+			current = append(current, server.Node)
+		}
+	}
 	u.Members = fanout.Map(current, func(node layout.NodeID) admin.UpgradeMember {
 		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(node)}
 		if s := ra.cfg.Status.Try(ctx, node); s != nil {
@@ -103,6 +111,9 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	})
 	slices.SortFunc(u.Members, func(a, b admin.UpgradeMember) int { return strings.Compare(a.Name, b.Name) })
 	u.Assess()
+	if len(former) > 0 && u.Common() > u.Version && !u.Held() {
+		u.Waits = awaitsRetirement(ra.cfg.View.Ref(former[0]))
+	}
 	return u
 }
 

@@ -46,6 +46,8 @@ type Config struct {
 
 // Tracker maintains the View of one node. It is safe for concurrent use.
 type Tracker struct {
+	together sync.Map // has a key [2]layout.NodeID for each pair that noteNamesakes has found
+
 	Avoid      *object.Avoidance // drives that uploads avoid because a write failed
 	AvoidReads *object.Avoidance // drives that reads avoid because a read failed or was slow
 	Holders    *holders.Lookup   // finds the drives that hold a part's chunks, using the current View
@@ -128,6 +130,7 @@ func (tr *Tracker) Refresh() uint64 {
 			live[m.ID] = m
 		}
 	}
+	tr.noteNamesakes(topology)
 	for _, m := range topology.Members {
 		_, alive := live[m.ID]
 		v.Nodes[m.ID] = layout.NodeState{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive}
@@ -204,14 +207,15 @@ func (tr *Tracker) Ref(id layout.NodeID) admin.NodeRef {
 
 // Nodes returns the nodes that are expected to respond, sorted by name: this node, and every registered node that
 // is online or is in the Raft configuration. It leaves out an offline non-voter whose drives are all marked dead,
-// such as the former identity of a node that has joined again with new drives.
+// and the former identity of a node that has joined again with new drives.
 func (tr *Tracker) Nodes() []admin.NodeRef {
 	nodes := []admin.NodeRef{{ID: tr.cfg.Self, Name: tr.cfg.Name}}
 	topology, _ := tr.cfg.Registry.LocalTopology()
 	servers := tr.cfg.Registry.Status().Servers
+	successors := tr.Successors(topology)
 	for _, m := range topology.Members {
 		_, alive := tr.cfg.Gossip.Member(m.ID)
-		expected := slices.ContainsFunc(servers, func(s metadata.Server) bool {
+		expected := successors[m.ID].IsZero() && slices.ContainsFunc(servers, func(s metadata.Server) bool {
 			return s.Node == m.ID && (s.Voter || !allDrivesDead(topology, m.ID))
 		})
 		if m.ID != tr.cfg.Self && (alive || expected) {

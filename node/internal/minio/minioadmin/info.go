@@ -49,7 +49,7 @@ func (c *call) info(ctx context.Context) (any, error) {
 	var drives, online int
 	var capacity, used int64
 	network := map[string]string{}
-	for _, n := range look.Nodes {
+	for _, n := range admin.Machines(look.Nodes) {
 		s := serverInfo{State: "offline", Endpoint: cmp.Or(n.Addresses.S3, n.Name), Version: n.Version, Network: network, PoolNumber: 1}
 		if n.Alive {
 			s.State = "online"

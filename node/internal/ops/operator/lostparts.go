@@ -26,6 +26,9 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	var incomplete admin.Lapses
 	nodes := slices.DeleteFunc(o.open.Status.Nodes(ctx), admin.Node.Retired)
 	for i, r := range fanout.Map(nodes, func(node admin.Node) lostReport { return o.lostOn(ctx, node.ID) }) {
+		if nodes[i].IsFormer() {
+			r.incomplete = "the data of its previous drives is not rebuilt yet"
+		}
 		if uploads = append(uploads, r.uploads...); r.incomplete != "" {
 			incomplete = append(incomplete, admin.Lapse{NodeRef: nodes[i].Ref(), Detail: r.incomplete})
 		}

@@ -46,6 +46,19 @@ func (p *Planner) safety(ctx context.Context, t metadata.Topology, nodes []admin
 	}, err
 }
 
+// AllReadable counts the parts anew, and reports whether each is proven to be readable without the given drives.
+func (p *Planner) AllReadable(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.StoreID) (bool, error) {
+	s, err := p.safety(ctx, t, nodes, p.Registry.PartTallies)
+	if err != nil {
+		return false, err
+	}
+	s.Unresponsive = p.testDrives(ctx, s, without)
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	outlook, err := s.Without(ctx, Loss{Drives: without, Permanent: true})
+	return outlook.AllReadable, err
+}
+
 // testDrives tests the online drives that would remain, and returns those that cannot be relied on.
 func (p *Planner) testDrives(ctx context.Context, s Safety, gone []layout.StoreID) []layout.StoreID {
 	var stalled, untested []layout.StoreID

@@ -70,22 +70,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	}
 	s.Survives = survives.String()
 	for _, node := range admin.Present(nodes) {
-		s.Nodes.Total++
-		switch {
-		case node.Alive:
-			s.Nodes.Up++
-		case node.Retired():
-			s.Nodes.Retired++
-			if node.Role == admin.RoleVoter {
-				s.Absentees = append(s.Absentees, node.Ref())
-			}
-		default:
-			s.Nodes.Down++
-			s.Down, s.Offline = append(s.Down, node.Ref()), append(s.Offline, node.Offline())
-			if node.Needed() == 0 {
-				s.Nodes.Idle++
-			}
-		}
+		countNode(&s, node)
 		s.Stores.Add(node.Stores)
 		s.Upkeep.Add(pending.withSkipped(node))
 		if node.Queue != nil {
@@ -160,6 +145,30 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s
+}
+
+// countNode adds a node to the counts and lists of the nodes that are up, down or retired.
+func countNode(s *admin.Status, node admin.Node) {
+	if node.Retired() && node.Role == admin.RoleVoter {
+		s.Absentees = append(s.Absentees, node.Ref())
+	}
+	if node.IsFormer() {
+		s.Former = append(s.Former, node.Ref())
+		return
+	}
+	s.Nodes.Total++
+	switch {
+	case node.Alive:
+		s.Nodes.Up++
+	case node.Retired():
+		s.Nodes.Retired++
+	default:
+		s.Nodes.Down++
+		s.Down, s.Offline = append(s.Down, node.Ref()), append(s.Offline, node.Offline())
+		if node.Needed() == 0 {
+			s.Nodes.Idle++
+		}
+	}
 }
 
 // forTolerance returns the view of the cluster from which fault tolerance is computed.

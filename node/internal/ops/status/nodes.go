@@ -60,8 +60,23 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 	for i := range nodes {
 		Locate(&nodes[i], seen[nodes[i].ID])
 	}
+	markNamesakes(nodes, cl.open.View.Successors(topology))
 	slices.SortFunc(nodes, func(a, b admin.Node) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// markNamesakes sets NameShared and Successor. A node that responds is no former identity, whatever gossip says.
+func markNamesakes(nodes []admin.Node, successors map[layout.NodeID]layout.NodeID) {
+	named := map[string]int{}
+	for _, n := range nodes {
+		named[n.Name]++
+	}
+	for i, n := range nodes {
+		nodes[i].NameShared = named[n.Name] > 1
+		if !n.Alive && n.Contact != admin.ContactRunning {
+			nodes[i].Successor = successors[n.ID]
+		}
+	}
 }
 
 // storeState returns the state of the drive id according to gossip. m is the gossip entry of the drive's node.
@@ -224,6 +239,7 @@ func (cl *Cluster) MembersAndNodes(ctx context.Context) (admin.MemberList, []adm
 		}
 		if i := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID == member.Node }); i >= 0 {
 			entry.Alive, entry.AppliedIndex = nodes[i].Alive, nodes[i].AppliedIndex
+			entry.Successor = nodes[i].Successor
 		}
 		list.Members = append(list.Members, entry)
 	}

@@ -20,7 +20,7 @@ const lastSeenPeers = 3
 // node may have been offline, or not yet a member, when the offline node last ran. If any member is offline,
 // LastSeen therefore also asks a few online nodes for their records.
 func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
-	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, false
+	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, len(cl.open.View.FormerMembers()) > 0
 	for _, node := range cl.open.View.Nodes() {
 		if _, alive := cl.cfg.Calls.Gossip.Member(node.ID); !alive {
 			anyDown = true
@@ -59,6 +59,11 @@ func Locate(node *admin.Node, last datadir.Peer) {
 			node.Stores[i].Dir = d.Dir
 		}
 	}
+}
+
+// Responds reports whether a node answers a call, even if gossip does not show it as alive.
+func (cl *Cluster) Responds(ctx context.Context, id layout.NodeID) bool {
+	return cl.contact(ctx, id) == admin.ContactRunning
 }
 
 // contact calls a node that gossip does not show as alive, to tell a stopped node from one that is cut off. Most such

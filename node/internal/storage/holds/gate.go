@@ -111,6 +111,9 @@ func (g *Gate) checkExpiring(ctx context.Context) error {
 	return g.cfg.Diverged()
 }
 
+// CheckNotRestoring returns nil if the cluster is confirmed to have neither a restore hold nor diverged metadata.
+func (g *Gate) CheckNotRestoring(ctx context.Context) error { return g.checkExpiring(ctx) }
+
 // KeepsObjects reports whether MayExpire refuses.
 func (g *Gate) KeepsObjects(ctx context.Context) bool { return g.MayExpire(ctx) != nil }
 
