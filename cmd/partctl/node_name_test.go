@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
@@ -105,5 +106,12 @@ func TestTheNameOfTwoRunningMachinesIsAmbiguous(t *testing.T) {
 		if status, _, stderr := partctl(t, f, strings.Fields(line)...); status != 2 || !strings.Contains(stderr, "use the ID") {
 			t.Errorf("%s: status %d, %s", line, status, stderr)
 		}
+	}
+}
+
+func TestTheEndOfAMaintenanceIncludesFormerIdentities(t *testing.T) {
+	f := newNamesakes(func(f *namesakes) { f.old.MaintenanceUntil = time.Now().Add(time.Hour) })
+	if _, stdout, stderr := partctl(t, f, "node", "maintenance", "n3", "--end", "--dry-run"); !strings.Contains(stdout, "Would end") {
+		t.Errorf("%s%s", stdout, stderr)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // volumes is a cluster whose nodes lose and regain their data directories. Node `via` leads at first, and keeps its own.
@@ -30,6 +31,7 @@ type volumes struct {
 func startVolumes(t *testing.T, nodes int, scheme layout.Scheme) *volumes {
 	c := startNodes(t, nodes, scheme, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = testcluster.ShortGrace, 300*time.Millisecond, 100*time.Millisecond
+		cfg.MinIOAdminAPI = true
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	v := &volumes{Cluster: c, t: t, objects: map[string][]byte{}}
@@ -157,4 +159,29 @@ func TestAnUnmountedDriveReturnsAfterRetirement(t *testing.T) {
 	v.Must(v.Admin(v.via).ChangeMembers(t.Context(), metadata.MembersChange{Verb: metadata.MembersUnwish, Node: old.ID, Version: l.Version}))
 	v.awaitRetired(next)
 	checkAll(t, v.Cluster, testrand.New(t), i, v.objects)
+}
+
+func TestARestoreHoldDelaysRetirement(t *testing.T) {
+	v := startVolumes(t, 3, smallScheme)
+	followers := others(3, v.via)
+	held := followers[0]
+	v.Must(v.Stop(held))
+	id, err := datadir.Load(v.Dir(held), "")
+	v.Must(err)
+	id.RestoreHold = true
+	v.Must(datadir.Save(v.Dir(held), id))
+	v.Must(v.Start(held))
+	v.WaitReady()
+	old := v.swap(followers[1], nil)
+	v.Eventually("the data is rebuilt", func() bool {
+		all, err := v.Admin(v.via).AllNodes(t.Context())
+		return err == nil && slices.ContainsFunc(all.Nodes, admin.Node.Retired)
+	})
+	time.Sleep(testcluster.ShortGrace)
+	v.checkScreens()
+	if l, err := v.Admin(v.via).Members(t.Context()); err != nil || len(l.Members) != 4 {
+		t.Fatalf("members during the hold: %+v, %v", l, err)
+	}
+	v.Must(v.Admin(v.via).ReleaseRegistry(t.Context()))
+	v.awaitRetired(old)
 }
