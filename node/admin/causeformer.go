@@ -50,5 +50,5 @@ func describeReturned(c *Cause, n Node) {
 			rejoin = append(rejoin, []string{"partctl", "drive", "in", d.ID.String()})
 		}
 	}
-	c.Steps = []Remedy{{Text: "restart it with its newer data directory, or let it rejoin with this one; neither loses data", Commands: rejoin}}
+	c.Steps = []Remedy{{Text: "restart it with its newer data directory, or let it rejoin with this one; keep both", Commands: rejoin}}
 }

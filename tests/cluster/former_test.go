@@ -3,8 +3,10 @@
 package cluster
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -95,13 +97,23 @@ func (v *volumes) checkScreens() {
 	v.Must(err)
 	upgrade, err := client.Upgrade(ctx)
 	v.Must(err)
-	info, err := v.S3(v.via).OK(ctx, "GET", "/minio/admin/v3/info", "")
-	v.Must(err)
-	var minio struct{ Servers []struct{} }
-	v.Must(json.Unmarshal([]byte(info.Body), &minio))
-	if len(list.Nodes) != v.Nodes || len(upgrade.Members) != v.Nodes || len(minio.Servers) != v.Nodes {
-		v.t.Errorf("nodes: %d listed, %d in the upgrade, %d for MinIO", len(list.Nodes), len(upgrade.Members), len(minio.Servers))
+	if servers := v.minioServers(); len(list.Nodes) != v.Nodes || len(upgrade.Members) != v.Nodes || servers != v.Nodes {
+		v.t.Errorf("nodes: %d listed, %d in the upgrade, %d for MinIO", len(list.Nodes), len(upgrade.Members), servers)
 	}
+}
+
+func (v *volumes) minioServers() int {
+	s3 := v.S3(v.via)
+	r, err := http.NewRequestWithContext(v.t.Context(), http.MethodGet, s3.URL+"/minio/admin/v3/info", nil)
+	v.Must(err)
+	s3.Key.Region = "us-east-1"
+	s3.Key.Sign(r, fmt.Sprintf("%x", sha256.Sum256(nil)), time.Now())
+	resp, err := http.DefaultClient.Do(r)
+	v.Must(err)
+	defer resp.Body.Close()
+	var info struct{ Servers []struct{} }
+	v.Must(json.NewDecoder(resp.Body).Decode(&info))
+	return len(info.Servers)
 }
 
 func TestFormerIdentitiesAreRetired(t *testing.T) {
