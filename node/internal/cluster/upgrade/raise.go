@@ -4,6 +4,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,6 +83,18 @@ func (ra *Raiser) isOnline(node layout.NodeID) bool {
 	return online
 }
 
+// machines returns the members of the registry, with each former identity replaced by its successor.
+func (ra *Raiser) machines() (nodes []layout.NodeID) {
+	t, _ := ra.cfg.Registry.LocalTopology()
+	successors := ra.cfg.View.Successors(t)
+	for _, server := range ra.cfg.Registry.Status().Servers {
+		if node := cmp.Or(successors[server.Node], server.Node); !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 // awaitsRetirement says why a former identity delays an upgrade: it cannot confirm a new version.
 func awaitsRetirement(former admin.NodeRef) string {
 	return fmt.Sprintf("the former identity of %s (ID %s) is not retired yet; the leader retires it once its data is rebuilt, "+
@@ -94,13 +107,7 @@ func awaitsRetirement(former admin.NodeRef) string {
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
 	former := ra.cfg.View.FormerMembers()
-	var current []layout.NodeID
-	for _, server := range ra.cfg.Registry.Status().Servers {
-		if !slices.Contains(former, server.Node) {
-			current = append(current, server.Node)
-		}
-	}
-	u.Members = fanout.Map(current, func(node layout.NodeID) admin.UpgradeMember {
+	u.Members = fanout.Map(ra.machines(), func(node layout.NodeID) admin.UpgradeMember {
 		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(node)}
 		if s := ra.cfg.Status.Try(ctx, node); s != nil {
 			// Releases that support only cluster version 1 omit Knows and Pledged, so treat 0 in those fields as
