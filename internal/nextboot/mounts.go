@@ -1,0 +1,98 @@
+package nextboot
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+// mount is a line of /proc/self/mountinfo.
+type mount struct {
+	id, parent   string
+	device       string // MAJOR:MINOR
+	root         string // the directory of the file system that appears at point
+	point        string
+	kind, source string
+	options      []string // of this mount
+	superOptions []string // of the file system
+}
+
+// readOnlyView reports whether the mount is read-only although its file system is writable.
+func (m mount) readOnlyView() bool {
+	return slices.Contains(m.options, "ro") && slices.Contains(m.superOptions, "rw")
+}
+
+// repeats reports whether m shows what its parent has there anyway. A sandbox consists of such mounts.
+func (m mount) repeats(parent mount) bool {
+	return m.device == parent.device && m.root == path.Join(parent.root, strings.TrimPrefix(m.point, parent.point))
+}
+
+type mountTable []mount
+
+func (m machine) mounts() (table mountTable) {
+	for line := range strings.Lines(m.text("/proc/self/mountinfo")) {
+		before, after, _ := strings.Cut(strings.TrimSpace(line), " - ")
+		own, super := strings.Split(before, " "), strings.Split(after, " ")
+		if len(own) < 6 || len(super) < 3 {
+			continue
+		}
+		table = append(table, mount{
+			id: own[0], parent: own[1], device: own[2], root: unescape(own[3]), point: unescape(own[4]), options: strings.Split(own[5], ","),
+			kind: super[0], source: unescape(super[1]), superOptions: strings.Split(super[2], ","),
+		})
+	}
+	return table
+}
+
+// chain returns the mounts that a lookup of dir crosses. The table also lists mounts that others cover, in any order.
+func (t mountTable) chain(dir string) (chain []mount) {
+	above := slices.DeleteFunc(slices.Clone(t), func(m mount) bool { return !vfs.Within(dir, m.point) })
+	slices.SortStableFunc(above, func(a, b mount) int { return len(a.point) - len(b.point) })
+	for next := 0; next >= 0 && len(above) > 0; {
+		current := above[next]
+		chain = append(chain, current)
+		above = slices.Delete(above, next, next+1)
+		next = slices.IndexFunc(above, func(m mount) bool { return m.parent == current.id })
+	}
+	return chain
+}
+
+// top returns the mount whose options apply to dir.
+func (t mountTable) top(dir string) mount {
+	if chain := t.chain(dir); len(chain) > 0 {
+		return chain[len(chain)-1]
+	}
+	return mount{}
+}
+
+// holder returns the mount that provides the files in dir, and its parent.
+func (t mountTable) holder(dir string) (holder, parent mount) {
+	chain := t.chain(dir)
+	for i := len(chain) - 1; i > 0; i-- {
+		if !chain[i].repeats(chain[i-1]) {
+			return chain[i], chain[i-1]
+		}
+	}
+	return mount{point: "/"}, mount{}
+}
+
+// bindSource returns the directory of which m is a bind mount, or "".
+func (t mountTable) bindSource(m mount) string {
+	for _, other := range t {
+		if other.device == m.device && other.root != m.root && vfs.Within(m.root, other.root) {
+			return path.Join(other.point, strings.TrimPrefix(m.root, other.root))
+		}
+	}
+	return ""
+}
+
+// unescape decodes a field of fstab or mountinfo.
+func unescape(field string) string {
+	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(field)
+}
+
+func escape(text string) string {
+	return strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(text)
+}
