@@ -68,6 +68,7 @@ func TestTheInstallGuide(t *testing.T) {
 			out := run(t, append(isolated, strings.Join([]string{
 				`cd "$(mktemp -d)" && mv /partstore.deb ` + filepath.Base(file),
 				strings.ReplaceAll(commands(t, ref), "amd64", runtime.GOARCH),
+				"perl -c /etc/needrestart/conf.d/partstore.conf",
 				"cd / && setpriv --reuid partstore --regid partstore --clear-groups partd config check --config /etc/partstore/partstore.yaml",
 			}, "\n"))...)
 			if !strings.Contains(out, "partd "+version) {
