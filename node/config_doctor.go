@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -37,6 +38,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 			Cure: "mount its drive or restore it, unless you erased the node on purpose",
 		})
 	}
+	checks = append(checks, operator.ExamineNextBoot(ctx, c.findService(), c.DataDir, c.driveDirs())...)
 	listens := []string{c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}
 	if c.S3Listen == "auto" {
 		listens = append(listens, servers.DefaultS3Listen)
@@ -57,6 +59,15 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	id, _ := datadir.Load(c.DataDir, "")
 	checks = append(checks, c.examineAdminAccess(id.Cluster))
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
+}
+
+// findService returns the systemd service that runs a node with these settings, if any.
+func (c Config) findService() nextboot.Service {
+	paths := []string{c.SettingsFile, c.DataDir}
+	if volume := filepath.Dir(c.DataDir); datadir.InVolume(volume) == c.DataDir {
+		paths = append(paths, volume)
+	}
+	return nextboot.Find(os.DirFS("/"), paths...)
 }
 
 // nearestExistingDir returns dir if it exists, and otherwise its closest ancestor that exists.

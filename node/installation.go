@@ -7,10 +7,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/node/admin"
 )
 
-// installation finds out how this process is run. Only the wording of health's advice depends on it, so whatever
+// service returns the systemd service that runs this process, if any.
+func (c Config) service() nextboot.Service {
+	return nextboot.Named(os.DirFS("/"), c.installation().Unit)
+}
+
+// installation finds out how this process is run. Only advice and the checks of the next boot depend on it, so whatever
 // cannot be read is left out.
 func (c Config) installation() admin.Installation {
 	in := admin.Installation{Container: c.InContainer}

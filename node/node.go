@@ -206,7 +206,7 @@ func (n *Node) newDrives() *drives.Set {
 	cfg := n.cfg
 	return drives.NewSet(drives.Config{
 		Self: n.id, Dir: n.dir, Gossip: n.gossip, Events: n.events, Memory: n.memory, Started: n.started, Now: cfg.Now, Logger: n.log,
-		Observer: n.instruments.DriveObserver, Reopen: n.requestReopen,
+		Observer: n.instruments.DriveObserver, Reopen: n.requestReopen, Service: cfg.service(),
 		DataDir: cfg.DataDir, StoreDirs: cfg.StoreDirs, NoChunksInDataDir: cfg.NoChunksInDataDir, DriveType: cfg.DriveType,
 		IgnoreSharedHardware: cfg.IgnoreSharedHardware, FS: cfg.StoreFS,
 	})

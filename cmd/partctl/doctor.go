@@ -18,7 +18,8 @@ func newDoctor(e *env) *cobra.Command {
 		Long: `Check on every node: the clock, drive sync latency, free space, file and memory
 limits, DNS names, connections to the other nodes, the TLS certificate, backups,
 encryption keys, and access to the admin port. Also check that all nodes run the
-same release and use the same key-encryption key.
+same release and use the same key-encryption key, and, under systemd, that their
+drives will work after a reboot.
 
 Each check prints PASS, WARN or FAIL, with a fix unless it passed. The exit status
 is 3 if any check fails. The command changes nothing and takes a few seconds.

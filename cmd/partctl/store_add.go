@@ -27,6 +27,10 @@ needs no change. Data is then rebalanced onto it.
 
 If PATH holds a missing drive of the node, that drive is used again.
 
+Under systemd, the node checks that the drive will work after a reboot, and
+prints the lines that its unit or /etc/fstab lacks. It refuses a directory that
+the unit's sandbox does not allow.
+
 Without NODE or --node, the command applies to the only node of the cluster, or
 to the node on this machine. If it is interrupted, run it again.`,
 		Example: `  partctl drive add /mnt/drive2

@@ -15,6 +15,9 @@ would use with the same flags, environment variables and configuration file. Run
 it as the user that runs partd. It leaves no files behind. The exit status is 1
 if a check fails.
 
+If a systemd service runs the node, also check that its unit and /etc/fstab let
+every drive work after a reboot.
+
 To check nodes that are running, use "partctl doctor".`,
 		Example: `  partd doctor
   partd doctor --data-dir data`,

@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -102,25 +102,18 @@ func (s *service) stopped() bool {
 
 // sandboxProblem says why the unit keeps the service from using path, or returns "".
 func (s *service) sandboxProblem(path string, write bool) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	under := func(base string, dirs ...string) bool {
-		return slices.ContainsFunc(dirs, func(dir string) bool {
-			dir = filepath.Join(base, strings.TrimLeft(dir, "-+"))
-			target, err := filepath.EvalSymlinks(dir)
-			return vfs.Within(path, dir) || err == nil && vfs.Within(path, target)
-		})
-	}
-	switch {
+	switch r := nextboot.RestrictionOf(s.words, path); {
 	case s.properties["BindPaths"]+s.properties["BindReadOnlyPaths"] != "": // the service sees other paths than this process
-	case s.properties["ProtectHome"] == "yes" && under("/", "home", "root", "run/user"):
+	case r.Setting == "" || !write && !r.Hidden:
+	case r.Setting == "ProtectHome" && r.Hidden:
 		return "the unit hides home directories from the service (ProtectHome); use another directory"
-	case s.properties["PrivateTmp"] == "yes" && under("/", "tmp", "var/tmp"):
+	case r.Setting == "PrivateTmp":
 		return "the service has its own temporary directories, which are emptied when it stops (PrivateTmp); use another directory"
-	case write && s.properties["ProtectSystem"] == "strict" && !under("/", s.words("ReadWritePaths")...) &&
-		!under("/var/lib", s.words("StateDirectory")...) && !under("/var/log", s.words("LogsDirectory")...):
-		return `the unit does not let the service write there; run "systemctl edit ` + systemd.Unit + `" and add the directory to ReadWritePaths= under [Service]`
+	case r.Setting == "InaccessiblePaths" || r.Setting == "ReadOnlyPaths":
+		return "the unit lists it in " + r.Setting + "=; use another directory"
+	default:
+		return `the unit does not let the service write there; run "systemctl edit ` + systemd.Unit +
+			`" and add the directory to ReadWritePaths= under [Service], with "-" before its path`
 	}
 	return ""
 }

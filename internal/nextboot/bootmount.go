@@ -75,7 +75,8 @@ func (s Service) checkVolume(ctx context.Context, u unit, v volume) []Problem {
 	case v.automounted:
 		return nil
 	case v.unknown != nil:
-		return []Problem{{Found: fmt.Sprintf("cannot tell whether %s is mounted at boot: %v", point, v.unknown), Fix: "run: chmod a+r /etc/fstab"}}
+		found := fmt.Sprintf("cannot tell whether %s is mounted at boot: %v", point, v.unknown)
+		return []Problem{{Found: found, Fix: "run: chmod a+r /etc/fstab"}}
 	case v.now.kind == "zfs" && v.now.root == "/":
 		if properties := zfsProperties(ctx, v.now.source); !slices.Contains(properties, "legacy") {
 			return s.checkZFS(v, properties)

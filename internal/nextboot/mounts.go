@@ -31,8 +31,28 @@ func (m mount) repeats(parent mount) bool {
 
 type mountTable []mount
 
-func (m machine) mounts() (table mountTable) {
-	for line := range strings.Lines(m.text("/proc/self/mountinfo")) {
+// MountPoints returns the mount points in the text of /proc/self/mountinfo, except those that a sandbox has made. ReadWritePaths=
+// binds a directory to itself, so the mount point of a missing drive would look mounted.
+func MountPoints(mountinfo string) (points []string) {
+	table := parseMounts(mountinfo)
+	readOnly := map[string]mount{}
+	for _, m := range table {
+		if m.readOnlyView() {
+			readOnly[m.id] = m
+		}
+	}
+	for _, m := range table {
+		if parent, found := readOnly[m.parent]; !found || !m.repeats(parent) {
+			points = append(points, m.point)
+		}
+	}
+	return points
+}
+
+func (m machine) mounts() mountTable { return parseMounts(m.text("/proc/self/mountinfo")) }
+
+func parseMounts(mountinfo string) (table mountTable) {
+	for line := range strings.Lines(mountinfo) {
 		before, after, _ := strings.Cut(strings.TrimSpace(line), " - ")
 		own, super := strings.Split(before, " "), strings.Split(after, " ")
 		if len(own) < 6 || len(super) < 3 {

@@ -87,6 +87,7 @@ func TestTheSandboxBlocksUntilThePrintedLinesAreAdded(t *testing.T) {
 		{"/data", allow, files{"lib/systemd/system/partstore.service.d/override.conf": allow, override: ""}},
 		{"/data", "", files{"run/systemd/system/service.d/lxc.conf": "[Service]\nProtectSystem=no"}},
 		{"/data", "", files{override: "[Service]\nBindPaths=/other:/data"}},
+		{"/data/sub", "/data/sub read-only", files{fstab: "/dev/sdc /data xfs nofail"}},
 		{"/mnt/link", allow, files{"mnt/link": "->../data"}},
 		{"/data", "", files{"data": "->/mnt/d"}},
 		{"/mnt/loop", "", files{"mnt/loop": "->/mnt/loop"}},
@@ -197,6 +198,9 @@ func TestTheServiceOfANodeIsFound(t *testing.T) {
 			t.Errorf("%q belongs to %q, want %q", name, got, want)
 		}
 	}
+	if Named(m.root, "partstore").Substitute() != "minio" || Named(m.root, "minio").Substitute() != "" {
+		t.Error("minio.service should stand in for partstore.service, and not the reverse")
+	}
 	m = packaged(t, nil)
 	delete(m.root.(guardedFS).MapFS, "run/systemd/system/x")
 	if got := m.installed().Check(t.Context(), Directory{Path: "/data"}); got != nil {
@@ -221,6 +225,30 @@ func TestTheSandboxIsToldFromAReadOnlyDisk(t *testing.T) {
 		if confined != tc.confined || confined && !slices.Equal(c.Lines, tc.lines) {
 			t.Errorf("%+v: got %+v, %t", tc, c, confined)
 		}
+	}
+}
+
+// printed returns the first block of a language in a guide.
+func printed(t *testing.T, guide, language string) string {
+	page, err := os.ReadFile("../../docs/guides/" + guide)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "```"+language+"\n")
+	block, _, _ := strings.Cut(rest, "```")
+	return block
+}
+
+func TestTheLinesOfTheManualPass(t *testing.T) {
+	expect(t, files{override: printed(t, "install.md", "ini")}, Directory{Path: "/data"}, "", false)
+	mounted := files{fstab: printed(t, "install.md", "text"), mountinfo: rootMount + "2 1 8:32 / /mnt/drive2 rw - xfs /dev/sdc rw"}
+	expect(t, mounted, Directory{Path: "/mnt/drive2"}, "", false)
+	u := packaged(t, files{
+		"lib/systemd/system/minio.service":          "[Unit]\nAssertFileIsExecutable=/usr/local/bin/minio",
+		"etc/systemd/system/minio.service.d/a.conf": printed(t, "replace-minio.md", "ini"),
+	}).loadUnit("minio.service")
+	if program := u.value("AssertFileIsExecutable"); program != "" {
+		t.Errorf("the service still needs %s", program)
 	}
 }
 

@@ -96,7 +96,10 @@ func isBound(settings Settings, dir string) bool {
 }
 
 // remedy says what to change, and returns the lines for the section [Service], if any will do.
-func (r Restriction) remedy(dir string) (change string, lines []string) {
+func (m machine) remedy(r Restriction, dir string) (change string, lines []string) {
+	if v := m.volumeOf(dir); !r.Hidden && !v.ofSystem() {
+		dir = v.point // a rule for a directory below it would keep the disk mounted in the sandbox after umount
+	}
 	allow := "ReadWritePaths=" + unitWord("-"+dir)
 	switch r.Setting {
 	case "PrivateTmp":
@@ -126,7 +129,7 @@ func (s Service) checkSandbox(u unit, dir string) []Problem {
 	if !p.Blocking {
 		p.Found += ", unless " + terminal.Word(u.unreadable) + ", which cannot be read, allows it"
 	}
-	if p.Fix, p.Lines = r.remedy(s.resolve(dir)); p.Lines != nil {
+	if p.Fix, p.Lines = s.remedy(r, s.resolve(dir)); p.Lines != nil {
 		p.Fix = fmt.Sprintf(`add these lines with "systemctl edit %s", and run "systemctl restart %[1]s"`, s.Name)
 		p.Lines = slices.Insert(p.Lines, 0, "[Service]")
 	}
@@ -153,7 +156,7 @@ func (s Service) Confines(dir string) (c Confinement, confined bool) {
 	top := mounts.top(dir)
 	if r.Setting != "" {
 		c.Hidden = r.Hidden
-		c.Change, c.Lines = r.remedy(dir)
+		c.Change, c.Lines = s.remedy(r, dir)
 		return c, r.Hidden || top.readOnlyView()
 	}
 	// The files may be newer than the sandbox. A read-only bind mount looks the same, but not in a writable directory.

@@ -38,6 +38,17 @@ func (m machine) installed() Service {
 	return services[max(0, enabled)]
 }
 
+// Substitute returns the name of the service that runs partd at boot if s does not, or "".
+func (s Service) Substitute() string {
+	if s.Name == "" || s.enabled(s.Name+".service") {
+		return ""
+	}
+	if other := s.installed(); s.enabled(other.Name + ".service") {
+		return other.Name
+	}
+	return ""
+}
+
 // services returns the services that run a node.
 func (m machine) services() (services []Service) {
 	if !m.exists("/run/systemd/system") {

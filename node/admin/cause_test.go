@@ -65,6 +65,11 @@ func (s *scene) unfencingWhilePaused() {
 	s.node.Heal = &Heal{LimitedBy: "paused"}
 }
 
+func (s *scene) confined() {
+	s.drive.State = StoreFenced
+	s.drive.Sandbox = &Sandbox{Unit: "minio", Lines: []string{"ReadWritePaths=-/mnt/d"}}
+}
+
 func (s *scene) successorMissing() {
 	s.missing()
 	s.evidence.Stuck[s.drive.ID] = true
@@ -117,6 +122,8 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
 		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
+		"sandbox":    {(*scene).confined, "n3: /mnt/d is read-only in the systemd sandbox", "ReadWritePaths=-/mnt/d", "dmesg"},
+		"its unit":   {(*scene).confined, "n3: /mnt/d is read-only", "systemctl restart minio", "drive replace"},
 		"failing":    {func(s *scene) { s.drive.State = StoreFenced; s.drive.Unfence.Failure = "EIO" }, "n3: /mnt/d is fenced", "--with /mnt/drive2", "drive in"},
 		"unfencing":  {(*scene).unfencingWhilePaused, "n3: /mnt/d is returning", "repair resume", "Nothing to do"},
 		"successor":  {(*scene).successorMissing, "n3: /mnt/d is missing", "drive in n3:/mnt/old", "Nothing to do"},

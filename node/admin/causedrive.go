@@ -132,6 +132,8 @@ func (s causeSearch) describeDrive(d nodeDrive) Cause {
 		return Cause{Summary: "is marked dead, but may have the only copy of some data", Steps: append([]Remedy{undo}, s.whileUnreadable()...)}
 	case d.givenUp() && (d.Duty == "dead" || d.State != StoreDown || !s.unreadable()):
 		return s.stuckDrive(d)
+	case d.Sandbox != nil:
+		return confinedDrive(d)
 	case d.Hung:
 		return s.ailingDrive(d, "is not responding")
 	case d.State == StoreFenced || strings.Contains(d.Fault, chunkstore.ErrFenced.Error()):

@@ -65,6 +65,8 @@ type Store struct {
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 	// DirEmpty says that the drive is missing, and that Dir is ready for a new one.
 	DirEmpty bool `json:"dir_empty,omitempty"`
+	// Sandbox is set if the cause of Fault is the sandbox of the node's systemd service, and not the disk.
+	Sandbox *Sandbox `json:"sandbox,omitempty"`
 
 	// Hung says that the drive is offline because its I/O makes no progress.
 	Hung bool `json:"hung,omitempty"`

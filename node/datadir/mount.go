@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -45,20 +46,11 @@ func mountTables(dir string) (resolved, fstab, mountinfo string) {
 // without /proc/self/mountinfo, where callers must compare device numbers instead.
 func isMountPoint(dir string) bool {
 	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
-	return err == nil && slices.Contains(mountPoints(string(mountinfo)), dir)
-}
-
-func mountPoints(mountinfo string) (mounted []string) {
-	for l := range strings.Lines(mountinfo) {
-		if fields := strings.Fields(l); len(fields) > 4 {
-			mounted = append(mounted, unescaped(fields[4]))
-		}
-	}
-	return mounted
+	return err == nil && slices.Contains(nextboot.MountPoints(string(mountinfo)), dir)
 }
 
 func unmounted(dir, fstab, mountinfo string) string {
-	mounted := mountPoints(mountinfo)
+	mounted := nextboot.MountPoints(mountinfo)
 	for l := range strings.Lines(fstab) {
 		at := mountPointAtBoot(l)
 		if at == "" || slices.Contains(mounted, at) {
@@ -78,6 +70,9 @@ func mountPointAtBoot(line string) string {
 	fields := strings.Fields(line) // the fields are the device, the mount point, the file system type and, if present, the mount options
 	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || fields[2] == "swap" || fields[2] == "ignore" ||
 		len(fields) > 3 && slices.Contains(strings.Split(fields[3], ","), "noauto") {
+		return ""
+	}
+	if filepath.Clean(fields[0]) == filepath.Clean(fields[1]) { // a directory that is bound to itself has no drive to miss
 		return ""
 	}
 	if at := filepath.Clean(unescaped(fields[1])); filepath.IsAbs(at) && at != "/" {

@@ -54,3 +54,16 @@ func TestEverySpellingOfAMountPointIsUnderstood(t *testing.T) {
 		}
 	}
 }
+
+func TestASandboxDoesNotMakeAMissingDriveLookMounted(t *testing.T) {
+	const sandbox = "1 0 8:1 / / ro - ext4 /dev/sda rw\n2 1 8:1 /drive /drive rw - ext4 /dev/sda rw\n"
+	for _, tc := range []struct{ fstab, mounted, want string }{
+		{"UUID=2 /drive xfs nofail", sandbox, "/drive"},
+		{"UUID=2 /drive xfs nofail", sandbox + "3 2 8:16 / /drive rw - xfs /dev/sdb rw\n", ""},
+		{"/drive /drive none bind", sandbox, ""},
+	} {
+		if got := unmounted("/drive", tc.fstab, tc.mounted); got != tc.want {
+			t.Errorf("%+v: got %q", tc, got)
+		}
+	}
+}

@@ -308,6 +308,10 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 		s.Err = fmt.Errorf("%w (is its drive mounted?); mount the drive or create the directory, then run: partctl drive add %s", err, terminal.Word(s.Dir))
 		return nil
 	}
+	if at := Unmounted(s.Dir); at != "" { // with nofail, the node may start before its drives are mounted
+		s.Err = fmt.Errorf("%s is listed in /etc/fstab but was not mounted; mount it, then run: partctl drive add %s", at, terminal.Word(s.Dir))
+		return nil
+	}
 	if o.identify(s); !errors.Is(s.Err, fs.ErrNotExist) {
 		return nil // the directory is listed twice, and an earlier call has just created a drive in it
 	}

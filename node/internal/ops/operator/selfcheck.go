@@ -55,16 +55,17 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 		dial = new(net.Dialer).DialContext
 	}
 	var serves, names, ports admin.Check
-	var clock []admin.Check
+	var clock, boot []admin.Check
 	var all sync.WaitGroup
 	all.Go(func() { serves = doctor.Serving(l.Ready(ctx)) })
 	all.Go(func() { names = ExamineNames(ctx, settings.Seeds, settings.Advertise) })
 	all.Go(func() { ports = doctor.Reach(ctx, dial, in.neighbors) })
 	all.Go(func() { clock = in.clock(ctx) })
+	all.Go(func() { boot = ExamineNextBoot(ctx, l.cfg.Drives.Service(), l.cfg.DataDir, l.cfg.Drives.DirsInUse()) })
 	drives := in.drives(ctx)
 	all.Wait()
 	access := doctor.AdminAccess(settings.AdminToken != "" || settings.AdminTokensFile != "", settings.Restricted())
-	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(settings.PayloadMemory)<<20),
+	checks := slices.Concat([]admin.Check{serves}, clock, drives, boot, doctor.Limits(int64(settings.PayloadMemory)<<20),
 		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup), doctor.Keys(in.missingKeys), access})
 	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.Shared}
 }
@@ -85,7 +86,8 @@ func (o *Operator) examineClock(ctx context.Context) []admin.Check {
 
 // examineDirs checks the data directory and the directories of the drives.
 func (l *Local) examineDirs(ctx context.Context) []admin.Check {
-	return l.drives.Examine(ctx, cmp.Or[vfs.FS](l.cfg.Settings.StoreFS, vfs.OS{}), append([]string{l.cfg.DataDir}, l.cfg.Drives.DirsInUse()...))
+	dirs := slices.DeleteFunc(l.cfg.Drives.DirsInUse(), l.cfg.Drives.Confined) // a failed write would blame the disk
+	return l.drives.Examine(ctx, cmp.Or[vfs.FS](l.cfg.Settings.StoreFS, vfs.OS{}), append([]string{l.cfg.DataDir}, dirs...))
 }
 
 // examineDrives returns the checks of examineDirs, plus failed checks for drives that are not open or are fenced.
@@ -96,7 +98,11 @@ func (o *Operator) examineDrives(ctx context.Context) []admin.Check {
 		checks = append(checks, doctor.Store(fmt.Sprintf("%d of its drives", unopened), "not open; partctl node list shows why"))
 	}
 	for _, d := range o.open.Drives.List() {
-		if err := d.Fenced(); err != nil {
+		if o.open.Drives.Confined(d.Dir) {
+			checks = append(checks, admin.Check{
+				Check: "drives", Found: d.Dir + ": read-only in the systemd sandbox", Cure: "allow the directory in the unit, and restart the service",
+			})
+		} else if err := d.Fenced(); err != nil {
 			checks = append(checks, doctor.Store(d.Dir, err.Error()))
 		}
 	}

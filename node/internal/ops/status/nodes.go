@@ -166,6 +166,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
 		x.DirEmpty = reported.DirEmpty
+		x.Sandbox = reported.Sandbox
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.Unfence = reported.Unfence
 		x.DamagedChunks = reported.DamagedChunks

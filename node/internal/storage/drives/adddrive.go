@@ -90,6 +90,7 @@ var errAskAgain = errors.New("the request has ended")
 func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.AddedDrive, err error) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
+	bootWarnings, err := dm.checkNextBoot(ctx, req.Dir, !found.ID.IsZero(), err)
 	if err != nil {
 		return added, err
 	}
@@ -111,6 +112,7 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 	if !added.Existing {
 		added.Warnings = dm.sharingWarnings(req, added.Volume.Disk, hardware)
 	}
+	added.Warnings = append(added.Warnings, bootWarnings...)
 	if _, open := dm.Get(found.ID); !open && !req.DryRun {
 		if ctx.Err() != nil {
 			return added, errAskAgain

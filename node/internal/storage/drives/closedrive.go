@@ -110,6 +110,7 @@ func (dm *Manager) closeDrive(d *Drive, why error) {
 	}
 	if d.gone.Load() != nil {
 		dm.reportMissing(d)
+		dm.confined.Delete(d.Dir) // the sandbox does not cover what is mounted there next
 	}
 	d.reportedMissing.Store(true)
 	if d.absentFor() == 0 {

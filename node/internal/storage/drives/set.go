@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -37,6 +38,8 @@ type Config struct {
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
 	// Reopen shuts the node down with the given reason. The node is then started again in the same process.
 	Reopen func(reason error)
+	// Service is the systemd service that runs the node, if any.
+	Service nextboot.Service
 
 	DataDir              string
 	StoreDirs            []string
@@ -58,6 +61,8 @@ type Set struct {
 	changed chan struct{}
 	// maps the ID of a drive that is being reopened to a channel that is closed when requests should stop waiting for it
 	reopening sync.Map
+	// maps a directory to its nextboot.Confinement, if the service's sandbox did not allow it at the start
+	confined sync.Map
 }
 
 // NewSet returns an empty Set.
@@ -73,6 +78,7 @@ func NewSet(cfg Config) *Set {
 func (ds *Set) OpenAll(id datadir.Identity) error {
 	datadir.RestoreStoreIdentities(ds.cfg.DataDir, ds.cfg.StoreDirs, id, ds.cfg.Logger)
 	stores, err := datadir.OpenStores(ds.storesConfig(id))
+	ds.noteConfined(stores)
 	if err != nil {
 		return fmt.Errorf("open drives: %w", err)
 	}

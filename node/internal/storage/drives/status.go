@@ -49,6 +49,8 @@ type Status struct {
 	DamagedChunks int `json:"damaged_chunks,omitempty"` // as in admin.Store
 
 	Unread admin.UnreadFiles `json:"unread,omitzero"`
+
+	Sandbox *admin.Sandbox `json:"sandbox,omitempty"` // as in admin.Store
 }
 
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
@@ -79,6 +81,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 			s.SlowLatencySeconds = p.latency.Seconds()
 		}
 		s.Unfence = unlessOutdated(unfencing[d.ID()], d.Fenced() != nil)
+		s.Sandbox = dm.sandbox(d.Dir, d.Fenced())
 		check := d.Workers().Healer.Check()
 		s.Unchecked, s.MissingChunks = check.Unchecked, check.Missing
 		damaged, _ := d.Workers().Healer.Damaged()
@@ -89,6 +92,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	}
 	for _, d := range drives.closed {
 		s := Status{ID: d.ID, Dir: d.Dir, FreeBytes: -1, Fault: d.Err.Error(), MissingSeconds: dm.cfg.Now().Sub(d.since).Seconds()}
+		s.Sandbox = dm.sandbox(d.Dir, d.Err)
 		s.DirEmpty = dm.table.isEmpty(d.Dir)
 		s.Unfence = unlessOutdated(unfencing[d.ID], true)
 		if d.fenced() {
