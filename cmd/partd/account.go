@@ -94,10 +94,15 @@ func becomeOwner(dir string) error {
 		}
 	}
 	owner := info.Sys().(*syscall.Stat_t)
-	id := strconv.Itoa(int(owner.Uid))
+	return accountOf(int(owner.Uid), int(owner.Gid)).become()
+}
+
+// accountOf returns the account that owns a file.
+func accountOf(uid, gid int) account {
+	id := strconv.Itoa(uid)
 	a, err := lookupAccount(id)
 	if err != nil { // a user without a name
-		a = account{name: id, uid: int(owner.Uid), gid: int(owner.Gid)}
+		a = account{name: id, uid: uid, gid: gid}
 	}
-	return a.become()
+	return a
 }

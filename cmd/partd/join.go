@@ -47,17 +47,23 @@ Start it with "partd serve" and the same settings from then on.`,
 	addSettingFlags(cmd.Flags())
 	token := cmd.Flags().String(tokenFlag, "", "join `token` from \"partctl node invite\" (env: "+tokenEnv+")")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		for _, pair := range environ { // the last counts: see hideToken
-			if text, ok := strings.CutPrefix(pair, tokenEnv+"="); ok {
-				*token = text
-			}
-		}
+		*token = joinToken(environ, *token)
 		if s := serviceToJoin(cmd, environ); s != nil {
 			return s.join(cmd, environ, args[0], *token)
 		}
 		return joinInForeground(cmd, environ, args[0], *token)
 	}
 	return cmd
+}
+
+// joinToken returns the token in the environment, or else that of the flag.
+func joinToken(environ []string, token string) string {
+	for _, pair := range environ { // the last counts: see hideToken
+		if text, ok := strings.CutPrefix(pair, tokenEnv+"="); ok {
+			token = text
+		}
+	}
+	return token
 }
 
 func joinInForeground(cmd *cobra.Command, environ []string, address, token string) error {
@@ -171,7 +177,7 @@ func accept(cmd *cobra.Command, c node.Config, address, token string) (node.Conf
 // hideToken moves the join token from the arguments to the environment, because every user of the machine can see
 // the arguments for as long as the node runs.
 func hideToken(args, environ []string) (_, _ []string, hidden bool) {
-	if len(args) < 2 || args[1] != "join" {
+	if len(args) < 2 || args[1] != "join" && args[1] != replaceDriveCommand {
 		return args, environ, false
 	}
 	for i, arg := range args {

@@ -81,7 +81,7 @@ func (s *service) join(cmd *cobra.Command, environ []string, address, token stri
 		case err != nil:
 			return err
 		case !member:
-			return otherCluster(cfg.node, "systemctl stop "+systemd.Unit+" && ")
+			return otherCluster(cfg.node, stopCommand(s))
 		}
 	}
 	if err := systemd.Run(context.WithoutCancel(cmd.Context()), "enable", "--now", systemd.Unit); err != nil {
@@ -99,32 +99,41 @@ func (s *service) join(cmd *cobra.Command, environ []string, address, token stri
 	return nil
 }
 
-// joinSettings returns the settings of the service, unless it could not use them, or the command
+// settings returns the settings of the service, unless it could not load them, or the command
 // was given others.
-func (s *service) joinSettings(cmd *cobra.Command, environ []string) (cfg serveConfig, _ error) {
+func (s *service) settings(cmd *cobra.Command, environ []string) (cfg serveConfig, values []value, _ error) {
 	given, err := resolveWith(cmd.Flags(), environ, source{})
 	if err != nil {
-		return cfg, err
+		return cfg, nil, err
 	}
-	var values []value
 	if err := s.account.do(func() (err error) {
 		if values, err = resolve(s.flags, s.environ); err == nil {
 			cfg, err = assemble(values)
 		}
 		return errors.Join(err, cfg.loadProvision())
 	}); err != nil {
-		return cfg, fmt.Errorf("the service (user %s) cannot load its settings:\n%w", s.account.name, err)
+		return cfg, nil, fmt.Errorf("the service (user %s) cannot load its settings:\n%w", s.account.name, err)
 	}
 	if missed := missedSettings(given, values); len(missed) > 0 {
 		command := []string{"partd", "config", "set"}
 		if path := settingsPath(s.flags, s.environ); path != "" && path != systemd.SettingsFile {
 			command = append(command, "--config", path)
 		}
-		return cfg, fmt.Errorf("%w: the service runs the node, and would not get the settings in your flags or environment. Save them first, and then join without them:\n  %s",
+		return cfg, nil, fmt.Errorf("%w: the service runs the node, and would not get the settings in your flags or environment. "+
+			"Save them first, and then repeat the command without them:\n  %s",
 			errUsage, terminal.Command(append(command, missed...)))
 	}
 	if !filepath.IsAbs(cfg.node.DataDir) {
-		return cfg, errors.New("the service needs an absolute data_dir; run: partd config set data_dir /var/lib/partstore/data")
+		return cfg, nil, errors.New("the service needs an absolute data_dir; run: partd config set data_dir /var/lib/partstore/data")
+	}
+	return cfg, values, nil
+}
+
+// joinSettings is settings, but also refuses files and directories that a new node could not use.
+func (s *service) joinSettings(cmd *cobra.Command, environ []string) (serveConfig, error) {
+	cfg, values, err := s.settings(cmd, environ)
+	if err != nil {
+		return cfg, err
 	}
 	var problems []string
 	for _, v := range values {
@@ -162,7 +171,7 @@ func (s *service) invite(cmd *cobra.Command, cfg serveConfig, address, token str
 	} else if err != nil {
 		return err
 	}
-	c, got := cfg.node, *cfg.node.Invitation
+	c, got := cfg.node, secretsToSave(cfg.node)
 	warnings, unstartable := checkStartup(c)
 	if err := errors.Join(s.account.do(cfg.validate), unstartable); err != nil {
 		return fmt.Errorf("the settings of the service are invalid:\n%w", err)
@@ -170,7 +179,6 @@ func (s *service) invite(cmd *cobra.Command, cfg serveConfig, address, token str
 	for _, warning := range warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", terminal.Line(warning))
 	}
-	got = got.Without(datadir.Secrets{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, ClusterSecret: c.ClusterSecret, SealingKeys: c.SealingKeys})
 	if kept, err := datadir.LoadSecrets(c.DataDir); err == nil && kept.ClusterSecret == got.ClusterSecret && slices.Contains(kept.Seeds, got.Seeds[0]) {
 		return nil // an earlier run got this far, and the service may be becoming a member right now
 	}
@@ -180,6 +188,13 @@ func (s *service) invite(cmd *cobra.Command, cfg serveConfig, address, token str
 		}
 	}
 	return s.account.do(func() error { return saveInvitation(c.DataDir, got) })
+}
+
+// secretsToSave returns the invitation without the secrets that are configured.
+func secretsToSave(c node.Config) datadir.Secrets {
+	return c.Invitation.Without(datadir.Secrets{
+		AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, ClusterSecret: c.ClusterSecret, SealingKeys: c.SealingKeys,
+	})
 }
 
 // saveInvitation leaves the secrets of a node that has a cluster as they are.

@@ -13,13 +13,15 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // Exit statuses.
 const (
-	exitDone  = 0
-	exitError = 1
-	exitUsage = 2
+	exitDone   = 0
+	exitError  = 1
+	exitUsage  = 2
+	exitUnsafe = 4 // as in partctl
 )
 
 // errUsage reports a command line that cannot be understood.
@@ -56,6 +58,9 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	case errors.Is(err, errUsage):
 		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
 		return exitUsage
+	case errors.Is(err, admin.ErrMargin):
+		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
+		return exitUnsafe
 	default:
 		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
 		return exitError
@@ -68,7 +73,7 @@ func newRoot(std stdio, environ []string) *cobra.Command {
 		Short: "Run a Partstore node",
 		Long: `Run a node of a Partstore cluster, or check and repair its files.
 
-Exit status: 0 success, 1 error, 2 invalid command line.`,
+Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 		Example:       "  partd serve --data-dir data",
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -87,6 +92,7 @@ Exit status: 0 success, 1 error, 2 invalid command line.`,
 		newServer(environ),
 		newMC(environ),
 		newJoin(environ),
+		newReplaceDrive(environ),
 		newRecover(environ),
 		newRepair(environ),
 		newConfig(environ),

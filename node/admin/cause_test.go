@@ -137,6 +137,12 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"no gossip":  {func(s *scene) { s.stopped(unit); s.node.Contact = ContactRunning }, "n3 is running", "the network", "start"},
 		"one way":    {func(s *scene) { s.CutOff = []NodeRef{s.node.Ref()}; s.Groups.Degraded = 1 }, "n3 is running", "the network", "mount"},
 		"announced":  {func(s *scene) { s.stopped(unit); s.node.MaintenanceUntil = time.Unix(1, 0) }, "n3 is down for maintenance", "work is done", "mount"},
+
+		"packaged": {
+			func(s *scene) { s.missing(); s.drive.DirEmpty = true; s.evidence.Installation = unit },
+			"n3: /mnt/d is empty", "partd replace-drive /mnt/d --old n3:/mnt/d", "--with",
+		},
+		"data disk": {func(s *scene) { s.stopped(unit) }, "n3 is down", "partd replace-drive", "--with"},
 	} {
 		s := newScene()
 		tc.fault(s)

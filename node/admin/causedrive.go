@@ -13,7 +13,9 @@ import (
 
 const noTarget = "; no other drive can take its data"
 
-var replaceDataDisk = Remedy{Text: `if the disk has failed, follow "Replace the drive of the data directory" in docs/guides/drives.md`}
+var replaceDataDisk = Remedy{Text: "if the disk has failed, " + swapDisk}
+
+const swapDisk = `swap it and run partd replace-drive on that machine; see "Replace a drive" in docs/guides/drives.md`
 
 func checkDisk(node, then string) Remedy {
 	return Remedy{Text: "check the disk, its cable and the kernel log (dmesg) on the machine of " + node + then}
@@ -236,8 +238,8 @@ func (s causeSearch) absentDrive(d nodeDrive) Cause {
 		})
 	case d.DirEmpty && filepath.IsAbs(d.Dir):
 		c.Steps = []Remedy{{
-			Text:     "unless you can bring the old drive back, rebuild onto the empty one; this marks the old one dead",
-			Commands: s.in.useDrive(d.Dir, "partctl", "drive", "replace", d.argument(), "--with", d.Dir),
+			Text:     "unless you can bring the old drive back, rebuild onto the empty one; this marks the old one dead" + s.in.runOn(d),
+			Commands: s.in.replaceDrive(d, d.Dir),
 		}}
 	case d.Duty == "out" || !filepath.IsAbs(d.Dir):
 		c.Steps = append(c.Steps, s.replace("if the disk has failed, ", d)...)
@@ -258,8 +260,9 @@ func (s causeSearch) replace(why string, d nodeDrive) []Remedy {
 	steps := []Remedy{{
 		Text:       why + s.in.supply(d.node.Name, dir) + ", and replace the old one" + when(d.needed(), "; keep that"+when(d.State != StoreDown, " mounted")+" until the rebuild ends"),
 		EmptyDrive: dir,
-		Commands:   s.in.useDrive(dir, "partctl", "drive", "replace", d.argument(), "--with", dir),
+		Commands:   s.in.replaceDrive(d, dir),
 	}}
+	steps[0].Text += s.in.runOn(d)
 	if d.inDataDir() {
 		steps = append(steps, Remedy{Text: "that leaves the registry on the old disk; " + replaceDataDisk.Text})
 	}

@@ -131,6 +131,9 @@ func (s causeSearch) describeOffline(c *Cause, n Node) {
 		start.Text = "if it is not running, " + start.Text
 		c.Steps = []Remedy{checkNetwork("if it is running, ", n.Name), start}
 	}
+	if s.in.packaged() && len(c.Steps) > 0 && n.Contact != ContactRunning && n.MaintenanceUntil.IsZero() {
+		c.Steps = append(c.Steps, Remedy{Text: "if the disk of its data directory has failed, " + swapDisk})
+	}
 	s.adviseOnLoss(c, n)
 }
 

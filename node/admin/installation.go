@@ -1,5 +1,7 @@
 package admin
 
+import "github.com/partstore/partstore/internal/systemd"
+
 // Installation says how a node is run, so that health can suggest commands that work there. The zero value is a
 // plain process of root. Health assumes that all nodes are installed like the one that responds.
 type Installation struct {
@@ -75,6 +77,22 @@ func (in Installation) useDrive(dir string, command ...string) [][]string {
 		return commands(command...)
 	}
 	return [][]string{{"chown", in.Owner, dir}, command}
+}
+
+// packaged reports whether the commands of partd find the node's settings without flags.
+func (in Installation) packaged() bool { return in.Unit == systemd.Unit }
+
+// replaceDrive returns the commands that replace old with the empty drive in dir.
+func (in Installation) replaceDrive(old nodeDrive, dir string) [][]string {
+	if !in.packaged() {
+		return in.useDrive(dir, "partctl", "drive", "replace", old.argument(), "--with", dir)
+	}
+	return commands("partd", "replace-drive", dir, "--old", old.argument()) // on another machine, --old is refused
+}
+
+// runOn ends the text for the commands of replaceDrive.
+func (in Installation) runOn(old nodeDrive) string {
+	return when(in.packaged(), "; run this as root on "+old.node.Name)
 }
 
 // addNode says how to add a node. `why` begins the sentence.

@@ -42,6 +42,9 @@ func mountTables(dir string) (resolved, fstab, mountinfo string) {
 	return vfs.Resolve(dir), string(wanted), string(mounted)
 }
 
+// IsMountPoint reports whether something is mounted on dir, which must have no symbolic links.
+func IsMountPoint(dir string) bool { return isMountPoint(dir) || mountOf(dir) == dir }
+
 // isMountPoint reports whether a file system or a bind mount is mounted on dir. It always returns false on systems
 // without /proc/self/mountinfo, where callers must compare device numbers instead.
 func isMountPoint(dir string) bool {

@@ -33,6 +33,9 @@ func explainPermission(dir string, err error) error {
 		return fmt.Errorf("%w: directory %s belongs to user %d, and has files that are not a node's. Use a dedicated directory, such as %s",
 			err, dir, owner, terminal.Word(filepath.Join(dir, "partstore")))
 	}
+	if TracePath(dir) != "" && LacksIdentity(dir) && isMountPoint(dir) {
+		err = fmt.Errorf("%w (if this is a new disk, run as root: partd replace-drive %s)", err, terminal.Word(dir))
+	}
 	return fmt.Errorf("%w: directory %s belongs to user %d, but this process runs as user %d. Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
 		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner, os.Geteuid(), os.Getegid(), terminal.Word(dir))
 }

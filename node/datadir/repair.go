@@ -123,6 +123,9 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	return lost, Save(dir, id)
 }
 
+// ErrAllDrivesDead reports that ReplaceStore has no drive to replace.
+var ErrAllDrivesDead = errors.New("all drives of this node are already marked dead; start the node with an empty drive in store_dirs")
+
 // replaceLastStore creates a drive in the first of storeDirs, for a node that has lost all its drives. Normally a
 // node creates a new drive by itself, once it learns from the cluster that the lost drives are marked dead. A node
 // without any drive cannot start, however, and so never learns that.
@@ -140,7 +143,7 @@ func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.
 		}
 	}
 	if lost.IsZero() {
-		return lost, errors.New("all drives of this node are already marked dead; start the node with an empty drive in store_dirs")
+		return lost, ErrAllDrivesDead
 	}
 	if _, err := os.Stat(target); err != nil || Unmounted(target) != "" {
 		return lost, fmt.Errorf("%s does not exist or is not mounted; mount an empty drive there first", target)

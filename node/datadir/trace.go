@@ -29,7 +29,20 @@ type Trace struct {
 	// deleted. An unmounted drive cannot be the cause, because the trace file would then be gone too. No other
 	// node has a copy of the data.
 	Standalone bool `json:"standalone,omitempty"`
+
+	// Vote says whether a mirror of the node can have the cluster's latest metadata. The mirror itself cannot tell,
+	// because the cluster may have grown while its drive was missing. If Vote is "", LeaveTrace keeps the recorded value.
+	Vote Vote `json:"vote,omitempty"`
 }
+
+// Vote says which nodes were voters of the registry. It is "" if that is unknown.
+type Vote string
+
+// The values of Vote.
+const (
+	VoteAlone  Vote = "alone"  // only this node
+	VoteOthers Vote = "others" // at least one other node
+)
 
 // traceFile is the content of a trace file.
 type traceFile struct {
@@ -58,6 +71,9 @@ func LeaveTrace(dir string, trace Trace) error {
 	if err != nil {
 		t.Added = addedStores(dir)
 	}
+	if old, _, _ := nearestTrace(dir); t.Vote == "" && old.Node == t.Node && old.Cluster == t.Cluster {
+		t.Vote = old.Vote
+	}
 	for _, k := range id.Stores {
 		if k.Dir != "" && !k.Dead {
 			t.Dirs = append(t.Dirs, absolute(k.Dir))
@@ -84,6 +100,14 @@ func LeaveTrace(dir string, trace Trace) error {
 func FindTrace(dir string) (t Trace, found bool, err error) {
 	file, at, err := nearestTrace(dir)
 	return file.Trace, at != "", err
+}
+
+// TracePath returns the file that FindTrace reads, or "" if there is none.
+func TracePath(dir string) string {
+	if _, at, _ := nearestTrace(dir); at != "" {
+		return traceOf(at, vfs.Resolve(absolute(dir)))
+	}
+	return ""
 }
 
 // nearestTrace returns the content of the trace file closest to dir, and the directory that the file is next to.
@@ -142,7 +166,7 @@ func writeTrace(path string, t traceFile) error {
 	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
 		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone &&
-		slices.Equal(old.Added, t.Added) && slices.Equal(old.Dirs, t.Dirs) {
+		old.Vote == t.Vote && slices.Equal(old.Added, t.Added) && slices.Equal(old.Dirs, t.Dirs) {
 		return nil
 	}
 	b, err := json.MarshalIndent(t, "", "  ")

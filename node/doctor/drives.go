@@ -71,7 +71,7 @@ const lookAtDrive = "check that the drive is mounted, has free space and is owne
 
 // Store returns the failed check for a drive that is not open or refuses writes.
 func Store(dir, fault string) admin.Check {
-	return newCheck("drives", false, dir+": "+fault, lookAtDrive+"; if the drive has failed, run partctl drive replace")
+	return newCheck("drives", false, dir+": "+fault, lookAtDrive+"; if the drive has failed, mount a new one and run partd replace-drive")
 }
 
 // A trial makes so many syncs, or as many as fit into its time. Every upload waits for two in a row.

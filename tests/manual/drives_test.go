@@ -45,7 +45,6 @@ func (m *machine) awaitSlots(drive, columns string) {
 func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
-	const data = "/var/lib/partstore/data"
 	m := cluster(t, 1, 0)[0]
 	m.uploadSamples()
 	m.mount("/mnt/drive2", "4g")
@@ -59,14 +58,10 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 	m.run("mount --bind /mnt/away /mnt/drive2")
 	m.driveIn("/mnt/drive2")
 
-	const replace = "guides/drives.md#replace-a-drive"
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
 	m.run("partctl wait --for clean; mv /mnt/drive2/store /mnt/drive2/broken; rm -r /mnt/drive2/segments; umount /mnt/away")
 	m.until("partctl drive list | grep ' down '")
-	if out := m.await(replace, 1); !strings.Contains(out, m.words["DRIVE"]) {
-		t.Fatalf("the failed drive is not listed:\n%s", out)
-	}
-	m.await(replace, 2)
+	m.until("umount /mnt/drive2")
 	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "mount the drive first") {
 		t.Errorf("an empty mount point: %v: %s", err, out)
 	}
@@ -74,35 +69,38 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 	if out, err := m.try("partctl drive replace " + m.words["DRIVE"] + " --with /mnt/drive2"); err == nil || !strings.Contains(out, "chown partstore: /mnt/drive2") {
 		t.Errorf("a drive that belongs to root: %v: %s", err, out)
 	}
-	m.set("DRIVE", m.nodeName()+":/mnt/drive2")
-	m.follow(replace, 3, 4, 5)
-	if out := m.follow(replace, 4); !strings.Contains(out, "Nothing was changed") {
-		t.Errorf("a repeated replacement: %s", out)
-	}
+	m.replaceDrive("/mnt/drive2")
 	m.awaitSlots(m.driveIn("/mnt/drive2"), `[1-9][0-9]* 0 0`)
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive2'`)
 
 	// A drive that works is replaced by one at another path, which then gets the mirror.
-	m.set("DRIVE", m.driveIn("/mnt/drive2"))
 	m.mount("/mnt/drive3", "4g")
-	m.follow("guides/drives.md#replace-a-drive-that-still-works", 1, 2)
-	m.await("guides/drives.md#replace-a-drive-that-still-works", 3)
+	m.replaceDrive("/mnt/drive3 --old node1:/mnt/drive2")
+	m.until("umount /mnt/drive2")
 	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive3'`)
 
-	const fromMirror = "guides/drives.md#recover-a-single-node-from-its-mirror"
-	m.follow(fromMirror, 1)
-	m.mount(data, "4g")
-	m.set("CLUSTER", m.find(regexp.MustCompile(`--confirm ([0-9a-f]+)`), m.follow(fromMirror, 2)))
-	m.set("DRIVE", m.find(regexp.MustCompile(`replace ([0-9a-f]+)`), m.follow(fromMirror, 3)))
-	m.until("partd healthcheck")
-	m.follow(fromMirror, 4, 5)
+	// A drive that is missing at another path may only be unmounted.
+	m.run("systemctl stop partstore; umount /mnt/drive3")
+	m.mount("/mnt/drive4", "4g")
+	m.refusesWith("partd replace-drive /mnt/drive4", "needs a confirmation")
+	m.wantUntouched("/mnt/drive4")
+	m.replaceDrive("/mnt/drive4 --yes")
+	m.until(`partctl status -o json | grep '"registry_mirror": *"/mnt/drive4'`)
+
+	m.swapDataDisk()
+	m.refusesWith(replaceData, "needs a confirmation")
+	m.run(replaceData + " --dry-run --yes | grep 'last written'")
+	m.wantUntouched(dataMount)
+	if out := m.replaceDrive(dataMount + " --yes"); !strings.Contains(out, "partctl registry release") {
+		t.Errorf("the hold is not mentioned:\n%s", out)
+	}
+	m.run("partctl health | grep restore_hold")
 	m.checkSamples()
 }
 
 func TestChangeTheDrivesOfACluster(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
-	const data = "/var/lib/partstore/data"
 	all := cluster(t, 3, 0, "gc_grace: 1s", "gc_interval: 1s")
 	first, m := all[0], all[2]
 	m.uploadSamples()
@@ -115,18 +113,12 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 	m.set("DRIVE", m.nodeName()+":/mnt/drive2")
 	m.follow(remove)
 
-	const rejoin = "guides/drives.md#rejoin-a-cluster"
 	m.mount("/mnt/drive2", "4g")
 	m.follow("guides/drives.md#add-a-drive")
 	kept := m.driveIn("/mnt/drive2")
 	m.awaitSlots(kept, `[1-9][0-9]* 0 0`)
-	m.set("DRIVE", m.driveIn(data))
-	m.run("systemctl stop partstore")
-	first.until("partctl health | grep ^degraded")
-	m.set("ADDRESS", "10.0.0.1")
-	m.set("TOKEN", m.find(tokenFlag, first.follow(rejoin, 1)))
-	m.mount(data, "4g")
-	m.follow(rejoin, 2, 3, 4)
+	m.swapDataDisk()
+	m.replaceDrive(dataMount + first.joinFlags())
 	if now := m.driveIn("/mnt/drive2"); now != kept {
 		t.Errorf("drive %s came back as %s", kept, now)
 	}
@@ -136,17 +128,15 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 func TestReplaceTheOnlyDriveOfANode(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
-	const replace = "guides/drives.md#replace-a-nodes-only-drive"
 	all := cluster(t, 3, 0)
 	first, m := all[0], all[2]
 	m.uploadSamples()
 	first.until("partctl wait --for clean")
-	first.set("NODE", m.nodeName())
-	m.follow(replace, 1)
-	m.set("ADDRESS", "10.0.0.1")
-	m.set("TOKEN", m.find(tokenFlag, first.follow(replace, 2)))
-	m.mount("/var/lib/partstore/data", "4g")
-	m.follow(replace, 3, 4)
+	m.swapDataDisk()
+	m.refusesWith(replaceData+" --yes", "needs a join token")
+	m.refusesWith(replaceData+" --join 10.0.0.1 --token wrong", "invalid join token")
+	m.wantUntouched(dataMount)
+	m.replaceDrive(dataMount + first.joinFlags())
 	m.checkSamples()
 
 	// Commands that need every node must not wait for the node's former identity.

@@ -187,12 +187,15 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 func (f *formation) whyNotBootstrap() string {
 	switch {
 	case len(f.drives) > 0 && f.privateSecret:
-		return f.previousUse + ": is its drive mounted? If the cluster has other nodes, rejoin it with \"partd join\", which keeps the drives. To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
+		return f.previousUse + ": is its drive mounted? " + ifDiskReplaced +
+			"If the cluster has other nodes, \"partd join\" also rejoins it and keeps the drives. " +
+			"To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.previousUse != "" && len(f.seeds) > 0:
-		return fmt.Sprintf("%s: is its drive mounted? Waiting to rejoin the cluster at %s. Only if that cluster no longer exists, "+
+		return fmt.Sprintf("%s: is its drive mounted? "+ifDiskReplaced+"Waiting to rejoin the cluster at %s. Only if that cluster no longer exists, "+
 			"start a new, empty one with: partctl cluster bootstrap --yes", f.previousUse, strings.Join(f.seeds, ", "))
 	case f.previousUse != "":
-		return f.previousUse + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
+		return f.previousUse + ": is its drive mounted? " + ifDiskReplaced +
+			"To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.expect == 0:
 		return fmt.Sprintf("waiting to join a cluster at %s. To start a new cluster instead, set bootstrap_expect or run: partctl cluster bootstrap", strings.Join(f.seeds, ", "))
 	}

@@ -53,6 +53,7 @@ type Dir struct {
 	secrets    *datadir.Secrets               // DirConfig.NewSecrets until they are saved, then nil; guarded by identityStore.mu
 	knownPeers atomic.Pointer[[]datadir.Peer] // the other members, including offline ones
 	traceMu    sync.Mutex                     // serializes writes of the trace file
+	vote       datadir.Vote                   // for the trace file; guarded by traceMu
 	token      adminToken
 }
 
@@ -70,7 +71,7 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	if id.Name == "" {
 		id.Name = d.nameOfRestored(id.Node)
 	}
-	d.hostNamed = d.nameAfterHost(&id)
+	d.hostNamed = d.nameAfterHost(&id) && !onNewDisk(d.cfg.Path) // a replacement keeps the name
 	d.identityStore, d.self = &identityStore{id: id, save: d.saveIdentity}, id.Node
 	if id.Formed {
 		d.loadPeers()

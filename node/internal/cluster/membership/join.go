@@ -19,7 +19,7 @@ import (
 // First, the node asks a member whether its name is free. If an offline node has that name and holds data that is
 // still needed, the "new" node is probably that same node, started while the drive with its data directory is not
 // mounted. In that case the new node writes nothing and waits. It continues when the time in the out_grace setting
-// has passed, or when an operator marks the offline node's drives dead.
+// has passed, or when an operator marks the offline node's drives dead or runs "partd replace-drive".
 //
 // Second, the node saves its identity and asks to join. The reply contains the cluster ID. The node enters the
 // Raft configuration only later, in Member.Join, when its registry is open.
@@ -57,7 +57,8 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 		case f.mustRename(reply):
 			return f.rename()
 		case !reply.Known.IsZero():
-			f.wait("the cluster already has an offline node named %s (ID %s) that holds data: is its drive mounted? Otherwise this node joins as a new node at %s, or as soon as you mark the old drive dead: partctl drive replace",
+			f.wait("the cluster already has an offline node named %s (ID %s) that holds data: is its drive mounted? "+ifDiskReplaced+
+				"Otherwise this node joins as a new node at %s, or as soon as you mark the old drive dead: partctl drive replace",
 				f.name, reply.Known, f.nameConflictSince.Add(f.grace).Format(time.TimeOnly))
 			return nil
 		default:
@@ -70,9 +71,10 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 
 // requestJoin performs the two steps that are described above with the member m. If the name check fails, it
 // returns the reply to that check. It skips the check once this node has waited for longer than f.grace (the
-// out_grace setting) because an offline node has the same name.
+// out_grace setting) because an offline node has the same name, or if the operator has replaced the disk.
 func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formReply, error) {
-	if f.nameConflictSince.IsZero() || time.Since(f.nameConflictSince) < f.grace {
+	inGrace := f.nameConflictSince.IsZero() || time.Since(f.nameConflictSince) < f.grace
+	if inGrace && !onNewDisk(f.dataDir) {
 		reply, err := f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, Name: f.name, Generation: 1})
 		if err == nil && !reply.Known.IsZero() && f.nameConflictSince.IsZero() {
 			f.nameConflictSince = time.Now()

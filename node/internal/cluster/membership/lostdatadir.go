@@ -173,7 +173,8 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 		}
 	})
 	if replies = slices.DeleteFunc(replies, func(r *ownersReply) bool { return r == nil }); len(replies) == 0 {
-		return all, fmt.Errorf("no node can read the registry yet (%s); if most voters are lost, see \"Replace the drive of the data directory\" in docs/guides/drives.md", strings.Join(problems, "; "))
+		return all, fmt.Errorf("no node can read the registry yet (%s); if most voters are lost, "+
+			`see "What replace-drive does" in docs/reference/hardware.md`, strings.Join(problems, "; "))
 	}
 	all = *replies[0]
 	for _, r := range replies[1:] {

@@ -27,6 +27,7 @@ func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 	saved, savedAt := known, time.Now()
 	asked := map[layout.NodeID]int{}
 	for {
+		mb.traceVote()
 		known = mb.updatePeers(known)
 		mb.learnDrives(ctx, known, asked, drivesOf)
 		if ctx.Err() != nil {

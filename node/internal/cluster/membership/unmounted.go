@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -17,14 +18,15 @@ import (
 
 // previousUse describes any evidence that the empty data directory belonged to a node before, or returns "" if
 // there is no evidence. formation.whyNotBootstrap shows the text to the operator, followed by ": is its drive
-// mounted?". The first two messages below end so that they lead into that question.
+// mounted?". The messages below end so that they lead into that question.
 func (a *Agent) previousUse() string {
 	t, found, err := datadir.FindTrace(a.cfg.Dir.cfg.Path)
 	m, errMirror := datadir.FindMirror(a.cfg.DriveDirs)
 	advice := datadir.BackupCopyAdvice(a.cfg.Dir.cfg.Path, a.cfg.DriveDirs)
 	switch {
 	case errMirror == nil:
-		return fmt.Sprintf("node %s of cluster %s was here before, and %s has a mirror of its data directory. If that directory is permanently lost, restore it with \"partd recover\". If not", m.Identity.Name, m.Cluster, m.Dir)
+		return fmt.Sprintf("node %s of cluster %s was here before, and %s has a mirror of its data directory for \"partd recover\"",
+			m.Identity.Name, m.Cluster, m.Dir)
 	case advice != "":
 		return "a node was here before, and its drives have no mirror of its data directory. " + advice +
 			" (only if that directory is lost). If it is not"
@@ -37,6 +39,9 @@ func (a *Agent) previousUse() string {
 	}
 	if drives := a.formation.drives; len(drives) > 0 {
 		return fmt.Sprintf("a node of cluster %s has stored data in %s", drives[0].Cluster, drives[0].Dir)
+	}
+	if onNewDisk(a.cfg.Dir.cfg.Path) {
+		return "a node was here before"
 	}
 	if !a.cfg.PrivateSecret {
 		// The node is configured with a cluster secret or with addresses of other nodes. Assume that an operator
@@ -85,5 +90,35 @@ func (d *Dir) WriteTrace() error {
 	return datadir.LeaveTrace(d.cfg.Path, datadir.Trace{
 		Node: id.Node, Name: id.Name, Cluster: id.Cluster, Since: time.Now().UTC().Truncate(time.Second),
 		Standalone: d.cfg.Standalone && (peers == nil || len(*peers) == 0),
+		Vote:       d.vote,
 	})
 }
+
+// traceVote rewrites the trace file when the node becomes, or stops being, the only voter.
+func (mb *Member) traceVote() {
+	d := mb.cfg.Dir
+	var vote datadir.Vote
+	for _, s := range mb.registry.Status().Servers {
+		if s.Voter && s.Node != d.self {
+			vote = datadir.VoteOthers
+		} else if s.Voter && vote == "" {
+			vote = datadir.VoteAlone
+		}
+	}
+	d.traceMu.Lock()
+	changed := vote != d.vote
+	d.vote = vote
+	d.traceMu.Unlock()
+	if changed {
+		d.LeaveTrace()
+	}
+}
+
+// onNewDisk reports whether "partd replace-drive" has prepared the data directory dir.
+func onNewDisk(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, datadir.ReplacementFile))
+	return err == nil
+}
+
+// ifDiskReplaced follows the question whether the drive of an empty data directory is mounted.
+const ifDiskReplaced = `If you have replaced its disk, run "partd replace-drive" with its mount point. `
