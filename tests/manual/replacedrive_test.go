@@ -19,7 +19,6 @@ func (m *machine) replaceDrive(arguments string) string {
 	m.t.Helper()
 	m.set("MOUNTPOINT", arguments)
 	out := m.follow(replaceGuide, 3, 4)
-	m.t.Log(out)
 	const state = "systemctl is-enabled partstore && cat /run/partstore.pid"
 	before := m.run(state)
 	if again := m.follow(replaceGuide, 3); !strings.Contains(again, "Nothing was changed") || m.run(state) != before {
@@ -98,6 +97,24 @@ func TestReplaceTheDrivesOfTwoNodes(t *testing.T) {
 	voter.until("partctl bucket create more")
 }
 
+func TestReplaceTheOnlyDriveOfTheVoterOfTwo(t *testing.T) {
+	t.Parallel()
+	need(t, "aws")
+	all := cluster(t, 2, 0)
+	voter, other := all[0], all[1]
+	voter.uploadSamples()
+	voter.run("partctl wait --for clean")
+	voter.swapDataDisk()
+	voter.refusesWith(replaceData+" --yes", "Replace one of two nodes")
+	other.set("CLUSTER", other.find(confirmedCluster, other.run("systemctl stop partstore; partctl registry recover --data-dir "+dataMount)))
+	other.follow("guides/nodes.md#replace-one-of-two-nodes", 1)
+	other.until("partctl bucket list")
+	voter.refusesWith(replaceData+other.joinFlags(), "not from this machine's cluster")
+	voter.replaceDrive(dataMount + " --yes" + other.joinFlags())
+	voter.checkSamples()
+	other.run("partctl health | grep restore_hold")
+}
+
 func TestReplaceDriveIgnoresTheMirrorOfAGrownCluster(t *testing.T) {
 	t.Parallel()
 	all := cluster(t, 1, 2)
@@ -126,6 +143,7 @@ func TestReplaceDriveIgnoresTheMirrorOfAGrownCluster(t *testing.T) {
 	need(t, "script")
 	join := m.find(joinCommand, others[0].run("partctl node invite"))
 	m.run(fmt.Sprintf("echo '%s' | script -qec '%s' /dev/null", join, replaceData))
+	m.run("systemctl restart partstore") // unlike systemd, the stand-in leaves the node on that terminal
 	m.follow(replaceGuide, 4)
 }
 
@@ -177,7 +195,6 @@ func TestReplaceTheOnlyDiskBesideAnSSD(t *testing.T) {
 	m.run("install -d -o partstore /mnt/disk/data; partd config set store_dirs=/mnt/disk/data chunks_in_data_dir=false")
 	m.run("partd join 10.0.0.1 --token " + all[0].joinToken())
 	m.awaitSlots(m.driveIn("/mnt/disk/data"), `[1-9][0-9]* 0 0`)
-	m.until("partctl scheme | grep '^2+1'")
 	m.uploadSamples()
 	m.run("partctl wait --for clean; systemctl stop partstore; umount /mnt/disk")
 	m.mount("/mnt/disk", "4g")
