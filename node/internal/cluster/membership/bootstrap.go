@@ -191,7 +191,8 @@ func (f *formation) whyNotBootstrap() string {
 			"If the cluster has other nodes, \"partd join\" also rejoins it and keeps the drives. " +
 			"To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.previousUse != "" && len(f.seeds) > 0:
-		return fmt.Sprintf("%s: is its drive mounted? "+ifDiskReplaced+"Waiting to rejoin the cluster at %s. Only if that cluster no longer exists, "+
+		return fmt.Sprintf("%s: is its drive mounted? "+ifDiskReplaced+
+			"Waiting to rejoin the cluster at %s. Only if that cluster no longer exists, "+
 			"start a new, empty one with: partctl cluster bootstrap --yes", f.previousUse, strings.Join(f.seeds, ", "))
 	case f.previousUse != "":
 		return f.previousUse + ": is its drive mounted? " + ifDiskReplaced +
