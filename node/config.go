@@ -105,8 +105,8 @@ type Config struct {
 	PeerTLS string
 
 	// Advertise is the host name or IP address at which other nodes reach this node. Default: the host in
-	// PeerListen. If PeerListen has no host, the default is the local address through which this node reaches the
-	// first of Seeds that is on another machine.
+	// PeerListen. If PeerListen has no host, the default is the last address that worked, or else the local
+	// address through which this node reaches the first of Seeds that is on another machine.
 	Advertise string
 
 	// Seeds are the gossip addresses (host:port) of nodes in the cluster to join. The list may include this node.

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -20,7 +19,7 @@ import (
 // the secrets in secrets.json in the data directory. A configured value takes precedence over a saved value.
 
 // withSecrets returns a copy of c whose unset secrets are filled in from secrets.json. That file can also supply
-// the seeds (the addresses of nodes to join) and the address that the node advertises to other nodes.
+// the seeds (the addresses of nodes to join).
 //
 // A node that has no cluster yet may generate or receive new secrets; see newSecrets. The copy of c is then filled
 // in from the new secrets, and they are also returned as the second result, `unsaved`. The caller must save them
@@ -67,9 +66,6 @@ func (c Config) withJoinSettings(saved datadir.Secrets) Config {
 	}
 	if hadToken && (c.PeerTLS == "" || c.PeerTLS == "auto") {
 		c.PeerTLS = "on" // only clusters that use peer TLS issue join tokens
-	}
-	if c.Advertise == "" && isOwnAddress(saved.Host) {
-		c.Advertise = saved.Host
 	}
 	return c
 }
@@ -179,13 +175,4 @@ func (c Config) newSecrets(saved datadir.Secrets) (_ datadir.Secrets, ok bool) {
 // secrets returns the secrets in c that all nodes of a cluster share.
 func (c Config) secrets() datadir.Secrets {
 	return datadir.Secrets{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, ClusterSecret: c.ClusterSecret, SealingKeys: c.SealingKeys}
-}
-
-// isOwnAddress reports whether host is the IP address of one of this machine's network interfaces.
-func isOwnAddress(host string) bool {
-	addrs, err := net.InterfaceAddrs()
-	return err == nil && slices.ContainsFunc(addrs, func(a net.Addr) bool {
-		own, ok := a.(*net.IPNet)
-		return ok && own.IP.String() == host
-	})
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/servers"
@@ -44,6 +45,10 @@ func (n *Node) openNetwork() error {
 	}
 	n.onClose(closePeers, n.servers.CloseListeners)
 
+	saved, err := datadir.LoadSecrets(cfg.DataDir)
+	if err != nil {
+		return err
+	}
 	ports := n.servers.Ports()
 	n.gossip, err = cluster.Open(cluster.Config{
 		Self: cluster.Member{
@@ -52,7 +57,8 @@ func (n *Node) openNetwork() error {
 			ClientPort: ports.Client, PeerPort: ports.Peer, AdminPort: ports.Admin,
 		},
 		Listen: cfg.GossipListen, Seeds: cfg.Seeds, Known: n.dir.KnownAddrs, LastAddr: id.Gossip, Secret: cfg.ClusterSecret,
-		ProbeTimeout: cfg.GossipProbeTimeout, Reachable: cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
+		ContactedHost: saved.Host, ProbeTimeout: cfg.GossipProbeTimeout, Reachable: cfg.GossipReachable,
+		Logger: n.log.With("component", "gossip"),
 	})
 	if err != nil {
 		return err

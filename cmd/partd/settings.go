@@ -93,7 +93,8 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.ClientTLSKey })},
 	{key: "peer_tls", kind: "auto, on or off", help: "mutual TLS between nodes; must be the same on all nodes; auto means on, unless peer_listen is a loopback address",
 		field: text(func(c *serveConfig) *string { return &c.node.PeerTLS })},
-	{key: "advertise", kind: "host", help: "host name or IP address at which other nodes reach this node; default: detected from peer_listen, or from the route to the first remote seed",
+	{key: "advertise", kind: "host", help: "host name or IP address at which other nodes reach this node; " +
+		"default: the host in peer_listen, the last address that worked, or that of the route to the first remote seed",
 		field: text(func(c *serveConfig) *string { return &c.node.Advertise })},
 	{key: "seeds", kind: "list of host:port", help: "gossip addresses of the nodes to join; a DNS name can resolve to several nodes, and the list can include this node; an existing member also tries the last known addresses of the other nodes",
 		field: list(func(c *serveConfig) *[]string { return &c.node.Seeds })},

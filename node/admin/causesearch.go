@@ -17,6 +17,8 @@ type Evidence struct {
 	Stuck map[layout.StoreID]bool
 	// Received has the drives that got data so recently that its old copies may not be freed yet.
 	Received map[layout.StoreID]bool
+	// FormerAddress is set while the node announces another gossip address than this one, which was the last to work.
+	FormerAddress string
 }
 
 // SetEvidence lets Assess find the causes of its findings.
@@ -91,7 +93,7 @@ func (s causeSearch) faults() []Cause {
 		nodes = append(nodes, s.nodeCause(n)...)
 		drives = append(drives, s.driveCauses(n)...)
 	}
-	causes := slices.Concat(s.isolation(), nodes, drives, s.fullDrives())
+	causes := slices.Concat(s.newAddress(), s.isolation(), nodes, drives, s.fullDrives())
 	causes = append(causes, s.rebuildCause(causes)...)
 	if codes := unexplained(causes, outageCodes); slices.ContainsFunc(codes, s.has) {
 		causes = append(causes, Cause{

@@ -158,7 +158,9 @@ var findings = []finding{
 		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, alertAfter: time.Minute,
 		means: "the registry has no leader, usually because a majority of its voters is offline. Clients get 503",
 		risk:  "all reads and writes are refused",
-		do:    "start the voters that are offline, or wait if they are restarting. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
+		do: "start the voters that are offline, or wait if they are restarting. " +
+			"If all nodes have new addresses, [set `seeds`](../guides/nodes.md#change-addresses). " +
+			"If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
 		found: func(s *Status) string {
 			return when(s.Leader == nil && s.Recovery == nil, "the registry has no leader")
 		},

@@ -16,11 +16,48 @@ type addressFinder struct {
 	bound  net.IP   // the address on which gossip listens; 0.0.0.0 or :: if it listens on all addresses
 	seeds  []string // the host:port of each configured seed (a member to join)
 	known  []string // the ip:port of other members, as stored by earlier runs
-	last   net.IP   // this node's gossip address in the previous run, or nil if unknown
+	last   net.IP   // this node's last address that worked, or nil if unknown
 	lookup func(ctx context.Context, host string) (net.IP, error)
 	route  func(to net.IP) (net.IP, error) // returns the local address that is used to reach the given address
 	own    func() net.IP                   // returns a non-loopback local address, or nil if there is none
 	has    func(net.IP) bool               // reports whether an address belongs to this machine
+
+	// Each of these may be nil. See preferred.
+	trial     net.IP // an address to try, because members respond but do not reach the usual one
+	working   net.IP // the announced address, if members reach it
+	contacted net.IP // see Config.ContactedHost
+}
+
+// preferred returns the machine's best address of those that there is evidence for, or nil if it has none of them.
+func (w addressFinder) preferred() net.IP {
+	if len(w.known) == 0 {
+		w.last = nil // no other node relies on it
+	}
+	for _, ip := range []net.IP{w.trial, w.last, w.working, w.contacted} {
+		if ip != nil && !ip.IsLoopback() && w.has(ip) {
+			return ip
+		}
+	}
+	return nil
+}
+
+// detected returns the part of a that is not configured.
+func (w addressFinder) detected(a address) net.IP {
+	if w.host == "" {
+		return net.ParseIP(a.host)
+	}
+	return a.gossip
+}
+
+// keep makes a the last address that worked.
+func (w *addressFinder) keep(a address) { w.last = w.detected(a) }
+
+// tryOther makes find alternate between its usual result and `source`, the address from which the node reaches other members.
+func (w *addressFinder) tryOther(current address, source net.IP) {
+	w.trial = source
+	if source.Equal(w.detected(current)) {
+		w.trial = nil
+	}
 }
 
 // lookupTimeout limits the DNS lookup of one name.
@@ -52,8 +89,6 @@ func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, er
 // byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
 // addresses are not sufficient.
 func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
-	// The previous address is usable only if this machine still has it. A wrong address would stay in use until
-	// the next restart, because the node determines its address only at startup.
 	stays := w.last != nil && w.has(w.last)
 	switch {
 	case w.host != "":
@@ -61,6 +96,11 @@ func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, goss
 	case len(w.known) > 0:
 		w.seeds = w.known
 		host, gossip, err := w.byNames(ctx)
+		if err != nil && w.own() != nil {
+			// No member is on this machine's networks any more. Announce an address anyway, so that they can contact this node.
+			w.seeds = nil
+			host, gossip, err = w.byNames(ctx)
+		}
 		return host, gossip, err == nil
 	}
 	return w.last.String(), w.last, stays
@@ -91,8 +131,8 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 	return w.host, gossip, nil
 }
 
-// localAddress returns the local address that this machine uses to reach the first seed that resolves to a
-// routable, non-loopback address. If there is no such seed, the result is as follows:
+// localAddress returns the preferred address if there is one, and otherwise the local address that this machine uses to
+// reach the first seed that resolves to a routable, non-loopback address. If there is no such seed, the result is as follows:
 //
 //   - If a seed could not be resolved or has no route, localAddress returns an error.
 //   - If all seeds are "localhost" or literal loopback addresses, the cluster runs on one machine, and
@@ -100,6 +140,9 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 //   - If there are no seeds, or a seed is another name that resolves to a loopback address, such as the machine's
 //     own name, localAddress returns the local address of the default route.
 func (w addressFinder) localAddress(ctx context.Context) (net.IP, error) {
+	if ip := w.preferred(); ip != nil {
+		return ip, nil
+	}
 	var unknown []error
 	var loopback net.IP
 	named := len(w.seeds) == 0

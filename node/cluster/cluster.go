@@ -18,7 +18,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,7 +31,7 @@ import (
 // Config configures a node's gossip.
 type Config struct {
 	// Self is the node's initial announcement, which Cluster.Update can change. ID and Name are required. If Host
-	// is empty, Run uses the local address through which the seeds are reached.
+	// is empty, Run detects the address, and follows its changes.
 	Self Member
 
 	// Listen is the host:port for gossip, over both UDP and TCP. Port 0 picks a free port.
@@ -45,10 +44,14 @@ type Config struct {
 	// Known returns the gossip addresses (ip:port) at which the other members were last seen. The node contacts
 	// these addresses in addition to Seeds, so that it can join even if DNS is down.
 	//
-	// LastAddr is this node's own gossip address in its previous run. The node falls back on LastAddr if DNS fails
-	// while the node determines its own address. Both fields are optional.
+	// LastAddr is this node's own gossip address that last worked (see Cluster.Confirmed). A node with known
+	// members prefers it to a detected address, and any node falls back on it if DNS fails. Both fields are optional.
 	Known    func() []string
 	LastAddr string
+
+	// ContactedHost, if set, is an IP address at which a joining machine has reached this node. While the machine
+	// has it, it is the next choice after LastAddr.
+	ContactedHost string
 
 	// Secret is shared by all nodes. Gossip is encrypted with a key derived from it.
 	Secret string
@@ -80,11 +83,11 @@ type Cluster struct {
 	port       int
 	key        []byte
 	timeout    time.Duration // the probe timeout
-	finder     addressFinder
+	finder     addressFinder // used only by the goroutine of Run
 	log        *slog.Logger
 	network    *transport
 	pings      *repeater                             // wraps network, and resends pings that are not acknowledged
-	list       atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address
+	list       atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address, and while it changes it
 	changed    chan struct{}
 	duplicates chan Member
 	lost       chan struct{} // wakes watchAbsences, which logs the members that go offline
@@ -94,6 +97,9 @@ type Cluster struct {
 
 	// serializes calls of memberlist's UpdateNode, so that an older announcement cannot overwrite a newer one
 	updating sync.Mutex
+
+	events  sync.Mutex // held while an event of memberlist is handled; acquired before mu
+	retired int        // how many memberlists were replaced because the address changed; written under lifecycle and events
 
 	mu      sync.Mutex
 	self    Member
@@ -110,6 +116,10 @@ type Cluster struct {
 	exchanges map[layout.NodeID]chan struct{}
 
 	announced []byte // the encoded announcement of this node that memberlist currently gossips
+
+	contacts      contacts
+	lastConfirmed string          // this node's latest confirmed gossip address in this run, or ""
+	responded     map[string]bool // the gossip addresses of other nodes that this node has reached
 }
 
 // A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. eagerRounds is
@@ -156,7 +166,7 @@ func Open(cfg Config) (*Cluster, error) {
 		timeout: cmp.Or(cfg.ProbeTimeout, DefaultProbeTimeout),
 		finder: addressFinder{
 			host: cfg.Self.Host, bound: net.ParseIP(host), seeds: cfg.Seeds, known: cfg.known(), last: ipOf(cfg.LastAddr),
-			lookup: cfg.lookup, route: route, own: interfaceAddress, has: hasAddress,
+			contacted: net.ParseIP(cfg.ContactedHost), lookup: cfg.lookup, route: route, own: interfaceAddress, has: hasAddress,
 		},
 		log:        cfg.Logger,
 		changed:    make(chan struct{}, 1),
@@ -166,13 +176,14 @@ func Open(cfg Config) (*Cluster, error) {
 		gone:       make(map[layout.NodeID]goneMember),
 		addrs:      make(map[layout.NodeID]string),
 		hostIPs:    make(map[string]string),
+		responded:  make(map[string]bool),
 
 		lost:        make(chan struct{}, 1),
 		absent:      make(map[layout.NodeID]absence),
 		stopNotices: make(map[layout.NodeID]time.Time),
 		exchanges:   make(map[layout.NodeID]chan struct{}),
 	}
-	if c.network, err = newTransport(host, port, c.log, cfg.Reachable); err != nil {
+	if c.network, err = newTransport(host, port, c.log, cfg.Reachable, c.noteStream); err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", cfg.Listen, err)
 	}
 	if c.pings, err = newRepeater(c.network, c.key, c.timeout); err != nil {
@@ -191,10 +202,11 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 	mc.Name = c.id.String()
 	mc.Label = "partstore"
 	mc.SecretKey = c.key
-	mc.Transport, mc.Ping = c.pings, c.pings
+	events := listener{c, c.retired}
+	mc.Transport, mc.Ping = sharedTransport{c.pings}, events
 	mc.AdvertiseAddr, mc.AdvertisePort, mc.BindPort = advertise.String(), c.port, c.port
 	mc.Logger = c.libraryLog()
-	mc.Delegate, mc.Events, mc.Conflict = announcer{c}, listener{c}, listener{c}
+	mc.Delegate, mc.Events, mc.Conflict, mc.Alive = announcer{c}, events, events, events
 	// With the default timeout, a crash is detected in about 1.5 s, at a cost of 0.3% of a CPU core. Much shorter
 	// timeouts cause false suspicions on a busy machine.
 	mc.ProbeInterval, mc.ProbeTimeout = c.timeout*5/2, c.timeout
@@ -214,66 +226,95 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 func (c *Cluster) Port() int { return c.port }
 
 // Run determines the address at which other nodes can reach this node, announces the node, and keeps it joined to
-// its seeds. When ctx ends, Run calls Leave and returns.
+// its seeds. It announces another address if the first stops working. When ctx ends, Run calls Leave and returns.
 func (c *Cluster) Run(ctx context.Context) error {
-	host, address, ok := c.findAddress(ctx)
+	current, ok := c.findAddress(ctx)
 	if !ok {
 		return nil
 	}
-	if err := c.announce(host, address); err != nil {
-		return fmt.Errorf("start gossip: %w", err)
+	defer c.Leave()
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	workers.Go(func() { c.watchAbsences(ctx) })
+	for {
+		if err := c.announce(current); err != nil {
+			return fmt.Errorf("start gossip: %w", err)
+		}
+		// Two separate loops, so that a hanging DNS server does not delay joining the known addresses. They start
+		// again for each address, because it needs their eager rounds.
+		joining, stopJoining := context.WithCancel(ctx)
+		workers.Go(func() { c.keepJoined(joining, c.missingSeeds, c.rejoin) })
+		// this loop can run twice as often as the first, because it needs no DNS lookups and contacts only addresses
+		// without a live member
+		workers.Go(func() { c.keepJoined(joining, c.missingKnown, c.rejoin/2) })
+		next, moved := c.awaitMove(ctx, current)
+		stopJoining()
+		if !moved {
+			return nil
+		}
+		c.log.Warn("advertising another address", "host", next.host, "gossip", c.gossipAddr(next), "before", c.gossipAddr(current))
+		current = next
 	}
-	var joining sync.WaitGroup // two separate loops, so that a hanging DNS server does not delay joining the known addresses
-	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds, c.rejoin) })
-	// this loop can run twice as often as the first, because it needs no DNS lookups and contacts only addresses
-	// without a live member
-	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) })
-	c.watchAbsences(ctx)
-	joining.Wait()
-	c.Leave()
-	return nil
 }
 
 // findAddress determines the node's advertised host and gossip address, and retries on failure. ok is false if ctx
 // ends or the Cluster is stopped first.
-func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP, ok bool) {
+func (c *Cluster) findAddress(ctx context.Context) (_ address, ok bool) {
 	for {
-		host, address, err := c.finder.find(ctx)
+		host, gossip, err := c.finder.find(ctx)
 		if err == nil {
-			c.log.Info("advertising this node", "host", host, "gossip", net.JoinHostPort(address.String(), strconv.Itoa(c.port)))
-			return host, address, true
+			found := address{host, gossip}
+			c.log.Info("advertising this node", "host", host, "gossip", c.gossipAddr(found))
+			return found, true
 		}
 		if ctx.Err() == nil {
 			c.log.Warn("cannot determine the address to advertise; will retry", "err", err)
 		}
 		if !c.network.rejectTraffic(ctx, c.rejoin) || c.ended.Load() {
-			return "", nil, false
+			return address{}, false
 		}
 	}
 }
 
-// announce starts memberlist, which announces the node with the given host and gossip address.
-func (c *Cluster) announce(host string, address net.IP) error {
+// announce starts to announce the node at the given address, in place of any earlier one.
+func (c *Cluster) announce(at address) error {
 	c.lifecycle.Lock()
 	defer c.lifecycle.Unlock()
 	if c.ended.Load() {
 		return nil
 	}
+	if err := c.replaceList(at); err != nil {
+		return err
+	}
+	return c.Update(func(*Member) {}) // publish any updates that were made while memberlist was starting
+}
+
+// replaceList starts a memberlist for the given address. The caller must hold c.lifecycle.
+func (c *Cluster) replaceList(at address) error {
+	c.updating.Lock()
+	defer c.updating.Unlock()
+	if old := c.list.Swap(nil); old != nil {
+		if err := c.retire(old); err != nil {
+			return err
+		}
+	}
 	c.mu.Lock()
 	self := c.self
-	self.Host = host
+	self.Host = at.host
 	c.self, c.members[c.id] = self, self
-	c.addrs[c.id] = net.JoinHostPort(address.String(), strconv.Itoa(c.port))
+	c.addrs[c.id], c.contacts = c.gossipAddr(at), contacts{}
 	c.mu.Unlock()
 	if _, err := self.encode(); err != nil {
 		return err
 	}
-	list, err := memberlist.Create(c.memberlistConfig(address))
+	list, err := memberlist.Create(c.memberlistConfig(at.gossip))
 	if err != nil {
 		return err
 	}
 	c.list.Store(list)
-	return c.Update(func(*Member) {}) // publish any updates that were made while memberlist was starting
+	return nil
 }
 
 // Leave tells the other members that this node is leaving, so that they do not have to detect its absence. It may
@@ -299,10 +340,11 @@ func (c *Cluster) Close() error {
 	c.lifecycle.Lock()
 	defer c.lifecycle.Unlock()
 	c.ended.Store(true)
+	err := c.network.Shutdown()
 	if list := c.list.Load(); list != nil {
-		return list.Shutdown()
+		err = errors.Join(err, list.Shutdown())
 	}
-	return c.network.Shutdown()
+	return err
 }
 
 // Members returns the members that appear to be alive, including this node, sorted by ID.
@@ -393,12 +435,12 @@ func (c *Cluster) Update(change func(self *Member)) error {
 		return err
 	}
 	c.signal()
+	c.updating.Lock()
+	defer c.updating.Unlock()
 	list := c.list.Load()
 	if list == nil {
 		return nil // Cluster.announce publishes the change when it starts memberlist
 	}
-	c.updating.Lock()
-	defer c.updating.Unlock()
 	// Repeat UpdateNode until memberlist has the new announcement, because an update can be lost. When memberlist
 	// receives an outdated message about this node, it refutes the message by gossiping the announcement that it
 	// already has. If that happens during UpdateNode, memberlist silently drops the update. This is likely just
@@ -449,10 +491,13 @@ func (announcer) MergeRemoteState([]byte, bool)   {}
 // listener receives memberlist's events about members. memberlist calls its methods while holding an internal
 // lock, so they only record the event and signal it, without blocking. That lock also guards each memberlist.Node,
 // so a Node must not be accessed after the method returns.
-type listener struct{ c *Cluster }
+type listener struct {
+	c      *Cluster
+	number int // the value of c.retired when its memberlist was created
+}
 
-func (l listener) NotifyJoin(n *memberlist.Node)   { l.markAlive(n) }
-func (l listener) NotifyUpdate(n *memberlist.Node) { l.markAlive(n) }
+func (l listener) NotifyJoin(n *memberlist.Node)   { l.ifCurrent(func() { l.markAlive(n) }) }
+func (l listener) NotifyUpdate(n *memberlist.Node) { l.ifCurrent(func() { l.markAlive(n) }) }
 
 func (l listener) markAlive(n *memberlist.Node) {
 	id, err := layout.ParseNodeID(n.Name)
@@ -474,7 +519,7 @@ func (l listener) markAlive(n *memberlist.Node) {
 	if m.TLS != l.c.self.TLS {
 		l.c.mu.Unlock()
 		l.c.log.Warn("ignoring a node with a different peer_tls setting; use the same value on all nodes", "peer", m.Name, "its_tls", m.TLS, "own_tls", !m.TLS)
-		l.markGone(id)
+		l.c.markGone(id)
 		return
 	}
 	l.c.members[id], l.c.addrs[id] = m, n.Address()
@@ -489,21 +534,22 @@ func (l listener) NotifyLeave(n *memberlist.Node) {
 	l.c.pings.forget(n.Address())
 	id, err := layout.ParseNodeID(n.Name)
 	if err == nil && id != l.c.id {
-		l.markGone(id)
+		l.ifCurrent(func() { l.c.markGone(id) })
 	}
 }
 
-func (l listener) markGone(id layout.NodeID) {
-	l.c.mu.Lock()
-	maps.DeleteFunc(l.c.gone, func(_ layout.NodeID, m goneMember) bool { return time.Since(m.since) >= lastSeenWindow })
-	if m, ok := l.c.members[id]; ok {
-		l.c.gone[id] = goneMember{m, time.Now()}
-		l.c.noteAbsent(m)
+func (c *Cluster) markGone(id layout.NodeID) {
+	c.mu.Lock()
+	maps.DeleteFunc(c.gone, func(_ layout.NodeID, m goneMember) bool { return time.Since(m.since) >= lastSeenWindow })
+	if m, ok := c.members[id]; ok {
+		c.gone[id] = goneMember{m, time.Now()}
+		c.noteAbsent(m)
 	}
-	delete(l.c.members, id)
-	delete(l.c.addrs, id)
-	l.c.mu.Unlock()
-	l.c.signal()
+	delete(c.members, id)
+	delete(c.responded, c.addrs[id])
+	delete(c.addrs, id)
+	c.mu.Unlock()
+	c.signal()
 }
 
 func (l listener) NotifyConflict(existing, other *memberlist.Node) {

@@ -87,7 +87,7 @@ func TestAPortInUseIsReported(t *testing.T) {
 			defer l.Close()
 			port = l.LocalAddr().(*net.UDPAddr).Port
 		}
-		if _, err := newTransport("127.0.0.1", port, slog.New(slog.DiscardHandler), nil); !errors.Is(err, syscall.EADDRINUSE) {
+		if _, err := newTransport("127.0.0.1", port, slog.New(slog.DiscardHandler), nil, nil); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Errorf("%s port in use: %v", network, err)
 		}
 	}

@@ -33,6 +33,18 @@ func (cfg Config) known() []string {
 	return addrs
 }
 
+// knownAddrs is like Config.known, but also adds the address that last worked in this run, because running nodes can
+// get each other's addresses too.
+func (c *Cluster) knownAddrs() []string {
+	addrs := c.known()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(addrs) > 0 && c.lastConfirmed != "" && !slices.Contains(addrs, c.lastConfirmed) {
+		addrs = append(addrs, c.lastConfirmed)
+	}
+	return addrs
+}
+
 // missingFunc returns addresses to join, excluding those in the set `skip`. It may return both addresses and an
 // error.
 type missingFunc func(ctx context.Context, skip map[string]bool) ([]string, error)
@@ -52,7 +64,7 @@ func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missi
 
 // missingKnown is the missingFunc for the stored addresses of members. It returns a random sample of them.
 func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]string, error) {
-	missing := slices.DeleteFunc(c.known(), func(addr string) bool { return skip[addr] })
+	missing := slices.DeleteFunc(c.knownAddrs(), func(addr string) bool { return skip[addr] })
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })
 	return missing[:min(len(missing), knownPerRound)], nil
 }
@@ -84,7 +96,8 @@ func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval 
 // It returns nil if at least one join succeeds. Otherwise it returns the errors of the failed joins and DNS
 // lookups, if there are any.
 func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error {
-	if c.ended.Load() {
+	list := c.list.Load()
+	if list == nil || c.ended.Load() {
 		return nil
 	}
 	skip := make(map[string]bool)
@@ -96,8 +109,11 @@ func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error
 		c.mu.Unlock()
 	}
 	addrs, unknown := missing(ctx, skip)
+	if c.list.Load() != list {
+		return nil // the address has changed during the DNS lookups
+	}
 	errs := fanout.Map(addrs, func(addr string) error { // join concurrently, because joining a machine that is powered off takes seconds to fail
-		_, err := c.list.Load().Join([]string{addr})
+		_, err := list.Join([]string{addr})
 		return err
 	})
 	if slices.Contains(errs, nil) {

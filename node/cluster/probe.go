@@ -86,7 +86,7 @@ func (r *repeater) repeat(ping []byte, addr string) {
 	p.pending[timer] = struct{}{}
 }
 
-// NotifyPingComplete implements memberlist.PingDelegate. It cancels the pending copies of all pings to n.
+// NotifyPingComplete cancels the pending copies of all pings to n.
 // memberlist does not call it for an acknowledgement that arrives after the probe timeout, or for a ping sent on
 // behalf of another node. Such pings may be resent the full maxRepeats times.
 func (r *repeater) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
@@ -104,9 +104,6 @@ func (r *repeater) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ [
 	}
 	clear(p.pending)
 }
-
-// AckPayload implements memberlist.PingDelegate.
-func (*repeater) AckPayload() []byte { return nil }
 
 // forget drops the state of a member that went offline.
 func (r *repeater) forget(addr string) {

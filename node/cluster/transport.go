@@ -22,6 +22,7 @@ type transport struct {
 	tcp       *net.TCPListener
 	udp       *net.UDPConn
 	reachable func(addr string) bool
+	observe   streamObserver
 	log       *slog.Logger
 
 	packets   chan *memberlist.Packet
@@ -30,6 +31,9 @@ type transport struct {
 	receiving sync.WaitGroup
 }
 
+// streamObserver is told of each TCP connection that a transport has accepted or opened.
+type streamObserver func(conn net.Conn, incoming bool)
+
 const (
 	maxPacket     = 1 << 16
 	packetBacklog = 2 << 20                // the size of the kernel's UDP receive buffer, in bytes
@@ -37,11 +41,12 @@ const (
 )
 
 // newTransport listens for TCP streams and UDP packets on the same port. Port 0 picks a free port.
-func newTransport(host string, port int, log *slog.Logger, reachable func(string) bool) (*transport, error) {
+func newTransport(host string, port int, log *slog.Logger, reachable func(string) bool, observe streamObserver) (*transport, error) {
 	if reachable == nil {
 		reachable = func(string) bool { return true }
 	}
 	t := &transport{reachable: reachable, log: log, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), closed: make(chan struct{})}
+	t.observe = observe
 	var err error
 	if t.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(host), Port: port}); err != nil {
 		return nil, err
@@ -85,6 +90,7 @@ func (t *transport) acceptStream() error {
 	if err != nil {
 		return err
 	}
+	t.observe(conn, true)
 	select {
 	case t.streams <- conn:
 		return nil
@@ -135,7 +141,11 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if !t.reachable(addr) {
 		return nil, fmt.Errorf("gossip to %s: network cut", addr)
 	}
-	return (&net.Dialer{Timeout: timeout}).Dial("tcp", addr)
+	conn, err := (&net.Dialer{Timeout: timeout}).Dial("tcp", addr)
+	if err == nil {
+		t.observe(conn, false)
+	}
+	return conn, err
 }
 
 // Shutdown implements memberlist.Transport. It may be called more than once.

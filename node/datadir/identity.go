@@ -88,7 +88,7 @@ type Identity struct {
 	// pause the change feeds, from which notifications and replication read. It is cleared once the node has
 	// paused them.
 	PauseFeeds bool `json:"pause_feeds,omitempty"`
-	// Gossip is this node's most recent gossip address, which the next start uses if DNS is down. By then, the
+	// Gossip is this node's last gossip address that worked, which the next start prefers. By then, the
 	// address may have been reassigned to another node.
 	Gossip string `json:"gossip,omitempty"`
 	// Released lists the cluster IDs that this node proposed and then withdrew. Those clusters were never formed.

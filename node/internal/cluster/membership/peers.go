@@ -84,11 +84,14 @@ func (d *Dir) KnownPeers() []datadir.Peer {
 	return nil
 }
 
-// rememberAddress saves this node's gossip address in node.json, the node's identity file. The next start uses
-// that address if DNS is down.
+// rememberAddress saves this node's gossip address in node.json, the node's identity file. The next start prefers
+// that address, so it is saved only once another node has reached it. A node without peers uses it only if DNS is down.
 func (mb *Member) rememberAddress() {
 	own := mb.cfg.Calls.Gossip.Addr(mb.cfg.Dir.self)
 	if own == "" || own == mb.cfg.Dir.Identity().Gossip {
+		return
+	}
+	if !mb.cfg.Calls.Gossip.Confirmed(mb.cfg.Dir.self, own) && !mb.IsAlone() {
 		return
 	}
 	if err := mb.cfg.Dir.Update(func(id *datadir.Identity) { id.Gossip = own }); err != nil {
@@ -96,28 +99,47 @@ func (mb *Member) rememberAddress() {
 	}
 }
 
+// FormerAddress returns the node's saved gossip address if the node now announces another one, and otherwise "".
+func (a *Agent) FormerAddress() string {
+	saved := a.cfg.Dir.Identity().Gossip
+	if own := a.cfg.Calls.Gossip.Addr(a.cfg.Dir.self); own == "" || own == saved {
+		return ""
+	}
+	return saved
+}
+
 // updatePeers returns the new list of peers, sorted by ID. The argument `known` is the previous list. The new list
 // contains the members that gossip shows as alive, with their current addresses. It also keeps the offline peers
 // from the previous list, unless the registry no longer lists them.
 func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
 	topology, _ := mb.registry.LocalTopology()
-	now, drives := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]*[]datadir.PeerDrive{}
+	now, before := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]datadir.Peer{}
+	alive := mb.cfg.Calls.Gossip.Members() // read once, or a peer that goes offline meanwhile would be dropped
 	for _, p := range known {
-		drives[p.Node] = p.Drives
+		before[p.Node] = p
 		gone := len(topology.Members) > 0 && !slices.ContainsFunc(topology.Members, func(m metadata.Member) bool { return m.ID == p.Node })
-		if _, seen := mb.cfg.Calls.Gossip.Member(p.Node); !seen && !gone {
+		if seen := slices.ContainsFunc(alive, func(m cluster.Member) bool { return m.ID == p.Node }); !seen && !gone {
 			peers = append(peers, p)
 		}
 	}
-	for _, m := range mb.cfg.Calls.Gossip.Members() {
+	for _, m := range alive {
 		if m.ID != mb.cfg.Dir.self && m.Formed && m.Cluster == mb.cfg.Dir.Cluster() {
-			peers = append(peers, datadir.Peer{
-				Node: m.ID, Name: m.Name, Addr: m.PeerAddr(), TLS: m.TLS, Gossip: mb.cfg.Calls.Gossip.Addr(m.ID), Seen: now, Drives: drives[m.ID],
-			})
+			peers = append(peers, mb.livePeer(m, before[m.ID], now))
 		}
 	}
 	slices.SortFunc(peers, func(a, b datadir.Peer) int { return CompareNodes(a.Node, b.Node) })
 	return slices.CompactFunc(peers, func(a, b datadir.Peer) bool { return a.Node == b.Node })
+}
+
+// livePeer returns the entry for m, which replaces `before`. A new address replaces the stored one only once this node
+// has reached it, because m may be announcing a wrong one while its network is down.
+func (mb *Member) livePeer(m cluster.Member, before datadir.Peer, now time.Time) datadir.Peer {
+	gossip := mb.cfg.Calls.Gossip
+	p := datadir.Peer{Node: m.ID, Name: m.Name, Addr: m.PeerAddr(), TLS: m.TLS, Gossip: gossip.Addr(m.ID), Seen: now, Drives: before.Drives}
+	if before.Gossip != "" && p.Gossip != before.Gossip && !gossip.Confirmed(m.ID, p.Gossip) {
+		p.Addr, p.Gossip = before.Addr, before.Gossip
+	}
+	return p
 }
 
 // PeerAddr returns the last known peer address of a node, and reports whether there is one. It returns the address

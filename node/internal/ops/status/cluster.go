@@ -141,7 +141,10 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
-	s.SetEvidence(admin.Evidence{Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology)})
+	s.SetEvidence(admin.Evidence{
+		Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology),
+		FormerAddress: cl.cfg.Agent.FormerAddress(),
+	})
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s
