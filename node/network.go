@@ -1,6 +1,8 @@
 package node
 
 import (
+	"net"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
@@ -58,7 +60,7 @@ func (n *Node) openNetwork() error {
 		},
 		Listen: cfg.GossipListen, Seeds: cfg.Seeds, Known: n.dir.KnownAddrs, LastAddr: id.Gossip, Secret: cfg.ClusterSecret,
 		ContactedHost: saved.Host, ProbeTimeout: cfg.GossipProbeTimeout, Reachable: cfg.GossipReachable,
-		Logger: n.log.With("component", "gossip"),
+		Vacated: func(ip net.IP) { n.calls.Peers.Disconnect(ip) }, Logger: n.log.With("component", "gossip"),
 	})
 	if err != nil {
 		return err

@@ -53,6 +53,9 @@ type Config struct {
 	// has it, it is the next choice after LastAddr.
 	ContactedHost string
 
+	// Vacated, if set, is called with the former IP address when this node or a member has moved. It must not block.
+	Vacated func(net.IP)
+
 	// Secret is shared by all nodes. Gossip is encrypted with a key derived from it.
 	Secret string
 
@@ -78,6 +81,7 @@ type Cluster struct {
 	seeds      []string
 	known      func() []string
 	names      resolver
+	vacated    func(net.IP)
 	id         layout.NodeID
 	rejoin     time.Duration
 	port       int
@@ -142,6 +146,9 @@ func Open(cfg Config) (*Cluster, error) {
 	if cfg.rejoin == 0 {
 		cfg.rejoin = rejoinInterval
 	}
+	if cfg.Vacated == nil {
+		cfg.Vacated = func(net.IP) {}
+	}
 	if cfg.lookup == nil {
 		cfg.lookup = lookup
 	}
@@ -160,6 +167,7 @@ func Open(cfg Config) (*Cluster, error) {
 		seeds:   cfg.Seeds,
 		known:   cfg.known,
 		names:   cfg.names,
+		vacated: cfg.Vacated,
 		id:      cfg.Self.ID,
 		rejoin:  cfg.rejoin,
 		key:     key[:],
@@ -255,6 +263,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 			return nil
 		}
 		c.log.Warn("advertising another address", "host", next.host, "gossip", c.gossipAddr(next), "before", c.gossipAddr(current))
+		c.vacated(current.gossip)
 		current = next
 	}
 }
@@ -526,6 +535,9 @@ func (l listener) markAlive(n *memberlist.Node) {
 	l.c.hostIPs[m.Host] = n.Addr.String()
 	delete(l.c.gone, id)
 	l.c.mu.Unlock()
+	if ip := l.c.vacatedBy(id); ip != nil {
+		l.c.vacated(ip)
+	}
 	l.c.notePresent(m)
 	l.c.signal()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -86,6 +87,19 @@ func (c *Cluster) isMove(ctx context.Context, current, next address) bool {
 	defer cancel()
 	ips, err := c.names.LookupNetIP(ctx, "ip", current.host)
 	return err == nil && !slices.ContainsFunc(ips, func(ip netip.Addr) bool { return current.gossip.Equal(ip.AsSlice()) })
+}
+
+// vacatedBy returns the IP address that a returning member had before, or nil if any member still has that address.
+func (c *Cluster) vacatedBy(id layout.NodeID) net.IP {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	former := ipOf(c.absent[id].gossipAddr)
+	for _, addr := range c.addrs {
+		if former.Equal(ipOf(addr)) {
+			return nil
+		}
+	}
+	return former
 }
 
 // retire stops a memberlist, which cannot change its address, and forgets the members that it has reported. The caller must

@@ -111,6 +111,7 @@ type Client struct {
 	pool      connPool
 	calls     *callConns
 	links     *links.Monitor
+	dialed    *dialedConns
 
 	readBuffers tlsbatch.ReadBuffers // for chunk connections
 }
@@ -125,8 +126,10 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("peer client: %w", err)
 	}
+	dialed := &dialedConns{}
+	cfg.Dial = dialed.track(cfg.Dial)
 	c := &Client{
-		cfg: cfg, log: cfg.Logger.With("component", "peer"), token: token, calls: newCallConns(),
+		cfg: cfg, log: cfg.Logger.With("component", "peer"), token: token, calls: newCallConns(), dialed: dialed,
 		transport: &http.Transport{
 			DialContext:         cfg.Dial,
 			DisableCompression:  true,

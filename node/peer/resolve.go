@@ -10,5 +10,6 @@ import "github.com/partstore/partstore/internal/layout"
 func (c *Client) WithResolve(resolve func(layout.NodeID) (hostport string, ok bool)) *Client {
 	cfg := c.cfg
 	cfg.Resolve = resolve
-	return &Client{cfg: cfg, log: c.log, token: c.token, certs: c.certs, transport: c.transport, calls: c.calls, links: c.links}
+	return &Client{cfg: cfg, log: c.log, token: c.token, certs: c.certs, transport: c.transport, calls: c.calls, links: c.links,
+		dialed: c.dialed}
 }
