@@ -177,6 +177,10 @@ type Config struct {
 	// AdminTokensFile is set.
 	AdminToken string
 
+	// AdminTokenFile is the file from which AdminToken was read, or nil; see FollowTokenFile. Its current token replaces
+	// AdminToken. It outlives the Node, so that reopening a node never brings back a revoked token.
+	AdminTokenFile *TokenFile
+
 	// AdminTokensFile is the path of a file with more admin API tokens, each with a name and a role. See
 	// admin.ReadTokens for the format.
 	AdminTokensFile string

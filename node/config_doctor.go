@@ -53,7 +53,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	}
 	var described *admin.Certificate
 	if cert, _ := c.loadCertificate(); cert != nil { // the error is ignored here, because Validate reports it
-		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
+		described = new(admin.DescribeChain(cert.Chain(c.Now()), c.Now()))
 	}
 	// if the node's identity file cannot be read, id is zero, so the node is treated as having no cluster yet
 	id, _ := datadir.Load(c.DataDir, "")

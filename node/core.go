@@ -35,6 +35,7 @@ import (
 	"github.com/partstore/partstore/node/internal/storage/clientload"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/holds"
+	"github.com/partstore/partstore/node/internal/storage/rebuildwait"
 	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/notify"
@@ -61,6 +62,7 @@ type core struct {
 	background   *background.Work
 	census       *census.Counter
 	driveManager *drives.Manager
+	rebuildWait  *rebuildwait.Wait
 
 	iam           *iam.Service
 	targets       *target.Directory
@@ -146,6 +148,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 	c.driveManager = drives.NewManager(c.drives, drives.ManagerConfig{
 		Registry: c.registry, View: c.view, Calls: c.calls, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,
 	})
+	c.rebuildWait = c.newRebuildWait()
 }
 
 // drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
@@ -232,7 +235,7 @@ func (c *core) createManagement() {
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events, Carriers: c.carriers, Carrier: c.carrier,
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
-		GCGrace: cfg.GCGrace, Gate: c.gate,
+		GCGrace: cfg.GCGrace, Gate: c.gate, RebuildWait: c.rebuildWait,
 	})
 	c.planner = &plan.Planner{
 		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
@@ -249,7 +252,7 @@ func (c *core) createManagement() {
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
 		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
-		Holds: c.clusterHolds, Gate: c.gate,
+		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait,
 		BackupSender: &backupsend.Sender{
 			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,
 		},

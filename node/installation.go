@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"os"
 	"os/user"
 	"regexp"
@@ -30,7 +31,7 @@ func (c Config) installation() admin.Installation {
 	case c.InContainer && os.Getenv("KUBERNETES_SERVICE_HOST") != "":
 		namespace, _ := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 		in.Kubernetes = true
-		in.Namespace = strings.TrimSpace(string(namespace))
+		in.Namespace = cmp.Or(os.Getenv("POD_NAMESPACE"), strings.TrimSpace(string(namespace))) // the chart mounts no service account
 	case c.InContainer:
 		in.Compose = c.Advertise == c.Name // Compose makes a service's name its host name
 	case startedBySystemd():

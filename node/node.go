@@ -76,6 +76,8 @@ type Node struct {
 	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool
 
+	rebuildProbed atomic.Bool // readyAndRebuilt has been called
+
 	mu      sync.Mutex
 	fail    context.CancelCauseFunc     // makes Run return with the given error; guarded by mu
 	closers [closeStages][]func() error // the functions that Close calls, grouped by its stages (see stop.go); guarded by mu
@@ -218,7 +220,7 @@ func (n *Node) newReporter() *status.Reporter {
 		Dir: n.dir, Agent: n.agent, Calls: n.calls, Servers: n.servers, Drives: n.drives, Instruments: n.instruments, Ring: n.ring,
 		Engine: n.engine, Memory: n.memory, PayloadMemory: n.cfg.PayloadMemory,
 		AccessLog: n.accessLog, BucketLog: n.bucketLog, HasBackupDir: n.cfg.BackupDir != "",
-		Installation: n.cfg.installation(), Holds: n.holds,
+		Installation: n.cfg.installation(), Holds: n.holds, AdminTokenFile: n.cfg.AdminTokenFile,
 	})
 }
 
@@ -228,12 +230,12 @@ func (n *Node) newLocalOperator() *operator.Local {
 	return operator.NewLocal(operator.Config{
 		Self: n.id, Name: cfg.Name, DataDir: cfg.DataDir, Now: cfg.Now, Logger: n.log,
 		Dir: n.dir, Agent: n.agent, Calls: n.calls, Servers: n.servers, Drives: n.drives, Holds: n.holds, Events: n.events,
-		Instruments: n.instruments, Metrics: n.reporter.Metrics(), Ring: n.ring, Ready: n.Ready,
+		Instruments: n.instruments, Metrics: n.reporter.Metrics(), Ring: n.ring, Ready: n.Ready, Rebuilt: n.readyAndRebuilt,
 		Settings: operator.Settings{
 			Seeds: cfg.Seeds, Advertise: cfg.Advertise, PayloadMemory: cfg.PayloadMemory, DialPeer: cfg.DialPeer, StoreFS: cfg.StoreFS,
 			Shared:     fmt.Sprintf("default_encryption=%t s3_acl_headers=%s max_upload_idle=%s", cfg.DefaultEncryption, cfg.S3ACLHeaders, cfg.MaxUploadIdle),
 			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: func() bool { return cfg.restrictsAdmin(n.dir.Cluster()) },
-			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings,
+			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings, AdminTokenFile: cfg.AdminTokenFile,
 			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,
 			OmittedFiles: cfg.Vault.CredentialFiles(),
 			Secrets:      cfg.secrets(), ConfiguredKeys: cfg.configuredKeys,

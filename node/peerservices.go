@@ -48,7 +48,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting,
-		calls.DiscardUnread: starting,
+		calls.DiscardUnread: starting, calls.SkipWait: starting,
 	}
 }
 
@@ -85,6 +85,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Unfence:         calls.Handler(c.driveManager.HandleUnfence),
 		calls.DiscardUnread:   calls.Handler(c.background.HandleDiscardUnread),
 		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
+		calls.SkipWait:        calls.Handler(c.rebuildWait.HandleSkip),
 		calls.Pace:            calls.Handler(c.driveManager.HandlePace),
 		calls.Transfer:        calls.Handler(c.operator.HandleTransfer),
 		calls.Doctor:          calls.Handler(c.operator.HandleDoctor),

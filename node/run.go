@@ -64,6 +64,9 @@ func (n *Node) startListening(w *workers) {
 		[]any{"peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir})...)
 	w.spawn("peer listener", func(context.Context) error { return n.peerServer.Serve(n.servers.PeerListener()) })
 	n.servers.Start(w.spawn)
+	if file := n.cfg.AdminTokenFile; file != nil {
+		w.spawn("admin token", func(ctx context.Context) error { return file.Watch(ctx, n.log) })
+	}
 	if n.accessLog != nil {
 		w.spawn("access log", func(ctx context.Context) error { return n.accessLog.Run(ctx, n.cfg.AccessLogPath) })
 	}

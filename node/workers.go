@@ -50,6 +50,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("KMS keys of replicas", func(ctx context.Context) error { return c.kms.WatchReplicas(ctx, c.registry) })
 	w.spawn("count parts", c.census.Run)
 	w.spawn("growth", c.status.WatchGrowth)
+	w.spawn("rebuild wait", c.rebuildWait.Run)
 	c.startLeaderWork(w)
 	c.background.Start(w.spawn)
 	w.spawn("drives", c.driveManager.Run)

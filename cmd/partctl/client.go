@@ -47,6 +47,7 @@ func (e *env) client(ctx context.Context) (*admin.Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errUsage, err)
 		}
+		one.FollowToken(file)
 		if all == nil {
 			all = one
 		} else {

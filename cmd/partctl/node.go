@@ -18,7 +18,8 @@ import (
 
 func newNode(e *env) *cobra.Command {
 	cmd := group("node", "List, add, remove and replace nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e), newNodeMaintenance(e),
-		newNodeDrain(e), newNodeDecommission(e), newNodeOKToRemove(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"))
+		newNodeDrain(e), newNodeDecommission(e), newNodeOKToRemove(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"),
+		newNodeSkipWait(e))
 	cmd.Long = `List, add, remove and replace nodes.
 
   To add a node:             invite

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -232,6 +233,9 @@ func assemble(values []value) (serveConfig, error) {
 	for _, v := range values {
 		c.recordOrigin(v)
 		c.suspicions = append(c.suspicions, v.suspicions...)
+		if v.key == "admin_token" && v.file != "" {
+			c.node.AdminTokenFile = node.FollowTokenFile(fullPath(v.file), v.text)
+		}
 		if v.text == "" {
 			continue
 		}

@@ -50,6 +50,10 @@ func planSwitch(wanted *miniocompat.Account, cfg *node.Config) (a account, err e
 	if path := cfg.AdminTokensFile; a.isDenied(path, unix.R_OK) {
 		return a, fmt.Errorf("MINIO_USERNAME: user %d cannot read admin_tokens_file %s; change its permissions, or remove the variable", a.uid, path)
 	}
+	if file := cfg.AdminTokenFile; file != nil && a.isDenied(file.Path(), unix.R_OK) {
+		cfg.Logger.Warn("the user in MINIO_USERNAME cannot read admin_token_file, so a new token takes effect only after a restart", "uid", a.uid)
+		cfg.AdminTokenFile = nil
+	}
 	cfg.CopySettingFiles(a.uid)
 	if a.isDenied(cfg.ClientTLSCert, unix.R_OK) || a.isDenied(cfg.ClientTLSKey, unix.R_OK) {
 		cfg.Logger.Warn("the user in MINIO_USERNAME cannot read the TLS certificate or its key, so a renewed one takes effect only after a restart", "uid", a.uid)

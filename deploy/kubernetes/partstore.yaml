@@ -100,6 +100,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: PARTSTORE_ADVERTISE
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            # For the kubectl commands that health prints.
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             # Keep this equal to replicas, so that added pods cannot start a second cluster.
             - {name: PARTSTORE_BOOTSTRAP_EXPECT, value: "6"}
             - {name: PARTSTORE_ACCESS_KEY_ID, value: "root"}
@@ -126,7 +129,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            # Fails until a lost volume is rebuilt, so that no other pod is evicted. Older images ignore the query.
+            httpGet: {path: "/readyz?check=rebuild", port: admin}
             periodSeconds: 5
             timeoutSeconds: 3
           lifecycle:

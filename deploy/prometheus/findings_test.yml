@@ -884,6 +884,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
+  - name: admin_token_unusable, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="admin_token_unusable",severity="warning",job="partstore",instance="node1"}'
+        values: '1x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 1}]
+  - name: admin_token_unusable, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="admin_token_unusable",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x16'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 16m
+        exp_samples: [{value: 0}]
   - name: access_key_expires, warning, lasts
     interval: 1m
     input_series:

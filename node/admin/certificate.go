@@ -6,15 +6,21 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/certchain"
 )
 
 // Certificate describes the TLS certificate that a node shows to clients and operators.
 type Certificate struct {
-	Names    []string  `json:"names"` // host names, then addresses
-	NotAfter time.Time `json:"not_after"`
+	Names    []string  `json:"names"`              // host names, then addresses
+	NotAfter time.Time `json:"not_after"`          // the earliest in the chain
 	Expiring bool      `json:"expiring,omitempty"` // it is valid, and should have been renewed by now
 	Expired  bool      `json:"expired,omitempty"`
 	Fault    string    `json:"fault,omitempty"` // why the node does not use the current files
+
+	NotYetValid bool `json:"not_yet_valid,omitempty"`
+	// Problem names the certificate that is invalid or expiring. It is empty if only the expiry of the leaf matters.
+	Problem string `json:"problem,omitempty"`
 }
 
 const (
@@ -36,6 +42,36 @@ func DescribeCertificate(leaf *x509.Certificate, now time.Time) Certificate {
 		c.Names = append(c.Names, ip.String())
 	}
 	return c
+}
+
+// DescribeChain is like DescribeCertificate, but also considers the leaf's issuers, which follow it in certs.
+func DescribeChain(certs []*x509.Certificate, now time.Time) Certificate {
+	chain := certchain.Path(certs)
+	c := DescribeCertificate(chain[0], now)
+	c.NotAfter = chain.NotAfter()
+	if c.Expired {
+		return c
+	}
+	if err := chain.Check(now); err != nil {
+		c.Expired = now.After(c.NotAfter)
+		c.NotYetValid = !c.Expired
+		c.Expiring = false
+		c.Problem = err.Error()
+		return c
+	}
+	var first time.Time
+	for i, cert := range chain {
+		if DescribeCertificate(cert, now).Expiring && (first.IsZero() || cert.NotAfter.Before(first)) {
+			first = cert.NotAfter
+			c.Expiring = true
+			c.Problem = when(i > 0, chain.Name(i)+" expires at "+first.UTC().Format(time.RFC3339))
+		}
+	}
+	return c
+}
+
+func (u *Upkeep) invalidCertificates() Lapses {
+	return slices.Concat(u.CertificatesExpired, u.CertificatesEarly)
 }
 
 // ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"reflect"
 	"strings"
+
+	"github.com/partstore/partstore/internal/tokenfile"
 )
 
 // maxAnswer limits the size of a response, in bytes. The largest is the report of an object of 10,000 parts with 32
@@ -25,6 +27,8 @@ type Client struct {
 	token string
 	http  *http.Client
 	next  *Client // the fallback if this node is unreachable
+
+	file *tokenfile.File // replaces token, unless it is nil
 }
 
 // NewClient returns a client of the API at base, such as
@@ -40,6 +44,10 @@ func NewClient(base, token string) (*Client, error) {
 	direct.WriteBufferSize = 64 << 10 // sends each piece of a streamed body with one system call instead of three
 	return &Client{base: strings.TrimRight(base, "/"), token: token, http: &http.Client{Transport: direct}}, nil
 }
+
+// FollowToken makes the client use the current token of the file from which its token was read, so that a long
+// command survives a change of the token. Call it before the first request.
+func (c *Client) FollowToken(path string) { c.file = tokenfile.Follow(path, c.token) }
 
 // TokenFile asks for the file on the node's machine that holds its token.
 func (c *Client) TokenFile(ctx context.Context) (TokenFile, error) {
@@ -114,8 +122,12 @@ func (c *Client) request(ctx context.Context, route string, params url.Values, b
 	if body != nil {
 		req.Header.Set("Content-Type", contentType)
 	}
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
+	token := c.token
+	if c.file != nil {
+		token = c.file.Token()
+	}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	if account, _ := ctx.Value(accountKey{}).(string); account != "" {
 		req.Header.Set(accountHeader, url.PathEscape(account))

@@ -23,6 +23,7 @@
 //	GET /                        the status page, which then asks for a token
 //	GET /livez                   200 while the process responds
 //	GET /readyz                  200, or 503 with the reason
+//	GET /readyz?check=rebuild    the same, but also 503 until a lost volume is rebuilt
 //	GET /v1/token-file           the path of the token for local programs
 //
 // An error is {"code": …, "message": …}; errors.go lists the codes.

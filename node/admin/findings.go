@@ -84,6 +84,8 @@ const (
 
 	ReasonCertificateExpires  = "certificate_expires"
 	ReasonCertificateUnusable = "certificate_unusable"
+	ReasonAdminTokenUnusable  = "admin_token_unusable"
+	ReasonRebuildWait         = "rebuild_wait"
 	ReasonBackupOld           = "backup_old"
 	ReasonTaskOverdue         = "task_overdue"
 	ReasonRestoreHold         = "restore_hold"
@@ -359,11 +361,16 @@ var findings = []finding{
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
-		means: "the TLS certificate of the named nodes has expired",
+		means: "the TLS certificate of the named nodes, or one in its chain, has expired or is not valid yet",
 		risk:  "clients refuse to connect to these nodes",
 		do:    "[replace the files](../guides/tls.md) that `client_tls_cert` and `client_tls_key` point to. No restart is needed",
-		found: func(s *Status) string { return s.Upkeep.CertificatesExpired.message("the TLS certificate has expired") },
-		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpired.nodes() },
+		found: func(s *Status) string {
+			if len(s.Upkeep.CertificatesEarly) > 0 {
+				return s.Upkeep.invalidCertificates().message("the TLS certificate is not valid")
+			}
+			return s.Upkeep.CertificatesExpired.message("the TLS certificate has expired")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.invalidCertificates().nodes() },
 	},
 	{
 		code: ReasonDamaged, health: HealthDegraded, severity: SeverityWarning, alertAfter: 15 * time.Minute,
@@ -801,11 +808,12 @@ var findings = []finding{
 	},
 	{
 		code: ReasonCertificateExpires, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
-		means: "the TLS certificate of the named nodes expires within 14 days. A certificate that is valid for a week or less is reported in the last 25% of its lifetime",
-		risk:  "clients will refuse to connect to these nodes when it expires",
-		do:    "[replace the files](../guides/tls.md) that `client_tls_cert` and `client_tls_key` point to. No restart is needed",
+		means: "the TLS certificate of the named nodes, or one in its chain, expires within 14 days. " +
+			"A certificate that is valid for a week or less is reported in the last 25% of its lifetime",
+		risk: "clients will refuse to connect to these nodes when it expires",
+		do:   "[replace the files](../guides/tls.md) that `client_tls_cert` and `client_tls_key` point to. No restart is needed",
 		found: func(s *Status) string {
-			return when(len(s.Upkeep.CertificatesExpired) == 0, s.Upkeep.CertificatesExpiring.message("the TLS certificate expires soon"))
+			return when(len(s.Upkeep.invalidCertificates()) == 0, s.Upkeep.CertificatesExpiring.message("the TLS certificate expires soon"))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpiring.nodes() },
 	},
@@ -818,6 +826,28 @@ var findings = []finding{
 			return s.Upkeep.CertificatesUnusable.message("the TLS certificate files are unusable, so the previous certificate is served")
 		},
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesUnusable.nodes() },
+	},
+	{
+		code: ReasonAdminTokenUnusable, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
+		means: "`admin_token_file` has become empty, too short, too large or unreadable. The node keeps accepting the previous token",
+		risk:  "the previous token is not revoked, and the node may not start after its next restart",
+		do: "[write a token](../guides/admin-access.md#change-the-admin-token) of 16 to 4096 bytes to the file, " +
+			"readable by the user that runs partd. No restart is needed",
+		found: func(s *Status) string {
+			return s.Upkeep.AdminTokensUnusable.message("the admin token file is unusable, so the previous token stays valid")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.AdminTokensUnusable.nodes() },
+	},
+	{
+		code: ReasonRebuildWait, health: HealthOK, severity: SeverityWarning, // the rebuild has its own alerts
+		means: "a pod [replaces a lost volume](../guides/kubernetes.md#replace-a-lost-volume), and stays unready until its data is rebuilt",
+		risk:  "the pod gets no client requests, and evictions and rolling updates wait",
+		do: "wait for the rebuild. If you override the wait with `partctl node skip-wait`, " +
+			"Kubernetes may evict another pod, which can make objects unreadable or lose them",
+		found: func(s *Status) string {
+			return s.Upkeep.RebuildWaits.message("pods are not ready until their lost volumes are rebuilt")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.RebuildWaits.nodes() },
 	},
 	{
 		code: ReasonProxyUntrusted, health: HealthOK, severity: SeverityWarning,

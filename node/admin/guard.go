@@ -19,6 +19,9 @@ type Access struct {
 	// API must listen on a loopback address.
 	Token string
 
+	// CurrentToken, if not nil, replaces Token for each request.
+	CurrentToken func() string
+
 	// TokensFile has further ones, each with a name and a role: see ReadTokens.
 	TokensFile string
 
@@ -42,10 +45,17 @@ type TokenFile struct {
 const tokenFilePath = "/v1/token-file"
 
 func (h *handler) tokenFile(*http.Request) (any, error) {
-	if _, file := h.cfg.Access.own(); file != "" {
+	if _, file := h.cfg.Access.current().own(); file != "" {
 		return TokenFile{File: file}, nil
 	}
 	return nil, fmt.Errorf("%w: the node has not created an admin token yet", ErrNotFound)
+}
+
+func (a Access) current() Access {
+	if a.CurrentToken != nil {
+		a.Token = a.CurrentToken()
+	}
+	return a
 }
 
 func (a Access) own() (token, file string) {
@@ -85,15 +95,16 @@ func (h *handler) identify(r *http.Request) (Actor, error) {
 	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
 	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // ignore a malformed account
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	own, _ := h.cfg.Access.own()
-	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(h.cfg.Access.Token, own)}}, h.listed.now()...) {
+	access := h.cfg.Access.current()
+	own, _ := access.own()
+	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(access.Token, own)}}, h.listed.now()...) {
 		if isToken(given, t.Secret) {
 			actor.Token, actor.Right = t.Name, t.Right
 			return actor, nil
 		}
 	}
 	switch {
-	case h.cfg.Access.Token != "" || h.cfg.Access.TokensFile != "":
+	case access.Token != "" || access.TokensFile != "":
 		return Actor{}, ErrUnauthorized
 	case isOfPage(r):
 		return Actor{}, fmt.Errorf("%w: requests from web pages, or to a host name other than this machine's, need a token", ErrUnauthorized)

@@ -64,6 +64,10 @@ type Config struct {
 	// and nil for any other node. Default: nil.
 	Unusable func() *Status
 
+	// Rebuilt serves /readyz?check=rebuild. It is like Service.Ready, but also fails while the node waits for
+	// the rebuild of a lost volume. Default: Service.Ready.
+	Rebuilt func(context.Context) error
+
 	// Holds serves the routes that hold and release chunks. Default: there are no such routes.
 	Holds HoldService
 
@@ -277,7 +281,14 @@ const readyTimeout = 1500 * time.Millisecond
 func (h *handler) ready(r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)
 	defer cancel()
-	if err := h.cfg.Service.Ready(ctx); err != nil {
+	ready := h.cfg.Service.Ready
+	switch check := r.URL.Query().Get("check"); {
+	case check != "" && check != "rebuild":
+		return nil, fmt.Errorf("%w: unknown check %q; the only one is rebuild", ErrInvalid, check)
+	case check != "" && h.cfg.Rebuilt != nil:
+		ready = h.cfg.Rebuilt
+	}
+	if err := ready(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}
 	return struct{}{}, nil

@@ -117,6 +117,10 @@ type Node struct {
 	KMSProblems string `json:"kms_problems,omitempty"`
 	// VaultWarning says why the node will be left without a token for Vault or OpenBao.
 	VaultWarning string `json:"vault_warning,omitempty"`
+	// AdminTokenFault says why the node cannot reload its admin token file.
+	AdminTokenFault string `json:"admin_token_fault,omitempty"`
+	// RebuildWait says what the node's readiness probe for Kubernetes waits for, after a volume was lost.
+	RebuildWait string `json:"rebuild_wait,omitempty"`
 
 	// DeletionBlocked says why the node has long refused to free chunks or to apply lifecycle rules.
 	DeletionBlocked string `json:"deletion_blocked,omitempty"`

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -13,6 +15,9 @@ type Upkeep struct {
 	CertificatesExpired  Lapses `json:"certificates_expired,omitempty"`
 	CertificatesExpiring Lapses `json:"certificates_expiring,omitempty"`
 	CertificatesUnusable Lapses `json:"certificates_unusable,omitempty"`
+	CertificatesEarly    Lapses `json:"certificates_not_yet_valid,omitempty"`
+	AdminTokensUnusable  Lapses `json:"admin_tokens_unusable,omitempty"`
+	RebuildWaits         Lapses `json:"rebuild_waits,omitempty"`
 	BackupsOld           Lapses `json:"backups_old,omitempty"`
 	RestoreHolds         Lapses `json:"restore_holds,omitempty"`
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
@@ -45,9 +50,10 @@ type Lapses []Lapse
 // Add records the problems that a node reports.
 func (u *Upkeep) Add(n Node) {
 	if c := n.Certificate; c != nil {
-		end := c.NotAfter.UTC().Format(time.RFC3339)
+		end := cmp.Or(c.Problem, c.NotAfter.UTC().Format(time.RFC3339))
 		u.CertificatesExpired.addIf(c.Expired, n, end)
 		u.CertificatesExpiring.addIf(c.Expiring, n, end)
+		u.CertificatesEarly.addIf(c.NotYetValid, n, c.Problem)
 		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
 	}
 	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
@@ -56,6 +62,8 @@ func (u *Upkeep) Add(n Node) {
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
 	u.KMSUnavailable.addIf(n.KMSProblems != "", n, n.KMSProblems)
 	u.VaultExpiring.addIf(n.VaultWarning != "", n, n.VaultWarning)
+	u.AdminTokensUnusable.addIf(n.AdminTokenFault != "", n, n.AdminTokenFault)
+	u.RebuildWaits.addIf(n.RebuildWait != "", n, n.RebuildWait+"; override: partctl node skip-wait "+terminal.Word(n.Name))
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
 	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))

@@ -19,7 +19,7 @@ func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadat
 	for _, s := range t.Stores {
 		d := t.Duty(s.ID)
 		state, reason := c.desiredState(t, s, d, now)
-		if state != d.State && (state != metadata.DutyOut || c.mayMarkOut(t, s)) {
+		if state != d.State && (state != metadata.DutyOut || MayMarkOut(t, s, c.answers)) {
 			d.State, d.Reason, d.Auto = state, reason, true
 			return d, true
 		}
@@ -67,7 +67,12 @@ func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool 
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }
 
-// mayMarkOut reports whether the controller may mark the given drive out without an operator. All of these
+// answers reports whether a node responded to the last poll.
+func (c *Controller) answers(node layout.NodeID) bool {
+	return c.seen[node] != nil && c.seen[node].answers
+}
+
+// MayMarkOut reports whether the controller may mark the given drive out without an operator. All of these
 // conditions must hold:
 //
 //   - For each placement group that is still in use, the number of other drives on responsive nodes is at least
@@ -79,17 +84,15 @@ func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool 
 // Drives that are already out or dead do not count as other drives, and a node that has only such drives does not
 // count as unresponsive. If a condition does not hold, then either the data could not be rebuilt elsewhere, or a
 // network failure is more likely than a drive failure.
-func (c *Controller) mayMarkOut(t metadata.Topology, lost metadata.Store) bool {
+func MayMarkOut(t metadata.Topology, lost metadata.Store, answers func(layout.NodeID) bool) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {
 		if s.Zone == lost.Zone {
 			zoneNodes[s.Node] = true
 		}
-		node := c.seen[s.Node]
-		answers := node != nil && node.answers
 		switch state := t.Duty(s.ID).State; {
 		case state >= metadata.DutyOut || s.ID == lost.ID:
-		case answers:
+		case answers(s.Node):
 			zones[s.Zone] = true
 			left++
 		default:

@@ -29,7 +29,8 @@ func IsOwnEntry(name string) bool {
 
 // ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix
 // that identifies the drive.
-var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|disks|(orphans|reencode|scrub)(-[0-9a-z-]+)?)\.json(\.new|\.damaged)?$`)
+var ownJSON = regexp.MustCompile(
+	`^(node|peers|secrets|usage|lost|tasks|disks|skip-wait|(orphans|reencode|scrub)(-[0-9a-z-]+)?)\.json(\.new|\.damaged)?$`)
 
 // IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
 func IsOwnDriveEntry(name string) bool {

@@ -18,3 +18,9 @@ func AdminAccess(tokenRequired, restricted bool) admin.Check {
 		Cure:  "set admin_local_access to restricted, or set admin_token, and restart the node",
 	}
 }
+
+// UnusableAdminToken takes the place of AdminAccess while the node cannot reload its admin token.
+func UnusableAdminToken(fault string) admin.Check {
+	return newCheck("admin token", false, fault+"; the previous token stays valid",
+		"write a token of at least 16 bytes to admin_token_file; no restart is needed")
+}

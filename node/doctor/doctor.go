@@ -62,6 +62,8 @@ func Certificate(c *admin.Certificate) admin.Check {
 		return newCheck("certificate", true, "none is configured: clients use plain HTTP", "")
 	case c.Fault != "":
 		return newCheck("certificate", false, c.Fault, cure)
+	case c.Problem != "":
+		return newCheck("certificate", false, c.Problem, cure)
 	}
 	found := fmt.Sprintf("for %s, valid until %s", strings.Join(c.Names, " "), c.NotAfter.UTC().Format(time.RFC3339))
 	return newCheck("certificate", !c.Expired && !c.Expiring, found, cure)

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/authorities"
+	"github.com/partstore/partstore/internal/certchain"
 	"github.com/partstore/partstore/internal/textfile"
 )
 
@@ -17,13 +20,20 @@ import (
 type Certificate struct {
 	certFile, keyFile string
 	config            *tls.Config
+	roots             func() *x509.CertPool
 	state             atomic.Pointer[certificateState]
 
 	inUse, seen pemPair // the pair being served, and the pair last read; only Reload uses them
 }
 
+// keyPair is a certificate with its key, and the paths by which clients can verify it.
+type keyPair struct {
+	tls.Certificate
+	paths certchain.Paths
+}
+
 type certificateState struct {
-	pair  *tls.Certificate
+	pair  *keyPair
 	fault error
 }
 
@@ -36,7 +46,7 @@ func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	if strings.Contains(certFile+keyFile, "-----BEGIN") { // PEM text was passed as a path; trying to open it would put the private key into the error message
 		return nil, errors.New("expected file paths, not the contents of the files")
 	}
-	c := &Certificate{certFile: certFile, keyFile: keyFile}
+	c := &Certificate{certFile: certFile, keyFile: keyFile, roots: sync.OnceValue(authorities.Public)}
 	files, err := c.read()
 	if err != nil {
 		return nil, err
@@ -50,13 +60,16 @@ func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	c.config = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		NextProtos:     []string{"http/1.1", "http/1.0"}, // no HTTP/2, because it transfers objects more slowly
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.state.Load().pair, nil },
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &c.state.Load().pair.Certificate, nil },
 	}
 	return c, nil
 }
 
 // Leaf returns the certificate that is presented on new connections.
 func (c *Certificate) Leaf() *x509.Certificate { return c.state.Load().pair.Leaf }
+
+// Chain returns Leaf and those of its issuers that clients need at the given time.
+func (c *Certificate) Chain(now time.Time) certchain.Path { return c.state.Load().pair.paths.Best(now) }
 
 // Fault returns the reason why Reload rejected the current files, or nil if they are in use.
 func (c *Certificate) Fault() error { return c.state.Load().fault }
@@ -72,7 +85,7 @@ func (c *Certificate) Reload(now time.Time) (renewed bool) {
 	}
 	pair := c.state.Load().pair
 	if err == nil && files != c.inUse {
-		var next *tls.Certificate
+		var next *keyPair
 		if next, err = c.parseValid(files, now); err == nil {
 			c.inUse, pair, renewed = files, next, true
 		}
@@ -82,7 +95,7 @@ func (c *Certificate) Reload(now time.Time) (renewed bool) {
 }
 
 // parseValid parses files, and returns an error unless the certificate is valid at the time now.
-func (c *Certificate) parseValid(files pemPair, now time.Time) (*tls.Certificate, error) {
+func (c *Certificate) parseValid(files pemPair, now time.Time) (*keyPair, error) {
 	pair, err := c.parse(files)
 	switch {
 	case err != nil:
@@ -91,6 +104,10 @@ func (c *Certificate) parseValid(files pemPair, now time.Time) (*tls.Certificate
 		return nil, fmt.Errorf("%s is not valid before %s", c.certFile, pair.Leaf.NotBefore.Format(time.RFC3339))
 	case now.After(pair.Leaf.NotAfter):
 		return nil, fmt.Errorf("%s expired at %s", c.certFile, pair.Leaf.NotAfter.Format(time.RFC3339))
+	}
+	// An invalid chain must not replace a valid one. Otherwise it is accepted, because clients may trust a CA in it directly.
+	if err := pair.paths.Best(now).Check(now); err != nil && c.Chain(now).Check(now) == nil {
+		return nil, fmt.Errorf("%s: %w", c.certFile, err)
 	}
 	return pair, nil
 }
@@ -104,7 +121,7 @@ func (c *Certificate) read() (pemPair, error) {
 	return pemPair{cert, key}, err
 }
 
-func (c *Certificate) parse(files pemPair) (*tls.Certificate, error) {
+func (c *Certificate) parse(files pemPair) (*keyPair, error) {
 	if strings.Count(files.cert, "-----BEGIN") != strings.Count(files.cert, "-----END") { // X509KeyPair would silently skip a truncated certificate
 		return nil, fmt.Errorf("%s is truncated", c.certFile)
 	}
@@ -112,5 +129,5 @@ func (c *Certificate) parse(files pemPair) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.certFile, c.keyFile, err)
 	}
-	return &pair, nil
+	return &keyPair{pair, certchain.Find(pair.Leaf, pair.Certificate[1:], c.roots)}, nil
 }

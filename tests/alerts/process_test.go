@@ -93,6 +93,16 @@ var inProcess = []scenario{
 	{"a certificate comes without its key", "CertificateUnusable", func(x *trial) func() {
 		return otherCertificate(x, testcert.Pair{Cert: testcert.New(x, testcert.Life).Cert})
 	}},
+	{"the admin token file is emptied", "AdminTokenUnusable", func(x *trial) func() {
+		path := filepath.Join(x.TempDir(), "token")
+		restore := func() { x.must(os.WriteFile(path, []byte(x.token), 0o600)) }
+		x.nodes(1, func(cfg *node.Config) {
+			restore()
+			cfg.AdminTokenFile = node.FollowTokenFile(path, x.token)
+		})
+		x.must(os.Truncate(path, 0))
+		return restore
+	}},
 	{"an access key expires in three days", "AccessKeyExpires", func(x *trial) func() {
 		x.nodes(1)
 		var key admin.NewKey

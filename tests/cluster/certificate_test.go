@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -133,4 +134,43 @@ func TestBothDialectsKnowOfTLS(t *testing.T) {
 			t.Errorf("%s %s: %s %s, %v: %s", step.method, step.url, resp.Proto, resp.Status, err, text)
 		}
 	}
+}
+
+func expectDoctorFailure(c *testcluster.Cluster, operator *admin.Client, text string) {
+	c.T.Helper()
+	report, err := operator.Doctor(c.T.Context())
+	c.Must(err)
+	if !slices.ContainsFunc(report.Checks, func(check admin.Check) bool { return !check.OK && strings.Contains(check.Found, text) }) {
+		c.T.Errorf("no check fails with %q: %+v", text, report)
+	}
+}
+
+func TestTheCertificateChainIsChecked(t *testing.T) {
+	root, ca, server := testcert.NewSubject(t, "root"), testcert.NewSubject(t, "ca"), testcert.NewSubject(t, "localhost")
+	dir, leaf, expired := t.TempDir(), ca.Issue(server, -10, 80), root.Issue(ca, -90, -1)
+	cert, key := server.Pair(leaf, expired).Write(t, dir)
+	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.ClientTLSCert, cfg.ClientTLSKey = cert, key })
+	expect := func(health admin.Health, code, problem string) {
+		t.Helper()
+		problem = `the intermediate certificate "CN=ca" ` + problem
+		c.AwaitStatus(1, problem, func(s admin.Status) bool {
+			return s.Health == health &&
+				slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == code && strings.Contains(r.Message, problem) })
+		})
+		expectDoctorFailure(c, c.Admin(1), problem)
+	}
+	expect(admin.HealthDegraded, admin.ReasonCertificateExpires, "expired at")
+	metrics, err := testnodes.S3{URL: "http://" + c.Addrs(1).Admin, HTTP: http.DefaultClient}.OK(t.Context(), "GET", "/metrics", "")
+	c.Must(err)
+	if want := fmt.Sprint("certificate_end_timestamp_seconds ", float64(expired.NotAfter.Unix())); !strings.Contains(metrics.Body, want) {
+		t.Errorf("the metrics lack %q", want)
+	}
+	server.Pair(leaf, root.Issue(ca, 1, 900)).Write(t, dir)
+	expect(admin.HealthDegraded, admin.ReasonCertificateExpires, "is not valid before")
+	server.Pair(leaf, root.Issue(ca, -90, 5)).Write(t, dir)
+	expect(admin.HealthOK, admin.ReasonCertificateExpires, "expires at")
+	server.Pair(leaf, expired).Write(t, dir)
+	expect(admin.HealthOK, admin.ReasonCertificateUnusable, "expired at")
+	server.Pair(leaf, expired, root.Issue(ca, -1, 900)).Write(t, dir)
+	awaitCodes(c, c.Admin(1), "certificate")
 }

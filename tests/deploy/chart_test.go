@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -198,5 +199,21 @@ func TestChartAlertsAreTheShippedOnesForOneRelease(t *testing.T) {
 			rule["expr"] = unscope.Replace(expr)
 		}
 		equalYAML(t, ruleFile{m.alerts.Spec.Groups[i : i+1]}, fileText(t, root+"/deploy/prometheus/"+name))
+	}
+}
+
+func TestPodsAreToldTheirNamespaceOnce(t *testing.T) {
+	for _, values := range []string{"", "extraEnv: [{name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]"} {
+		env := slices.DeleteFunc(rendered(t, values).partd().Env, func(v core.EnvVar) bool { return v.Name != "POD_NAMESPACE" })
+		equalYAML(t, env, "[{name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]")
+	}
+}
+
+func TestPrintedCommandsHaveANamespace(t *testing.T) {
+	command := regexp.MustCompile(`kubectl (exec|logs|delete|describe|rollout|port-forward|apply|create secret)\b.*`)
+	for _, name := range []string{root + "/docs/guides/kubernetes.md", root + "/docs/guides/settings.md", chartDir + "/templates/NOTES.txt"} {
+		for _, found := range command.FindAllString(fileText(t, name), -1) {
+			t.Errorf("%s: put -n before the verb: %s", name, found)
+		}
 	}
 }

@@ -19,8 +19,9 @@ func (m *manifests) podName(index int) string { return fmt.Sprintf("%s-%d", m.no
 // environment returns the variables of one pod. The directory secrets has a subdirectory for each Secret.
 func (m *manifests) environment(t *testing.T, index int, ip, secrets string) map[string]string {
 	fields := map[string]string{
-		"metadata.name": m.podName(index),
-		"status.podIP":  ip,
+		"metadata.name":      m.podName(index),
+		"status.podIP":       ip,
+		"metadata.namespace": m.nodes.Namespace,
 		"metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(index),
 	}
 	all, expansions := map[string]string{}, []string{"$$", "$"}

@@ -57,10 +57,12 @@ func TestTheManifestAppliesOverTheReleasedOne(t *testing.T) {
 		set.Template, set.UpdateStrategy = core.PodTemplateSpec{}, apps.StatefulSetUpdateStrategy{}
 		// Release 0.3 lacks the gossip ports, and Kubernetes lets a Service gain ports.
 		m.peers.Spec.Ports = slices.DeleteFunc(m.peers.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 7072 })
+		settings := m.environment(t, 0, "127.0.0.1", "")
+		delete(settings, "POD_NAMESPACE")
 		return []any{
 			set, m.nodes.Name, m.nodes.Namespace, m.pod().Volumes, m.partd().VolumeMounts, m.pod().SecurityContext,
 			m.peers.Name, m.peers.Spec, m.clients.Name, m.clients.Spec.Ports, m.budget.Name, m.budget.Spec,
-			m.environment(t, 0, "127.0.0.1", ""),
+			settings,
 		}
 	}
 	got := fixed(readManifests(t, manifestFile))
@@ -108,6 +110,7 @@ func checkReferences(t *testing.T, m *manifests) {
 	for what, holds := range map[string]bool{
 		"the name of the peers leads to all pods": set.ServiceName == m.peers.Name && m.peers.Spec.ClusterIP == core.ClusterIPNone && m.peers.Spec.PublishNotReadyAddresses,
 		"pods start together":                     set.PodManagementPolicy == apps.ParallelPodManagement,
+		"readiness waits for a rebuild":           m.partd().ReadinessProbe.HTTPGet.Path == "/readyz?check=rebuild",
 		"pods get no variables of services":       m.pod().EnableServiceLinks != nil && !*m.pod().EnableServiceLinks,
 	} {
 		if !holds {

@@ -108,7 +108,7 @@ metrics:
     enabled: false
     labels: {}
 
-# Lets Kubernetes evict only one node at a time.
+# Lets Kubernetes evict only one node at a time, and none while a lost volume is rebuilt.
 podDisruptionBudget:
   enabled: true
 # required, preferred or none. Two nodes on one machine fail together.

@@ -39,7 +39,8 @@ func (s *Servers) CertificateStatus() *admin.Certificate {
 	if s.cfg.Certificate == nil {
 		return nil
 	}
-	c := admin.DescribeCertificate(s.cfg.Certificate.Leaf(), s.cfg.Now())
+	now := s.cfg.Now()
+	c := admin.DescribeChain(s.cfg.Certificate.Chain(now), now)
 	if err := s.cfg.Certificate.Fault(); err != nil {
 		c.Fault = err.Error()
 	}

@@ -61,7 +61,9 @@ base_domains: {{ quote .host }}
   {{- end }}
   {{- $_ := set $settings $key $value }}
 {{- end }}
+{{- $hasNamespace := false }}
 {{- range .Values.extraEnv }}
+  {{- if eq .name "POD_NAMESPACE" }}{{ $hasNamespace = true }}{{ end }}
   {{- if and (hasPrefix "PARTSTORE_" .name) (has (trimPrefix "PARTSTORE_" .name | lower) (concat $reserved (keys $settings))) }}
     {{- fail (printf "extraEnv: %s is already set by the chart or by settings; remove it" .name) }}
   {{- end }}
@@ -70,6 +72,11 @@ base_domains: {{ quote .host }}
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 - name: PARTSTORE_ADVERTISE
   valueFrom: {fieldRef: {fieldPath: status.podIP}}
+{{- if not $hasNamespace }}
+# For the kubectl commands that health prints.
+- name: POD_NAMESPACE
+  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+{{- end }}
 {{- if and .Values.bootstrap (eq (int .Values.replicas) 1) }}
 # 1 for the first pod. Pods from "kubectl scale" get 11, 21 and so on,
 # so they join it and cannot start clusters of their own.

@@ -67,7 +67,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            # Fails until a lost volume is rebuilt, so that no other pod is evicted. Older images ignore the query.
+            httpGet: {path: "/readyz?check=rebuild", port: admin}
             periodSeconds: 5
             timeoutSeconds: 3
           lifecycle:

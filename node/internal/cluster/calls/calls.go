@@ -34,6 +34,7 @@ const (
 	BackupHolds   = "backup/holds"      // exchanges the holds of running backups
 	Describe      = "backup/describe"   // returns the node's identity, settings and secrets for a backup
 	Scrub         = "scrub"             // starts the scrub of a drive
+	SkipWait      = "ready/skip-wait"   // lets the node report ready before its lost volumes are rebuilt
 	AddDrive      = "drive/add"         // adds a drive to the node
 	Unfence       = "drive/unfence"     // starts to lift the fence of a drive
 	DiscardUnread = "drive/discard"     // discards the data that a drive cannot read

@@ -80,7 +80,8 @@ func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeB
 // chunks, they are everything that is needed to restore this node.
 func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b = admin.BackupNode{Release: version.String(), UID: os.Geteuid(), GID: os.Getegid(), SettingsFile: o.cfg.Settings.SettingsFile, Environment: o.cfg.Settings.OtherSettings}
-	b.AdminAddr, b.TokenSetting, b.Addresses = o.cfg.Servers.Addrs().Admin, o.cfg.Settings.AdminToken, maps.Clone(o.cfg.Settings.ShownSettings)
+	b.TokenSetting = o.cfg.Settings.adminToken()
+	b.AdminAddr, b.Addresses = o.cfg.Servers.Addrs().Admin, maps.Clone(o.cfg.Settings.ShownSettings)
 	maps.DeleteFunc(b.Addresses, func(key, _ string) bool { return key != "advertise" && !strings.HasSuffix(key, "_listen") })
 	if account, err := user.LookupId(strconv.Itoa(b.UID)); err == nil {
 		b.User = account.Username

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tokenfile"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -38,6 +39,7 @@ import (
 	"github.com/partstore/partstore/node/internal/storage/background"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/holds"
+	"github.com/partstore/partstore/node/internal/storage/rebuildwait"
 	"github.com/partstore/partstore/node/provision"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/support"
@@ -56,6 +58,7 @@ type Settings struct {
 	Shared string
 
 	AdminToken, AdminTokensFile string
+	AdminTokenFile              *tokenfile.File
 	// Restricted reports whether only two local accounts may make changes without an admin token: root, and the
 	// account that runs the node.
 	Restricted func() bool
@@ -76,6 +79,14 @@ type Settings struct {
 	ConfiguredKeys func(saved datadir.Secrets) string
 }
 
+// adminToken returns the configured admin token that is in effect.
+func (s Settings) adminToken() string {
+	if s.AdminTokenFile != nil {
+		return s.AdminTokenFile.Token()
+	}
+	return s.AdminToken
+}
+
 // Config holds the dependencies of Local. All of them exist before the registry is open.
 type Config struct {
 	Self        layout.NodeID
@@ -94,6 +105,7 @@ type Config struct {
 	Metrics     prometheus.Gatherer
 	Ring        sealing.Ring
 	Ready       func(context.Context) error
+	Rebuilt     func(context.Context) error // see admin.Config
 	Settings    Settings
 }
 
@@ -133,6 +145,7 @@ type OpenConfig struct {
 	Holds        *holds.Cluster
 	Gate         *holds.Gate
 	BackupSender *backupsend.Sender
+	RebuildWait  *rebuildwait.Wait
 
 	Manager *manage.Operator
 	Planner *plan.Planner

@@ -41,8 +41,11 @@ func (o *Operator) adminConfig() admin.Config {
 		StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications, Replication: o.Replication(),
 		BackupChunks: o.backupChunks, ResealKMSKeys: o.ResealKMSKeys, Endpoints: o.endpoints(),
 
-		Metrics:  promhttp.HandlerFor(o.cfg.Metrics, promhttp.HandlerOpts{}),
-		Access:   admin.Access{Token: settings.AdminToken, TokensFile: settings.AdminTokensFile, Own: o.cfg.Dir.AdminToken, Restricted: settings.Restricted},
+		Metrics: promhttp.HandlerFor(o.cfg.Metrics, promhttp.HandlerOpts{}),
+		Access: admin.Access{
+			CurrentToken: settings.adminToken, TokensFile: settings.AdminTokensFile, Own: o.cfg.Dir.AdminToken, Restricted: settings.Restricted,
+		},
+		Rebuilt:  o.cfg.Rebuilt,
 		Unusable: o.cfg.Agent.UnusableStatus, Record: o.cfg.Events.RecordChange, Logger: o.cfg.Logger,
 	}
 }
@@ -52,7 +55,7 @@ func (o *Operator) adminConfig() admin.Config {
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(), o.RemoveDriveEndpoint(),
-		o.SkipGraceEndpoint(), o.DiscardUnreadEndpoint(),
+		o.SkipGraceEndpoint(), o.DiscardUnreadEndpoint(), o.SkipWaitEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
 		o.StartBackupEndpoint(), o.BackupSnapshotEndpoint(), o.BackupPartsEndpoint(), o.ReportBackupEndpoint(),
 		o.NeededPartsEndpoint(), o.BeginBackupRepairEndpoint(), o.StorePartsEndpoint(), o.PartOwnersEndpoint(),

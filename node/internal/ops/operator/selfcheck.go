@@ -64,7 +64,10 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 	all.Go(func() { boot = ExamineNextBoot(ctx, l.cfg.Drives.Service(), l.cfg.DataDir, l.cfg.Drives.DirsInUse()) })
 	drives := in.drives(ctx)
 	all.Wait()
-	access := doctor.AdminAccess(settings.AdminToken != "" || settings.AdminTokensFile != "", settings.Restricted())
+	access := doctor.AdminAccess(settings.adminToken() != "" || settings.AdminTokensFile != "", settings.Restricted())
+	if fault := settings.AdminTokenFile.Fault(); fault != "" {
+		access = doctor.UnusableAdminToken(fault)
+	}
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, boot, doctor.Limits(int64(settings.PayloadMemory)<<20),
 		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup), doctor.Keys(in.missingKeys), access})
 	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.Shared}

@@ -69,8 +69,9 @@ func (m *metrics) addNode(rp *Reporter) {
 	m.counter("partstore_bucket_log_dropped_total", "Requests missing from bucket logs because the buffer was full or the target bucket could not be written.", rp.cfg.BucketLog.Dropped)
 	m.gauge("partstore_known_version", "Highest cluster version that this node's release supports.", func() float64 { return float64(metadata.Known) })
 	if certificate := rp.cfg.Servers.Certificate(); certificate != nil {
-		m.gauge("partstore_certificate_end_timestamp_seconds", "Unix time at which the TLS certificate for clients expires. Only on nodes that have one.", func() float64 {
-			return float64(certificate.Leaf().NotAfter.Unix())
+		const help = "Unix time at which the TLS certificate for clients, or its chain, expires. Only on nodes that have one."
+		m.gauge("partstore_certificate_end_timestamp_seconds", help, func() float64 {
+			return float64(certificate.Chain(rp.cfg.Now()).NotAfter().Unix())
 		})
 	}
 }

@@ -138,6 +138,8 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.OtherHistory = s.OtherHistory
 	node.Provisioning, node.KMSProblems = s.Provisioning, s.KMSProblems
 	node.VaultWarning = s.VaultWarning
+	node.AdminTokenFault = s.AdminTokenFault
+	node.RebuildWait = s.RebuildWait
 	node.Certificate, node.Backup = s.Certificate, s.Backup
 	node.Heal, node.Scrub, node.Lifecycle = &s.Heal, &s.Scrub, &s.Lifecycle
 	node.StallSeconds, node.Alone, node.CutOff = s.StallSeconds, s.Alone, s.CutOff

@@ -70,6 +70,9 @@ type Report struct {
 
 	Provisioning string `json:"provisioning,omitempty"`
 
+	AdminTokenFault string `json:"admin_token_fault,omitempty"`
+	RebuildWait     string `json:"rebuild_wait,omitempty"`
+
 	OverdueTasks []string `json:"overdue_tasks,omitempty"`
 
 	DeletionBlocked string `json:"deletion_blocked,omitempty"`
@@ -98,6 +101,7 @@ func (rp *Reporter) Own() Report {
 		Certificate: rp.cfg.Servers.CertificateStatus(), Hardware: rp.cfg.Drives.Hardware(), DataDir: rp.cfg.DataDir,
 	}
 	s.GCPausedUntil = rp.cfg.Holds.PausedUntil()
+	s.AdminTokenFault = rp.cfg.AdminTokenFile.Fault()
 	return s
 }
 
@@ -127,6 +131,7 @@ func (cl *Cluster) Own() Report {
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
 	s.Activity = cl.ownActivity()
 	s.VaultWarning = cl.open.KMS.TokenWarning()
+	s.RebuildWait = cl.open.RebuildWait.Reason()
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
 	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubStatus(), admin.Lifecycle(cl.open.Lifecycle.Status())

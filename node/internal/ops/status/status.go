@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tokenfile"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
@@ -34,6 +35,7 @@ import (
 	"github.com/partstore/partstore/node/internal/storage/clientload"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/holds"
+	"github.com/partstore/partstore/node/internal/storage/rebuildwait"
 	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/sealing"
@@ -58,6 +60,8 @@ type Config struct {
 	Ring        sealing.Ring
 
 	Installation admin.Installation
+
+	AdminTokenFile *tokenfile.File // nil unless the admin token is reloaded
 
 	Engine        *erasure.Engine
 	Memory        *shares.Pool
@@ -96,6 +100,8 @@ type ClusterConfig struct {
 	Events     *events.Recorder
 	Carriers   *carry.Pool
 	Carrier    *carry.Carrier
+
+	RebuildWait *rebuildwait.Wait
 
 	Scheme                 layout.Scheme
 	Rebalance              bool
