@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +19,7 @@ import (
 type Certificate struct {
 	certFile, keyFile string
 	config            *tls.Config
-	roots             func() *x509.CertPool
+	roots             *x509.CertPool // see trustedRoots
 	state             atomic.Pointer[certificateState]
 
 	inUse, seen pemPair // the pair being served, and the pair last read; only Reload uses them
@@ -46,7 +45,7 @@ func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	if strings.Contains(certFile+keyFile, "-----BEGIN") { // PEM text was passed as a path; trying to open it would put the private key into the error message
 		return nil, errors.New("expected file paths, not the contents of the files")
 	}
-	c := &Certificate{certFile: certFile, keyFile: keyFile, roots: sync.OnceValue(authorities.Public)}
+	c := &Certificate{certFile: certFile, keyFile: keyFile}
 	files, err := c.read()
 	if err != nil {
 		return nil, err
@@ -129,5 +128,13 @@ func (c *Certificate) parse(files pemPair) (*keyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.certFile, c.keyFile, err)
 	}
-	return &keyPair{pair, certchain.Find(pair.Leaf, pair.Certificate[1:], c.roots)}, nil
+	return &keyPair{pair, certchain.Find(pair.Leaf, pair.Certificate[1:], c.trustedRoots)}, nil
+}
+
+// trustedRoots caches authorities.Public, because Reload parses rejected files again at each call.
+func (c *Certificate) trustedRoots() *x509.CertPool {
+	if c.roots == nil {
+		c.roots = authorities.Public()
+	}
+	return c.roots
 }
