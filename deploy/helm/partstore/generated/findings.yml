@@ -189,7 +189,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The TLS certificate of the named nodes has expired."
+          summary: "The TLS certificate of the named nodes, or one in its chain, has expired or is not valid yet."
           description: "Impact: clients refuse to connect to these nodes. Fix: replace the files that client_tls_cert and client_tls_key point to. No restart is needed."
           runbook: docs/reference/health-codes.md#certificate_expires
       - alert: PartstoreRegistryDamaged
@@ -432,7 +432,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The TLS certificate of the named nodes expires within 14 days. A certificate that is valid for a week or less is reported in the last 25% of its lifetime."
+          summary: "The TLS certificate of the named nodes, or one in its chain, expires within 14 days. A certificate that is valid for a week or less is reported in the last 25% of its lifetime."
           description: "Impact: clients will refuse to connect to these nodes when it expires. Fix: replace the files that client_tls_cert and client_tls_key point to. No restart is needed."
           runbook: docs/reference/health-codes.md#certificate_expires
       - alert: PartstoreCertificateUnusable
@@ -444,6 +444,15 @@ groups:
           summary: "The TLS certificate files have changed and no longer contain a valid certificate and key. The node keeps serving the previous certificate."
           description: "Impact: the node will not start after its next restart. Fix: put a matching certificate and key in these files, readable by the user that runs partd."
           runbook: docs/reference/health-codes.md#certificate_unusable
+      - alert: PartstoreAdminTokenUnusable
+        expr: max by (job) (max_over_time(partstore_finding{code="admin_token_unusable",severity="warning"}[2m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Admin_token_file has become empty, too short, too large or unreadable. The node keeps accepting the previous token."
+          description: "Impact: the previous token is not revoked, and the node may not start after its next restart. Fix: write a token of 16 to 4096 bytes to the file, readable by the user that runs partd. No restart is needed."
+          runbook: docs/reference/health-codes.md#admin_token_unusable
       - alert: PartstoreAccessKeyExpires
         expr: max by (job) (max_over_time(partstore_finding{code="access_key_expires",severity="warning"}[2m])) > 0
         for: 60m
