@@ -24,7 +24,7 @@ func (n *Node) readyAndRebuilt(ctx context.Context) error {
 
 func (c *core) newRebuildWait() *rebuildwait.Wait {
 	return rebuildwait.New(rebuildwait.Config{
-		Self: c.id, Name: c.cfg.Name, DataDir: c.cfg.DataDir, OutGrace: c.cfg.OutGrace, Now: time.Now, Logger: c.log,
+		Self: c.id, Name: c.cfg.Name, DataDir: c.cfg.DataDir, Now: time.Now, Logger: c.log,
 		Probed: c.rebuildProbed.Load, Topology: c.registry.LocalTopology, View: c.view.Current, Swapped: c.driveManager.Swapped,
 		Outlook: func(ctx context.Context) (rebuildwait.Outlook, bool) { return c.status.RebuildOutlook(ctx) },
 		RestoreHold: func() bool {

@@ -25,7 +25,7 @@ does not apply to a volume that is lost later.`,
 		Args:    exactly("NODE"),
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		node, err := findPod(ctx, c, args[0])
+		node, err := findNodeOf(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
@@ -42,18 +42,4 @@ does not apply to a volume that is lost later.`,
 		})
 	})
 	return cmd
-}
-
-// findPod prefers the running node to a former one of the same name.
-func findPod(ctx context.Context, c *admin.Client, name string) (admin.Node, error) {
-	list, err := c.Nodes(ctx)
-	if err != nil {
-		return admin.Node{}, err
-	}
-	for _, n := range list.Nodes {
-		if n.Name == name && n.Alive {
-			return n, nil
-		}
-	}
-	return findNodeOf(ctx, c, name)
 }

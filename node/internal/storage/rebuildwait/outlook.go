@@ -31,6 +31,14 @@ func (o Outlook) mustServe(name string) bool {
 	return len(others) > 0 && !slices.ContainsFunc(others, func(n admin.Node) bool { return n.RebuildWait == "" || n.Name < name })
 }
 
+// awaitsPeer reports whether a node is offline that is expected back with its drives.
+func (o Outlook) awaitsPeer(t metadata.Topology) bool {
+	return slices.ContainsFunc(o.Nodes, func(n admin.Node) bool {
+		inService := func(s metadata.Store) bool { return s.Node == n.ID && t.Duty(s.ID).State < metadata.DutyOut }
+		return !n.Alive && !n.IsFormer() && slices.ContainsFunc(t.Stores, inService)
+	})
+}
+
 // canRebuild reports whether it is worth waiting for a slot.
 func (w *Wait) canRebuild(o Outlook, t metadata.Topology, s slot) bool {
 	if s.assigned() {
@@ -44,9 +52,7 @@ func (w *Wait) canRebuild(o Outlook, t metadata.Topology, s slot) bool {
 	if drive.Node != w.cfg.Self {
 		return !o.alive(drive.Node) && control.MayMarkOut(t, drive, o.alive)
 	}
-	// An empty volume becomes a drive only when an operator says so.
-	operatorMayAct := w.cfg.Now().Sub(w.started) < max(w.cfg.OutGrace, minOperatorTime)
-	return operatorMayAct || control.MayMarkOut(t, drive, o.alive)
+	return true // as soon as an operator makes the empty volume a drive
 }
 
 // obstacle is an observation that some slots cannot be rebuilt.

@@ -30,18 +30,15 @@ const (
 	// reconfirmTime replaces confirmTime if the cluster has changed during an obstacle. It outlasts the pause
 	// between two unsuccessful healing passes, during which the rebuild still looks stalled.
 	reconfirmTime = 90 * time.Second
-	// minOperatorTime is the least time that an operator has to put an empty volume to use.
-	minOperatorTime = time.Minute
 )
 
 // Config holds the dependencies of a Wait. All fields are required, and only Outlook may contact other nodes.
 type Config struct {
-	Self     layout.NodeID
-	Name     string
-	DataDir  string
-	OutGrace time.Duration
-	Now      func() time.Time
-	Logger   *slog.Logger
+	Self    layout.NodeID
+	Name    string
+	DataDir string
+	Now     func() time.Time
+	Logger  *slog.Logger
 
 	Probed      func() bool // whether the readiness probe that waits has been used
 	Topology    func() (metadata.Topology, uint64)
@@ -53,9 +50,8 @@ type Config struct {
 
 // Wait decides whether a node waits for a rebuild. It is safe for concurrent use.
 type Wait struct {
-	cfg     Config
-	started time.Time
-	saving  sync.Mutex // serializes HandleSkip
+	cfg    Config
+	saving sync.Mutex // serializes HandleSkip
 
 	mu        sync.Mutex
 	skipped   []layout.StoreID
@@ -68,7 +64,7 @@ type Wait struct {
 // New returns a Wait. Without Run, it also waits for a rebuild that cannot finish.
 func New(cfg Config) *Wait {
 	skipped := statefile.Load[[]layout.StoreID](cfg.Logger, filepath.Join(cfg.DataDir, skipFile))
-	return &Wait{cfg: cfg, started: cfg.Now(), skipped: skipped}
+	return &Wait{cfg: cfg, skipped: skipped}
 }
 
 // Reason says what the node waits for, or is "" if it does not wait. It contacts no other node.
@@ -140,6 +136,8 @@ func (w *Wait) review(ctx context.Context) {
 	switch now := w.cfg.Now(); {
 	case len(slots) == 0 || proceeds && !o.mustServe(w.cfg.Name):
 		w.obstacle, w.confirmed = nil, false
+	case o.awaitsPeer(t) && !o.mustServe(w.cfg.Name) && !w.confirmed:
+		w.obstacle, w.confirmAt = newObstacle(slots, view), now.Add(confirmTime)
 	case w.obstacle == nil:
 		w.obstacle, w.confirmAt = newObstacle(slots, view), now.Add(confirmTime)
 	case !w.obstacle.covers(slots, view):

@@ -32,10 +32,11 @@ func newScene(t *testing.T) *scene {
 		s.Stores = append(s.Stores, metadata.Store{ID: layout.StoreID{id[0]}, Node: id})
 		s.Nodes = append(s.Nodes, admin.Node{ID: id, Name: name, Alive: id[0] != former})
 	}
+	s.Nodes[former-1].Successor = layout.NodeID{self}
 	s.Groups = []layout.Group{{Slots: []layout.StoreID{{former}, {peer}, {otherPeer}}, Moves: make([]layout.Move, 3)}}
 	s.Groups[0].Scheme = layout.Scheme{Data: 2, Parity: 1}
 	s.Wait = New(Config{
-		Self: layout.NodeID{self}, Name: "a", DataDir: t.TempDir(), OutGrace: 10 * time.Minute, Logger: slog.New(slog.DiscardHandler),
+		Self: layout.NodeID{self}, Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Now:         func() time.Time { return s.now },
 		Probed:      func() bool { return !s.unprobed },
 		Topology:    func() (metadata.Topology, uint64) { return s.Topology, 0 },
@@ -109,8 +110,9 @@ func TestWhoWaits(t *testing.T) {
 		"restore hold elsewhere":  {func(s *scene) { s.Nodes[2].RestoreHold = true }, true, false},
 		"lost parts":              {(*scene).stall, true, false},
 		"no space":                {func(s *scene) { s.markOut(); s.Stuck = map[layout.StoreID]bool{{former}: true} }, true, false},
-		"nobody marks it out":     {func(s *scene) { s.Nodes[2].Alive = false }, true, false},
-		"nobody replaces it":      {func(s *scene) { s.swapOwnDrive(); s.Stores = s.Stores[1:] }, true, false},
+		"a peer is offline":       {func(s *scene) { s.Nodes[2].Alive = false }, true, true},
+		"nobody marks it out":     {func(s *scene) { s.Nodes[2].Alive, s.Nodes[2].Successor = false, layout.NodeID{9} }, true, false},
+		"nobody replaces it":      {func(s *scene) { s.swapOwnDrive(); s.Stores = s.Stores[1:] }, true, true},
 		"all pods wait":           {func(s *scene) { s.Nodes[2].RebuildWait, s.Nodes[3].RebuildWait = "x", "x" }, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,12 +124,11 @@ func TestWhoWaits(t *testing.T) {
 	}
 }
 
-func TestTheWaitResumesAsSoonAsAPeerReturns(t *testing.T) {
+func TestAnOfflinePeerIsNoObstacle(t *testing.T) {
 	s := newScene(t)
 	s.stall()
 	s.Nodes[peer-1].Alive = false
-	s.expect(t, confirmTime/2, true)
-	s.expect(t, confirmTime, false)
+	s.expect(t, time.Hour, true)
 	s.Nodes[peer-1].Alive = true
 	s.expect(t, 0, true)
 	s.expect(t, time.Minute, true)
