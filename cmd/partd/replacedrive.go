@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/cmd/partd/internal/replace"
+	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
@@ -74,6 +75,10 @@ command then tells you when to stop or start the node.`,
 func replaceDrive(cmd *cobra.Command, environ []string, q replace.Request) error {
 	c := replace.Command{Request: q, Out: cmd.OutOrStdout(), Terminal: attendedInput(cmd)}
 	s := serviceToJoin(cmd, environ)
+	if other := nextboot.Named(os.DirFS("/"), systemd.Unit).Substitute(); s != nil && other != "" {
+		return fmt.Errorf(`%w: %s.service runs this node, and its settings are unknown here; give them with --config or --data-dir, `+
+			`or use "partctl drive replace DRIVE --with MOUNTPOINT"`, errUsage, other)
+	}
 	cfg, err := replacementSettings(cmd, environ, s)
 	if err != nil {
 		return err

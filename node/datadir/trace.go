@@ -33,6 +33,8 @@ type Trace struct {
 	// Vote says whether a mirror of the node can have the cluster's latest metadata. The mirror itself cannot tell,
 	// because the cluster may have grown while its drive was missing. If Vote is "", LeaveTrace keeps the recorded value.
 	Vote Vote `json:"vote,omitempty"`
+	// Drive is the drive in the data directory. LeaveTrace sets it.
+	Drive layout.StoreID `json:"drive,omitzero"`
 }
 
 // Vote says which nodes were voters of the registry. It is "" if that is unknown.
@@ -67,6 +69,7 @@ func LeaveTrace(dir string, trace Trace) error {
 	if ioerr.Inconclusive(err) {
 		return err
 	}
+	trace.Drive = id.Store
 	t := traceFile{Trace: trace, Added: id.AddedStores()}
 	if err != nil {
 		t.Added = addedStores(dir)
@@ -166,7 +169,7 @@ func writeTrace(path string, t traceFile) error {
 	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
 		old.Node == t.Node && old.Name == t.Name && old.Cluster == t.Cluster && old.Standalone == t.Standalone &&
-		old.Vote == t.Vote && slices.Equal(old.Added, t.Added) && slices.Equal(old.Dirs, t.Dirs) {
+		old.Vote == t.Vote && old.Drive == t.Drive && slices.Equal(old.Added, t.Added) && slices.Equal(old.Dirs, t.Dirs) {
 		return nil
 	}
 	b, err := json.MarshalIndent(t, "", "  ")

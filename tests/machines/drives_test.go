@@ -115,6 +115,7 @@ func TestMissingDrives(t *testing.T) {
 	c.procedure("add a drive outside the service's sandbox", func() {
 		lines := manual.Read(t, "guides/install.md#allow-other-directories").Blocks[0].Text
 		m.mountNewDisk(outside)
+		m.run("partd replace-drive " + outside + " 2>&1 | grep -F ReadWritePaths=-" + outside)
 		m.run("chown partstore: " + outside)
 		refusal, err := m.try("partctl drive add " + outside)
 		for _, line := range strings.Fields(lines) {
@@ -140,7 +141,7 @@ func TestMissingDrives(t *testing.T) {
 	c.procedure("boot without the drive of the data directory", func() {
 		m.unplug(dataDir)
 		m.reboot()
-		first.until("partctl health | grep -w node_down")
+		first.until("partctl status | grep -E '^nodes +2 up, 1 down'")
 		c.client.upload(first)
 		m.run(`[ -z "$(ls -A ` + dataDir + `)" ]`)
 		m.plugIn(dataDir)

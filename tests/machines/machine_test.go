@@ -169,7 +169,9 @@ func (m *machine) tearDown() {
 }
 
 // path returns the name of one of the running machine's files outside it.
-func (m *machine) path(inside string) string { return fmt.Sprintf("/proc/%d/root%s", m.systemd, inside) }
+func (m *machine) path(inside string) string {
+	return fmt.Sprintf("/proc/%d/root%s", m.systemd, inside)
+}
 
 // try runs a script as root, and returns its standard output and standard error together.
 func (m *machine) try(script string) (string, error) {

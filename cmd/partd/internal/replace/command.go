@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -60,9 +61,15 @@ func (c *Command) Run(ctx context.Context) error {
 	if err := m.checkDisk(); err != nil {
 		return err
 	}
-	if err := c.checkNextBoot(ctx, m.disk); err != nil {
+	warnings, err := c.checkNextBoot(ctx, m.disk)
+	if err != nil {
 		return err
 	}
+	defer func() { // last, where the operator will see them
+		for _, p := range warnings {
+			c.say("Fix this before the next reboot: %s", p)
+		}
+	}()
 	start, err := c.decideStart(ctx, &m)
 	if err != nil {
 		return err
@@ -83,22 +90,19 @@ func (c *Command) Run(ctx context.Context) error {
 	return c.retire(ctx, m.disk, len(start.steps) > 0)
 }
 
-func (c *Command) checkNextBoot(ctx context.Context, d disk) error {
+func (c *Command) checkNextBoot(ctx context.Context, d disk) (warnings []nextboot.Problem, _ error) {
 	if c.Service == nil {
-		return nil
+		return nil, nil
 	}
-	var blocking []error
-	for _, p := range nextboot.Check(ctx, nextboot.Directory{Path: d.dir, Data: d.data, DataDir: c.Node.DataDir}) {
-		if p.Blocking {
-			blocking = append(blocking, errors.New(p.String()))
-		} else {
-			c.say("Warning: %s", p)
-		}
+	problems := nextboot.Check(ctx, nextboot.Directory{Path: d.dir, Data: d.data, DataDir: c.Node.DataDir})
+	if !slices.ContainsFunc(problems, func(p nextboot.Problem) bool { return p.Blocking }) {
+		return problems, nil
 	}
-	if len(blocking) > 0 {
-		return fmt.Errorf("%s would not work after a reboot, so nothing was changed:\n%w", terminal.Word(d.mount), errors.Join(blocking...))
+	message := terminal.Word(d.mount) + " would not work after a reboot, so nothing was changed:"
+	for _, p := range problems {
+		message += "\n" + p.String()
 	}
-	return nil
+	return nil, errors.New(message)
 }
 
 func (c *Command) say(format string, args ...any) { fmt.Fprintf(c.Out, format+"\n", args...) }

@@ -111,6 +111,9 @@ func (c *Command) observe(ctx context.Context, d disk) (f clusterFacts, err erro
 	for _, m := range members.Members[:joined] {
 		f.earlier = append(f.earlier, m.ID)
 	}
+	for _, removed := range members.Removed {
+		f.earlier = append(f.earlier, removed.ID)
+	}
 	if !f.settled(id) {
 		return f, fmt.Errorf("%w: the node is opening its drives", admin.ErrNotReady)
 	}
@@ -132,7 +135,7 @@ func (c *Command) readNewDisk(d disk, id datadir.Identity) (f clusterFacts, err 
 	f.replaces = id.Known(f.holds).Replaces
 	note, err := datadir.LoadReplacement(c.Node.DataDir)
 	if note != nil {
-		f.former = note.Former
+		f.former, f.formerDrive = note.Former, note.Drive
 	}
 	return f, err
 }

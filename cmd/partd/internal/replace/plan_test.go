@@ -75,7 +75,7 @@ func TestPlanStart(t *testing.T) {
 		"mirror from-mirror":              "[chown recover start]?",
 		"from-mirror":                     "!no mirror",
 		"only-voter":                      "!no mirror",
-		"only-voter seeds drives absent":  "!no mirror",
+		"only-voter seeds":                "!no mirror",
 
 		"member owned files":                            "[start]",
 		"member owned files running":                    "[start]",
@@ -127,6 +127,7 @@ func TestPlanRetirement(t *testing.T) {
 		"created":     create,
 		"data":        func(f *clusterFacts) { f.data = true },
 		"rejoined":    func(f *clusterFacts) { f.former = f.self.ID },
+		"was-here":    func(f *clusterFacts) { f.formerDrive = layout.StoreID{1} },
 		"namesake":    namesake,
 		"earlier":     func(f *clusterFacts) { f.earlier = []layout.NodeID{{2}} },
 		"recorded":    func(f *clusterFacts) { f.former = layout.NodeID{2} },
@@ -165,7 +166,8 @@ func TestPlanRetirement(t *testing.T) {
 		"created old=a":                      "!still works",
 
 		"data created down same-path second-down":        "dead 1",
-		"data created down no-path rejoined":             "dead 1",
+		"data created down no-path rejoined":             "dead 1?",
+		"data created down no-path was-here refused-dir": "dead 1",
 		"data created down no-path":                      "dead 1?",
 		"data created down no-path rejoined refused-dir": "!cannot tell",
 		"data created down rejoined":                     "",

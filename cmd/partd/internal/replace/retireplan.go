@@ -14,10 +14,11 @@ import (
 
 // clusterFacts is what the running node knows.
 type clusterFacts struct {
-	self    admin.Node
-	nodes   []admin.Node
-	earlier []layout.NodeID // the members that joined before self
-	former  layout.NodeID   // the node that had this machine's old disk, if that is recorded
+	self        admin.Node
+	nodes       []admin.Node
+	earlier     []layout.NodeID // the members that joined before self, and those that were removed
+	former      layout.NodeID   // the node that had this machine's old disk, if that is recorded
+	formerDrive layout.StoreID  // the drive on that disk, if that is recorded
 
 	dir      string         // of the new drive
 	data     bool           // the new disk has the data directory
@@ -168,12 +169,15 @@ func (f clusterFacts) planForDataDir() (retirePlan, error) {
 	if old := own.where(f.atPath); len(old) > 0 {
 		return f.retire(old, false)
 	}
+	if old := own.where(func(d drive) bool { return d.ID == f.formerDrive }); len(old) > 0 {
+		return f.retire(old, false)
+	}
 	// A node that has rejoined does not know where its missing drives were.
 	if old := own.where(func(d drive) bool { return d.Dir == "" }); len(old) > 0 {
 		if len(f.self.Refused) > 0 { // such a drive may belong in one of those directories
 			return retirePlan{}, old.inDoubt()
 		}
-		return f.retire(old, f.former != f.self.ID)
+		return f.retire(old, true)
 	}
 	others := lost.where(func(d drive) bool { return d.node.ID != f.self.ID })
 	if old := others.where(func(d drive) bool { return d.node.ID == f.former }); len(old) > 0 {

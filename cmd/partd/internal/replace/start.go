@@ -97,7 +97,7 @@ func (c *Command) start(ctx context.Context, m machine, p startPlan) error {
 	}
 	var note *datadir.Replacement
 	if slices.Contains(p.steps, joinCluster) {
-		note = &datadir.Replacement{Former: m.trace.Node}
+		note = &datadir.Replacement{Former: m.trace.Node, Drive: m.trace.Drive}
 	}
 	for _, s := range p.steps {
 		if err := c.take(ctx, m, s, note); err != nil {

@@ -115,7 +115,7 @@ func (f machineFacts) offlineStep() (step, error) {
 	case f.member:
 		return "", nil
 	case f.usedDrives == 0 && len(f.absentDirs) > 0:
-		return "", fmt.Errorf("none of the node's other drives was found in %q; mount them first. "+
+		return "", fmt.Errorf("none of the node's other drives was found in %q; mount them first, or remove unused ones from store_dirs. "+
 			`If they are lost too, follow "Replace a dead node" in docs/guides/nodes.md`, f.absentDirs)
 	case f.fromMirror && !f.mirror:
 		return "", datadir.ErrNoMirror
@@ -129,9 +129,7 @@ func (f machineFacts) offlineStep() (step, error) {
 		return recoverMirror, nil
 	case usableMirror:
 		return "", errUnprovenMirror
-	case f.vote == datadir.VoteAlone && !f.mirror && !f.seeds:
-		return "", errNoMirror
-	case f.vote == datadir.VoteAlone && !f.mirror && len(f.absentDirs) > 0: // one of those may have it
+	case f.vote == datadir.VoteAlone && !f.mirror:
 		return "", errNoMirror
 	case f.seeds:
 		return joinCluster, nil
