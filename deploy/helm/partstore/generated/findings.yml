@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "The registry has no leader, usually because a majority of its voters is offline. Clients get 503."
-          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline, or wait if they are restarting. If a majority is lost permanently, stop this node and recover without a quorum."
+          description: "Impact: all reads and writes are refused. Fix: start the voters that are offline, or wait if they are restarting. If all nodes have new addresses, set seeds. If a majority is lost permanently, stop this node and recover without a quorum."
           runbook: docs/reference/health-codes.md#no_leader
       - alert: PartstoreNoGroups
         expr: max by (job) (max_over_time(partstore_finding{code="no_groups",severity="warning"}[2m])) > 0
