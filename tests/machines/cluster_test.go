@@ -129,7 +129,7 @@ func (c *cluster) compareLists(m *machine) error {
 		return err
 	}
 	for _, member := range c.members {
-		if count := strings.Count(members, member.name); count != 1 {
+		if count := strings.Count(members, "\n"+member.name); count != 1 {
 			return fmt.Errorf("%s is listed %d times:\n%s", member.name, count, members)
 		}
 	}

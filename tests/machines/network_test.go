@@ -33,7 +33,7 @@ func TestNetworkAndPower(t *testing.T) {
 
 	c.procedure("a running machine gets a new address", func() {
 		founder.connect("10.0.0.11")
-		second.until("partctl member list | grep -F 10.0.0.11:")
+		second.until("partctl node list | grep -F 10.0.0.11:")
 	}, founder)
 
 	c.procedure("a machine boots with a new address", func() {
