@@ -53,6 +53,7 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 			return f.change(layout.ClusterID{}, func(id *datadir.Identity) {
 				id.Cluster, id.Formed = reply.Cluster, true
 				id.Predecessors, id.LeftBehind, id.RestoreHold = reply.Predecessors, reply.LeftBehind, reply.RestoreHold
+				id.Held, id.GCPausedUntil = reply.UpgradeHold, reply.GCPausedUntil
 			})
 		case f.mustRename(reply):
 			return f.rename()
@@ -64,6 +65,9 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 		default:
 			problems = append(problems, m.Name+" is starting")
 		}
+	}
+	if onNewDisk(f.dataDir) {
+		problems = append(problems, `if the other nodes keep reporting no_leader, see "What replace-drive does" in docs/reference/hardware.md`)
 	}
 	f.wait("waiting to join cluster %s: %s", formed[0].Cluster, strings.Join(problems, "; "))
 	return nil

@@ -45,6 +45,7 @@ type ownersReply struct {
 	// file, so it takes the values from the members' replies, which askOwners merges.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
+	UpgradeHold   bool      `json:"upgrade_hold,omitempty"` // stored and merged like RestoreHold
 }
 
 // driveOwner is a node that has registered one of the drives in a request.
@@ -75,7 +76,7 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 	id := mb.cfg.Dir.Identity()
 	reply := &ownersReply{
 		Version: mb.registry.Version(), Predecessors: id.Predecessors, LeftBehind: id.LeftBehind,
-		RestoreHold: id.RestoreHold, GCPausedUntil: id.GCPausedUntil,
+		RestoreHold: id.RestoreHold, GCPausedUntil: id.GCPausedUntil, UpgradeHold: id.Held,
 	}
 	for _, m := range t.Members {
 		o := driveOwner{Node: m.ID, Name: m.Name, Generation: 1, Removed: slices.Contains(members.Removed, m.ID)}
@@ -147,7 +148,7 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	id = datadir.Identity{
 		Version: reply.Version, Node: owner.Node, Name: owner.Name, Cluster: formed[0].Cluster, Formed: true, Predecessors: reply.Predecessors,
 		Generation: owner.Generation + 1, Damage: "the data directory was lost",
-		RestoreHold: reply.RestoreHold, GCPausedUntil: reply.GCPausedUntil, LeftBehind: reply.LeftBehind,
+		RestoreHold: reply.RestoreHold, GCPausedUntil: reply.GCPausedUntil, LeftBehind: reply.LeftBehind, Held: reply.UpgradeHold,
 	}
 	if owner.Node == f.self {
 		id.Damage = "" // a new node has had no registry
@@ -179,6 +180,7 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 	all = *replies[0]
 	for _, r := range replies[1:] {
 		all.RestoreHold = all.RestoreHold || r.RestoreHold
+		all.UpgradeHold = all.UpgradeHold || r.UpgradeHold
 		if r.GCPausedUntil.After(all.GCPausedUntil) {
 			all.GCPausedUntil = r.GCPausedUntil
 		}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -92,6 +93,9 @@ type formReply struct {
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
 	LeftBehind   []layout.ClusterID `json:"left_behind,omitempty"`
 	RestoreHold  bool               `json:"restore_hold,omitempty"`
+	// A new node also takes over these, which would otherwise end once every data directory has been replaced.
+	UpgradeHold   bool      `json:"upgrade_hold,omitempty"`
+	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	// Secrets are those that a new node must have before it joins.
 	Secrets []secretDigest `json:"secrets,omitempty"`
 }

@@ -38,7 +38,7 @@ func digestSecrets(s datadir.Secrets) (digests []secretDigest) {
 // admitNew returns the reply that lets a new node join this node's cluster.
 func (f *formation) admitNew() formReply {
 	id := f.Identity()
-	reply := formReply{Accepted: true, Cluster: id.Cluster}
+	reply := formReply{Accepted: true, Cluster: id.Cluster, UpgradeHold: id.Held, GCPausedUntil: id.GCPausedUntil}
 	reply.Predecessors, reply.LeftBehind, reply.RestoreHold = id.Predecessors, id.LeftBehind, id.RestoreHold
 	if id.RestoreHold && len(id.LeftBehind) > 0 {
 		reply.Secrets = f.secrets

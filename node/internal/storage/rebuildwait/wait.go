@@ -81,6 +81,8 @@ func (w *Wait) Reason() string {
 			return fmt.Sprintf("the rebuild starts when the lost drive %s is marked out or replaced", s.lost)
 		}
 	}
+	// A slot is listed once for each volume that has lost it.
+	slots = slices.CompactFunc(slots, func(a, b slot) bool { return a.group == b.group && a.index == b.index })
 	return fmt.Sprintf("slots left to rebuild: %d", len(slots))
 }
 
