@@ -63,25 +63,40 @@ func AwaitsNode(dir string) (bool, error) {
 	return true, nil
 }
 
-// Superseded reports whether a peer that the mirror lists has a quorum without the mirror's node, or has moved to
-// another cluster. False proves nothing, because peers may be silent. secret is the cluster_secret setting, or "".
-func (m Mirror) Superseded(ctx context.Context, secret string) (bool, error) {
+// AskPeers asks the peers that the mirror lists. superseded says that one of them has a quorum without the mirror's node, or
+// has moved to another cluster. silent says that one did not respond. secret is the cluster_secret setting, or "".
+func (m Mirror) AskPeers(ctx context.Context, secret string) (superseded, silent bool, _ error) {
 	peers, err := LoadPeers(m.Dir)
 	if err != nil || len(peers) == 0 {
-		return false, err
+		return false, false, err
 	}
 	saved, err := LoadSecrets(m.Dir)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	d := Directory{id: m.Identity, peers: peers}
 	client, err := d.connect(cmp.Or(secret, saved.ClusterSecret))
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+	responds := map[string]bool{}                         // by name, because the list includes former identities
+	for i, err := range d.askAll(ctx, peer.ServiceTerm) { // this needs no quorum
+		if isResponse(err) {
+			responds[peers[i].Name] = true
+		}
+	}
+	silent = slices.ContainsFunc(peers, func(p Peer) bool { return !responds[p.Name] && p.Name != m.Identity.Name })
 	movedOn := func(err error) bool { return err == nil || errors.Is(err, peer.ErrWrongCluster) }
-	superseded := slices.ContainsFunc(d.askAll(ctx, peer.ServiceMembers), movedOn)
-	return superseded, client.Close()
+	superseded = slices.ContainsFunc(d.askAll(ctx, peer.ServiceMembers), movedOn)
+	return superseded, silent, client.Close()
+}
+
+// isResponse reports whether the result of a call came from the node that was called, even if it is an error.
+func isResponse(err error) bool {
+	failures := []error{
+		peer.ErrUnreachable, peer.ErrUnauthorized, peer.ErrWrongCluster, peer.ErrWrongNode, context.DeadlineExceeded, context.Canceled,
+	}
+	return !slices.ContainsFunc(failures, func(failure error) bool { return errors.Is(err, failure) })
 }

@@ -26,6 +26,7 @@ type machineFacts struct {
 	vote         datadir.Vote // from the trace file
 	mirror       bool
 	staleMirror  bool // the trace file or a peer shows that the cluster has moved on
+	silentPeer   bool // a node that the mirror lists did not respond
 	joinBegun    bool // an earlier run has chosen to join
 	seeds        bool // the node has seeds and the cluster secret
 	token        bool // a cluster with a quorum has accepted the operator's token
@@ -59,6 +60,8 @@ var (
 		"with --join ADDRESS --token TOKEN. On a single node, restore a backup")
 	errUnprovenMirror = errors.New("a drive has a mirror of the data directory, but nothing shows whether the cluster has grown since. " +
 		"If this was a single node or the voter of two, add --from-mirror. Otherwise add --join ADDRESS --token TOKEN")
+	errSilentPeer = errors.New("a drive has a mirror of the data directory, but another node does not respond, and may have newer metadata. " +
+		"Start that node, and repeat this command. Only if it was removed or is permanently lost, add --from-mirror")
 	errStaleMirror = errors.New("the mirror is outdated, because the cluster has continued without it; repeat this without --from-mirror")
 	errRunning     = errors.New("the node is running; stop it, and repeat this command")
 )
@@ -125,6 +128,8 @@ func (f machineFacts) offlineStep() (step, error) {
 		return recoverMirror, nil
 	case f.token, f.joinBegun && f.seeds:
 		return joinCluster, nil
+	case usableMirror && f.silentPeer:
+		return "", errSilentPeer
 	case usableMirror && f.vote == datadir.VoteAlone:
 		return recoverMirror, nil
 	case usableMirror:

@@ -107,6 +107,6 @@ func (c *Command) surveyMirror(ctx context.Context, m *machine) (err error) {
 		m.staleMirror = true
 		return nil
 	}
-	m.staleMirror, err = m.newest.Superseded(ctx, c.Node.ClusterSecret)
+	m.staleMirror, m.silentPeer, err = m.newest.AskPeers(ctx, c.Node.ClusterSecret)
 	return err
 }
