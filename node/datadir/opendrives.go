@@ -298,7 +298,7 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 	if len(missing) > 0 && !lostWithDataDir {
 		s.Err = fmt.Errorf("the directory is empty, and is not used as a new drive while drive %s %w", missing[0].Store, chunkstore.ErrMissing)
 		if s.Dir != o.own {
-			s.Err = fmt.Errorf(`%w; to use it, run "partctl drive add" or "partd replace-drive"`, s.Err)
+			s.Err = fmt.Errorf(`%w; to use it, run "partctl drive add" or "partd replace-drive MOUNTPOINT"`, s.Err)
 		} else if missing[0].Store == o.Identity.Store {
 			s.Err = fmt.Errorf("%w; if it is lost permanently, stop the node and run: %s --new-store", s.Err, repairCommand(o.DataDir))
 		}

@@ -121,4 +121,4 @@ func onNewDisk(dir string) bool {
 }
 
 // ifDiskReplaced follows the question whether the drive of an empty data directory is mounted.
-const ifDiskReplaced = `If you have replaced its disk, run "partd replace-drive" with its mount point. `
+const ifDiskReplaced = `If you have replaced its disk, run "partd replace-drive MOUNTPOINT". `
