@@ -16,7 +16,6 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
@@ -441,6 +440,11 @@ type Config struct {
 	SettingFiles  []string
 	OtherSettings map[string]string
 
+	// SettingSources says, by the key of a cluster setting, where its field in this Config came from, such as "flag".
+	// With the source "default", a value that is set for the cluster replaces the field. With any other source, the
+	// field overrides the cluster's value. A field without a source overrides it unless the field is zero.
+	SettingSources map[string]string
+
 	// SettingCopies hold the contents of SettingsFile and SettingFiles, as CopySettingFiles read them before the
 	// process dropped its privileges. A backup uses such a copy if the process can no longer read the file.
 	SettingCopies []admin.BackupFile
@@ -449,6 +453,7 @@ type Config struct {
 // WithDefaults returns a copy of c in which unset fields have their default values. Fields whose default is
 // determined later, such as Name, Advertise and Scheme, stay unset.
 func (c Config) WithDefaults() Config {
+	c = c.withClusterDefaults()
 	c.Zone = cmp.Or(c.Zone, "default")
 	c.ClientListen = cmp.Or(c.ClientListen, ":7070")
 	c.S3Listen = cmp.Or(c.S3Listen, "auto")
@@ -459,38 +464,17 @@ func (c Config) WithDefaults() Config {
 	c.AdminListen = cmp.Or(c.AdminListen, "127.0.0.1:7073")
 	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessAuto)
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
-	c.QingStorZone = cmp.Or(c.QingStorZone, "pek3a")
-	c.S3Region = cmp.Or(c.S3Region, dialect.Region)
-	c.SmallPartLimit = cmp.Or(c.SmallPartLimit, layout.DefaultCopyLimit)
-	c.MaxBuckets = cmp.Or(c.MaxBuckets, 10_000)
-	c.MaxOpenUploads = cmp.Or(c.MaxOpenUploads, 100_000)
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, metadata.DefaultHeartbeatTimeout)
 	c.GossipProbeTimeout = cmp.Or(c.GossipProbeTimeout, cluster.DefaultProbeTimeout)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, int(metadata.DefaultSnapshotEntries))
-	c.BackupInterval = cmp.Or(c.BackupInterval, 24*time.Hour)
-	c.BackupKeep = cmp.Or(c.BackupKeep, 14)
-	c.GCGrace = cmp.Or(c.GCGrace, 10*time.Minute)
-	c.GCInterval = cmp.Or(c.GCInterval, 10*time.Second)
-	c.OrphanInterval = cmp.Or(c.OrphanInterval, time.Hour)
 	if c.PayloadMemory == 0 {
 		c.PayloadMemory = defaultPayloadMemory(MemoryLimit())
 	}
-	c.HealInterval = cmp.Or(c.HealInterval, 10*time.Minute)
-	c.OutGrace = cmp.Or(c.OutGrace, 10*time.Minute)
-	c.Rebalance = cmp.Or(c.Rebalance, "on")
-	c.S3SignatureV2 = cmp.Or(c.S3SignatureV2, "on")
-	c.S3ACLHeaders = cmp.Or(c.S3ACLHeaders, s3.RefuseACLHeaders)
-	c.S3MaxPutSize = cmp.Or(c.S3MaxPutSize, s3.DefaultMaxPutSize)
-	c.FeedBucketLimit = cmp.Or(c.FeedBucketLimit, 256<<20)
-	c.FeedTotalLimit = cmp.Or(c.FeedTotalLimit, 1<<30)
-	c.ReplicationScanInterval = cmp.Or(c.ReplicationScanInterval, 24*time.Hour)
 	c.FeedInterval = cmp.Or(c.FeedInterval, time.Second)
 	c.BucketLogInterval = cmp.Or(c.BucketLogInterval, time.Minute)
 	c.AccessLog = cmp.Or(c.AccessLog, "off")
 	c.AccessLogPath = cmp.Or(c.AccessLogPath, "-")
-	c.StallTimeout = cmp.Or(c.StallTimeout, time.Minute)
-	c.QueueTimeout = cmp.Or(c.QueueTimeout, 50*time.Second)
 	c.DriveType = cmp.Or(c.DriveType, string(chunkstore.DriveAuto))
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 20*time.Second)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))

@@ -130,14 +130,8 @@ func (c Config) hosts() object.Hosts {
 }
 
 func (c Config) checkWebsite() error {
-	var errs []error
 	if _, _, err := net.SplitHostPort(c.WebsiteListen); err != nil && c.WebsiteListen != "" && c.WebsiteListen != "off" {
-		errs = append(errs, fmt.Errorf("invalid website_listen %q; write host:port, :port or off", c.WebsiteListen))
+		return fmt.Errorf("invalid website_listen %q; write host:port, :port or off", c.WebsiteListen)
 	}
-	for i, domain := range front.NewDomains(c.WebsiteDomains) {
-		if written := c.WebsiteDomains[i]; !front.ValidDomain(domain) || strings.Contains(written, ":") {
-			errs = append(errs, fmt.Errorf("invalid domain %q in website_domains; use a name without a protocol or port, such as sites.example.com", written))
-		}
-	}
-	return errors.Join(errs...)
+	return nil
 }

@@ -3,16 +3,12 @@ package node
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/front"
@@ -20,9 +16,7 @@ import (
 	"github.com/partstore/partstore/node/internal/ops/configured"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/provision"
-	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sealing"
-	"github.com/partstore/partstore/node/shares"
 )
 
 // Validate checks c, and returns one error that lists all problems. It first fills in unset fields from the
@@ -33,7 +27,9 @@ func (c Config) Validate() error {
 	// configured ones
 	errDirs := c.checkDirectories()
 	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
+	errs := []error{
+		err, c.ClusterValues().Validate(), c.checkRegistryCache(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs,
+	}
 	need := func(name, v string) {
 		if v == "" {
 			errs = append(errs, fmt.Errorf("%s is required", name))
@@ -69,16 +65,13 @@ func (c Config) Validate() error {
 	if err := c.checkEncryption(); err != nil {
 		errs = append(errs, err)
 	}
-	if c.MaxUploadIdle != 0 && c.MaxUploadIdle < time.Second {
-		errs = append(errs, fmt.Errorf("max_upload_idle %s must be at least 1s", c.MaxUploadIdle))
-	}
 	if _, err := front.ParseProxies(c.TrustedProxies); err != nil {
 		errs = append(errs, fmt.Errorf("trusted %w", err))
 	}
 	if _, err := c.loadCertificate(); err != nil {
 		errs = append(errs, err)
 	}
-	if _, err := c.websiteOrigin(); err != nil {
+	if _, err := parseOrigin("website_url", c.WebsiteURL); err != nil {
 		errs = append(errs, err)
 	}
 	if _, _, err := c.publicURLs(); err != nil {
@@ -87,14 +80,7 @@ func (c Config) Validate() error {
 	if err := c.checkWebsite(); err != nil {
 		errs = append(errs, err)
 	}
-	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {
-		errs = append(errs, fmt.Errorf("cors_origins: %w", err))
-	}
-	for _, d := range c.CustomDomains {
-		if !front.ValidDomain(strings.ToLower(d)) {
-			errs = append(errs, fmt.Errorf("invalid custom domain %q; use a name such as example.com", d))
-		}
-	}
+	errs = append(errs, c.checkOwnValues())
 	if c.BootstrapExpect < 0 {
 		errs = append(errs, fmt.Errorf("bootstrap-expect must not be negative, but is %d", c.BootstrapExpect))
 	}
@@ -104,26 +90,8 @@ func (c Config) Validate() error {
 	if !slices.Contains([]string{"auto", "on", "off"}, c.PeerTLS) {
 		errs = append(errs, fmt.Errorf("peer-tls must be auto, on or off, not %q", c.PeerTLS))
 	}
-	if err := c.S3ACLHeaders.Check(); err != nil {
-		errs = append(errs, fmt.Errorf("s3_acl_headers: %w", err))
-	}
-	if err := s3.CheckMaxPutSize(int64(c.S3MaxPutSize)); err != nil {
-		errs = append(errs, fmt.Errorf("s3_max_put_size: %w", err))
-	}
-	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
-		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))
-	}
-	if !regionName.MatchString(c.S3Region) {
-		errs = append(errs, fmt.Errorf("invalid s3_region %.100q: use up to 64 letters, digits, hyphens and underscores, such as eu-west-1", c.S3Region))
-	}
 	if !chunkstore.DriveType(c.DriveType).Valid() {
 		errs = append(errs, fmt.Errorf("drive_type must be auto, ssd or hdd, not %q", c.DriveType))
-	}
-	if c.QueueTimeout < 0 || c.QueueTimeout > shares.MaxQueued {
-		errs = append(errs, fmt.Errorf("queue_timeout %s must be above 0 and at most %s", c.QueueTimeout, shares.MaxQueued))
-	}
-	if c.Rebalance != "on" && c.Rebalance != "off" {
-		errs = append(errs, fmt.Errorf("rebalance must be on or off, not %q", c.Rebalance))
 	}
 	if c.AdminTokensFile != "" {
 		if _, err := admin.ReadTokens(c.AdminTokensFile); err != nil {
@@ -142,15 +110,6 @@ func (c Config) checkProbeTimeout() error {
 	return nil
 }
 
-var regionName = regexp.MustCompile(`^[\w-]{1,64}$`)
-
-func (c Config) checkSmallPartLimit() error {
-	if c.SmallPartLimit < 1<<10 || c.SmallPartLimit > layout.SmallPartSize {
-		return fmt.Errorf("small_part_limit must be between 1KiB and %dKiB, but is %d bytes", layout.SmallPartSize>>10, c.SmallPartLimit)
-	}
-	return nil
-}
-
 // minSecret is the minimum length in bytes of a secret that is considered safe from guessing.
 const minSecret = 16
 
@@ -165,21 +124,7 @@ func (c Config) shortSecrets() (names []string) {
 	return names
 }
 
-// checkBackups validates the settings for automatic registry backups.
-func (c Config) checkBackups() error {
-	switch {
-	case c.BackupInterval < backups.MinInterval:
-		return fmt.Errorf("backup_interval %s is shorter than %s", c.BackupInterval, backups.MinInterval)
-	case c.BackupKeep < 1:
-		return fmt.Errorf("backup_keep must be at least 1, not %d", c.BackupKeep)
-	}
-	return nil
-}
-
 func (c Config) checkBuckets() error {
-	if len(c.Buckets) > c.MaxBuckets {
-		return fmt.Errorf("buckets: %d are listed, but max_buckets is %d", len(c.Buckets), c.MaxBuckets)
-	}
 	_, err := configured.ParseBuckets(c.Buckets)
 	return err
 }

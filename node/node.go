@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/internal/vfs"
@@ -42,6 +43,9 @@ type Node struct {
 	log     *slog.Logger
 	id      layout.NodeID
 	started time.Time // when Open was called, according to cfg.Now
+
+	// settings has the current values of the cluster settings. Their fields in cfg are only this node's own values.
+	settings *clustersettings.Live
 
 	ring    sealing.Ring    // the key-encryption keys, which encrypt stored secrets
 	transit *transit.Client // of the key service; nil if there is none
@@ -107,6 +111,7 @@ func (n *Node) open() error {
 	if err := n.parseSettings(); err != nil {
 		return err
 	}
+	n.settings = n.cfg.newLiveSettings()
 	n.memory = shares.NewQueue(int64(n.cfg.PayloadMemory)<<20, n.cfg.QueueTimeout)
 	n.engine = erasure.New(erasure.Config{Memory: n.memory})
 	n.holds = holds.New(n.dir, n.cfg.Now)

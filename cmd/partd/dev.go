@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node"
@@ -88,6 +89,7 @@ func runDev(ctx context.Context, opts devOptions, std stdio) (err error) {
 		SealingKeys:     state.SealingKeys,
 		Configure: func(_ int, cfg *node.Config) {
 			cfg.CustomDomains, cfg.TrustedProxies = devDomains, []string{"127.0.0.0/8"}
+			cfg.SettingSources = map[string]string{"custom_domains": clustersettings.SourceDefault}
 			cfg.Temporary = opts.data == ""
 		},
 		Logger: newLogger(std.err, "text", opts.logLevel),

@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
-// recordOrigin notes what a backup of the node needs to reproduce a value.
+// recordOrigin notes what a backup of the node needs to reproduce a value, and whether it overrides the cluster's.
 func (c *serveConfig) recordOrigin(v value) {
+	if v.cluster && (v.text != "" || strings.HasPrefix(v.kind, "list")) { // only a list can be empty on purpose
+		c.node.SettingSources[v.key] = v.origin
+	}
 	if v.settingsFile != "" {
 		c.node.SettingsFile = fullPath(v.settingsFile)
 	}

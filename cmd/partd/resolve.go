@@ -230,6 +230,7 @@ func assemble(values []value) (serveConfig, error) {
 	var c serveConfig
 	var errs []error
 	c.node.ShownSettings, c.node.OtherSettings = map[string]string{}, map[string]string{}
+	c.node.SettingSources = map[string]string{}
 	for _, v := range values {
 		c.recordOrigin(v)
 		c.suspicions = append(c.suspicions, v.suspicions...)

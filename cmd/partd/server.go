@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/version"
@@ -77,11 +78,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	if err != nil {
 		return err
 	}
-	for i, v := range values {
-		if text := server.Settings[v.key]; text != "" && text != v.text {
-			values[i].text, values[i].origin, values[i].file = text, "MinIO mode", ""
-		}
-	}
+	applyMinIOSettings(values, server)
 	c, err := build(values)
 	if err == nil {
 		c.node.MinIOKMSSecretKey = cmp.Or(c.node.MinIOKMSSecretKey, server.KMSKey) // also without a volume: its name is the default KMS key
@@ -135,6 +132,23 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		})
 		return n, nil
 	})
+}
+
+// applyMinIOSettings changes values to what MinIO's arguments, variables and defaults make of them.
+func applyMinIOSettings(values []value, server *miniocompat.Server) {
+	for i, v := range values {
+		text, variable := server.Settings[v.key], server.Sources[v.key]
+		switch {
+		case text == "":
+		case v.cluster && variable != "": // it overrides the cluster's value, even if it equals the default
+			values[i].text, values[i].origin = text, variable
+		case text == v.text:
+		case v.cluster:
+			values[i].text, values[i].origin = text, clustersettings.SourceDefault
+		default:
+			values[i].text, values[i].origin, values[i].file = text, "MinIO mode", ""
+		}
+	}
 }
 
 // useVolume configures the node for a MinIO volume, and checks that it can start there. It writes nothing.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node"
@@ -36,6 +37,8 @@ type setting struct {
 	// secret settings never show their value, have no flag of their own (flags
 	// show in the process list) and may be read from a file: key_file.
 	secret bool
+	// cluster settings are declared in package clustersettings, which also lists the keys of all others.
+	cluster bool
 	field
 }
 
@@ -79,8 +82,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.ConsoleURL })},
 	{key: "website_listen", kind: "host:port or off", help: "listen address for buckets that are published as websites",
 		field: text(func(c *serveConfig) *string { return &c.node.WebsiteListen })},
-	{key: "website_domains", kind: "list of domains", help: "domains for websites; website_listen serves a bucket as BUCKET.DOMAIN, and always as BUCKET.localhost; any other host name must be the name of a bucket, or be bound to one",
-		field: list(func(c *serveConfig) *[]string { return &c.node.WebsiteDomains })},
+	clusterSetting("website_domains"),
 	{key: "peer_listen", kind: "host:port", help: "listen address for traffic between nodes",
 		field: text(func(c *serveConfig) *string { return &c.node.PeerListen })},
 	{key: "gossip_listen", kind: "host:port", help: "listen address for membership gossip, on TCP and UDP",
@@ -125,8 +127,7 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
 	{key: "primary_sealing_key", kind: "secret", secret: true, help: "one key-encryption key that encrypts in place of the first of sealing_keys; those keys and the ones in secrets.json keep decrypting; 32 bytes in base64, the same on every node; default: none",
 		field: text(func(c *serveConfig) *string { return &c.node.PrimarySealingKey })},
-	{key: "default_encryption", kind: booleanKind, help: "encrypt new objects in every bucket with SSE-S3, unless they use SSE-C or SSE-KMS; existing objects and open uploads stay unencrypted, and appends to unencrypted objects are refused; set the same value on every node",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.DefaultEncryption })},
+	clusterSetting("default_encryption"),
 	{key: "vault_address", kind: "URL", help: "address of the Vault or OpenBao server whose transit engine holds KMS keys, such as https://vault.example.com:8200; needs one of vault_token_file, vault_approle_id and vault_kubernetes_role; set it on every node",
 		field: text(func(c *serveConfig) *string { return &c.node.Vault.Address })},
 	{key: "vault_namespace", kind: "text", help: "Vault namespace of the transit engine and the auth method",
@@ -155,24 +156,15 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.AdminTokensFile })},
 	{key: "admin_local_access", kind: "auto, restricted or open", help: "which local accounts can make changes and read secrets through the admin API without a token; restricted allows root and the account that runs partd, and open allows all; auto means restricted, except in a cluster that was bootstrapped by a release without this setting",
 		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
-	{key: "base_domains", kind: "list of domains", help: "domains for virtual-hosted-style requests; a host name below one of them, or below localhost, names a bucket or QingStor zone; *.example.com means the same as example.com",
-		field: list(func(c *serveConfig) *[]string { return &c.node.BaseDomains })},
-	{key: "s3_region", kind: "text", help: "region of all buckets in S3 responses, events, the console and aws:RequestedRegion; requests can be signed for any region; use the same value on every node",
-		field: text(func(c *serveConfig) *string { return &c.node.S3Region })},
-	{key: "qingstor_zone", kind: "text", help: "zone ID that QingStor clients see",
-		field: text(func(c *serveConfig) *string { return &c.node.QingStorZone })},
-	{key: "custom_domains", kind: "list of domains", help: "domains below which users can bind host names to their buckets (the QingStor CNAME API); do not list a domain that contains the cluster's own host names, unless those are in base_domains; default: no new names can be bound, and existing ones keep working",
-		field: list(func(c *serveConfig) *[]string { return &c.node.CustomDomains })},
-	{key: "cors_origins", kind: "list of origins", help: "CORS origins, such as https://app.example.com, that the S3 API allows for STS, ListBuckets and buckets without CORS rules; * is a wildcard; at most 100; default: none",
-		field: list(func(c *serveConfig) *[]string { return &c.node.CORSOrigins })},
-	{key: "minio_admin_api", kind: booleanKind, help: "serve MinIO's admin API on the S3 port, so that mc admin can manage users, groups, policies, access keys and quotas; \"partd server\" turns it on by default",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.MinIOAdminAPI })},
-	{key: "s3_signature_v2", kind: "on or off", help: "whether the S3 API accepts Signature Version 2 in headers, presigned URLs and forms",
-		field: text(func(c *serveConfig) *string { return &c.node.S3SignatureV2 })},
-	{key: "s3_acl_headers", kind: "refuse, ignore or enable", help: "what the S3 API does with ACL headers such as x-amz-acl: public-read in a bucket without ACLs: refuse them as Amazon does, or ignore them as MinIO does; enable creates new buckets with ACLs enabled",
-		field: text(func(c *serveConfig) *string { return (*string)(&c.node.S3ACLHeaders) })},
-	{key: "s3_max_put_size", kind: "size", help: "largest object that one S3 PUT, form or copy can write, from 5GiB to 5TiB; an object above 5GiB is stored as several parts",
-		field: size(func(c *serveConfig) *int { return &c.node.S3MaxPutSize })},
+	clusterSetting("base_domains"),
+	clusterSetting("s3_region"),
+	clusterSetting("qingstor_zone"),
+	clusterSetting("custom_domains"),
+	clusterSetting("cors_origins"),
+	clusterSetting("minio_admin_api"),
+	clusterSetting("s3_signature_v2"),
+	clusterSetting("s3_acl_headers"),
+	clusterSetting("s3_max_put_size"),
 	{key: "fetch_hosts", kind: "list of hosts", help: "hosts from which clients can ask the node to fetch objects, directly or as a bucket mirror, as host or host:port; addresses that are not public are always refused; default: fetching is disabled",
 		field: list(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
 	{key: "trusted_proxies", kind: "list of networks", help: "networks of reverse proxies, such as 10.0.0.0/8, whose X-Forwarded-For, X-Forwarded-Proto and PROXY protocol headers are trusted; bucket policies then see the forwarded client address; default: none, so the address of the connection is used",
@@ -181,14 +173,10 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.Buckets })},
 	{key: provisionKey, kind: "text", secret: true, help: "provisioning document in YAML or JSON, which declares buckets, policies, users and access keys; applied once per revision, before clients are served; default: none",
 		field: text(func(c *serveConfig) *string { return &c.provision.text })},
-	{key: "max_buckets", kind: "count", help: "maximum buckets per user; lowering it does not delete existing buckets",
-		field: count(func(c *serveConfig) *int { return &c.node.MaxBuckets })},
-	{key: "max_open_uploads", kind: "count", help: "maximum incomplete multipart uploads per bucket; lowering it does not abort existing uploads",
-		field: count(func(c *serveConfig) *int { return &c.node.MaxOpenUploads })},
-	{key: "max_upload_age", kind: "duration", help: "abort incomplete multipart uploads older than this and delete their parts; checked hourly; default: never",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.MaxUploadAge })},
-	{key: "max_upload_idle", kind: "duration", help: "abort incomplete multipart uploads that have received no part for this long, and delete their parts; downtime does not count; at least 1s; set the same value on every node; default: never",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.MaxUploadIdle })},
+	clusterSetting("max_buckets"),
+	clusterSetting("max_open_uploads"),
+	clusterSetting("max_upload_age"),
+	clusterSetting("max_upload_idle"),
 	{key: "trust_clock", kind: booleanKind, help: "end compliance locks at their date by the system clock, instead of extending them by the cluster's downtime; anyone who can set the clock ahead can then end them early; set the same value on every node",
 		field: boolean(func(c *serveConfig) *bool { return &c.node.TrustClock })},
 	{key: "registry_timeout", kind: "duration", help: "how long a request waits for the registry before it fails with status 503; twice as long while a faulty leader may be replaced, and up to six times as long while a drive is slow or spinning up, or the node is busy with many transfers",
@@ -203,40 +191,24 @@ var settings = []setting{
 		field: size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
 	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, where they take at most 5% of the drive",
 		field: text(func(c *serveConfig) *string { return &c.node.BackupDir })},
-	{key: "backup_interval", kind: "duration", help: "time between automatic registry backups",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.BackupInterval })},
-	{key: "backup_keep", kind: "count", help: "number of automatic registry backups to keep; the node deletes only its own backups",
-		field: count(func(c *serveConfig) *int { return &c.node.BackupKeep })},
-	{key: "gc_grace", kind: "duration", help: "how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted uploads; a download of such an object that takes longer can fail",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GCGrace })},
-	{key: "gc_interval", kind: "duration", help: "time between the starts of garbage collection runs; if a run takes longer, the next starts immediately",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.GCInterval })},
-	{key: "orphan_interval", kind: "duration", help: "time between scans of a drive for orphaned chunks, which the registry does not reference; large clusters scan less often",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OrphanInterval })},
-	{key: "heal_interval", kind: "duration", help: "time between healing passes, and minimum time between scans for chunks that are missing from a drive",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.HealInterval })},
-	{key: "heal_bandwidth", kind: "bytes per second or auto", help: "maximum data per second that the node reads and writes to rebuild, move and re-encode chunks, such as 200MiB; a number without a unit is bytes; auto uses what the drives and links have spare; either way, the node backs off when clients slow down",
-		field: bandwidth(func(c *serveConfig) *int { return &c.node.HealBandwidth })},
-	{key: "out_grace", kind: "duration", help: "how long a node can be unreachable before its drives are marked out and their data is rebuilt on other drives",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.OutGrace })},
-	{key: "rebalance", kind: "on or off", help: "whether data moves automatically to drives that have fewer slots than the others, such as new drives",
-		field: text(func(c *serveConfig) *string { return &c.node.Rebalance })},
-	{key: "scrub_period", kind: "duration", help: "time in which the scrub reads and verifies all data on each drive once; default: a day and a half per TB of the drive's size, from 7 to 60 days",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ScrubPeriod })},
-	{key: "feed_bucket_limit", kind: "size", help: "maximum size of one bucket's change feed, which holds the changes that wait for notification or replication; above it, the oldest notifications are dropped or writes are refused, and replication falls back to a scan; use the same value on every node",
-		field: size(func(c *serveConfig) *int { return &c.node.FeedBucketLimit })},
-	{key: "feed_total_limit", kind: "size", help: "maximum size of all change feeds together; above it, the largest feeds are treated as if they had reached feed_bucket_limit; use the same value on every node",
-		field: size(func(c *serveConfig) *int { return &c.node.FeedTotalLimit })},
-	{key: "replication_scan_interval", kind: "duration", help: "time between scans that compare a replicated bucket with its destination and repair the differences",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.ReplicationScanInterval })},
+	clusterSetting("backup_interval"),
+	clusterSetting("backup_keep"),
+	clusterSetting("gc_grace"),
+	clusterSetting("gc_interval"),
+	clusterSetting("orphan_interval"),
+	clusterSetting("heal_interval"),
+	clusterSetting("heal_bandwidth"),
+	clusterSetting("out_grace"),
+	clusterSetting("rebalance"),
+	clusterSetting("scrub_period"),
+	clusterSetting("feed_bucket_limit"),
+	clusterSetting("feed_total_limit"),
+	clusterSetting("replication_scan_interval"),
 	{key: "payload_memory", kind: "MiB", help: "memory for request and response bodies, such as 1GiB; a number without a unit is MiB; no single client can use all of it; requests wait for it in a queue; default: grows with the memory of the machine or container, from 128MiB with 512MiB to 768MiB with 6GiB, and is 1/32 of it above 24GiB, up to 8GiB",
 		field: mebibytes(func(c *serveConfig) *int { return &c.node.PayloadMemory })},
-	{key: "queue_timeout", kind: "duration", help: "how long a queue of requests can stand still before they fail with status 503; keep it below the timeouts of your clients and proxies; at most 15m",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.QueueTimeout })},
-	{key: "small_part_limit", kind: "size", help: "largest object or part that this node stores as full copies instead of erasure coding it, from 1KiB to 64KiB; copies are faster and take more space; existing data is not rewritten",
-		field: size(func(c *serveConfig) *int { return &c.node.SmallPartLimit })},
-	{key: "stall_timeout", kind: "duration", help: "how long a client can stop sending a request body or reading a response before it is disconnected; a client that is only slow is disconnected only while others wait for the memory that it holds",
-		field: duration(func(c *serveConfig) *time.Duration { return &c.node.StallTimeout })},
+	clusterSetting("queue_timeout"),
+	clusterSetting("small_part_limit"),
+	clusterSetting("stall_timeout"),
 	{key: "drain_timeout", kind: "duration", help: "how long a node that is shutting down waits for running requests",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.DrainTimeout })},
 	{key: "access_log", kind: "off, errors, all or 1/N", help: "which client requests to write to the access log, as JSON lines; errors logs refused and failed requests; 1/N logs one in N requests and all errors",
@@ -259,6 +231,30 @@ var settings = []setting{
 			},
 			show: func(c *serveConfig) string { return c.logFormat },
 		}},
+}
+
+// clusterSetting returns a setting that belongs to the cluster, and that a node can override.
+func clusterSetting(key string) setting {
+	declared, err := clustersettings.Lookup(key)
+	if err != nil {
+		panic(err)
+	}
+	return setting{key: key, kind: declared.Kind, help: declared.Help, cluster: true, field: field{
+		set: func(c *serveConfig, text string) error {
+			values := c.node.ClusterValues()
+			err := declared.Parse(values, text)
+			c.node = c.node.WithClusterValues(values)
+			return err
+		},
+		show: func(c *serveConfig) string {
+			values := c.node.ClusterValues()
+			text := declared.Show(values)
+			if declared.IsZero(values) && !strings.HasSuffix(declared.Kind, " or "+text) {
+				return ""
+			}
+			return text
+		},
+	}}
 }
 
 func flagName(key string) string { return strings.ReplaceAll(key, "_", "-") }

@@ -236,30 +236,3 @@ func size(of func(*serveConfig) *int) field {
 		},
 	}
 }
-
-// bandwidth is a number of bytes per second, or auto for 0.
-func bandwidth(of func(*serveConfig) *int) field {
-	f := count(of)
-	plain := f.set
-	f.show = func(c *serveConfig) string {
-		if *of(c) == 0 {
-			return "auto"
-		}
-		return strconv.Itoa(*of(c))
-	}
-	f.set = func(c *serveConfig, s string) error {
-		if strings.EqualFold(strings.TrimSpace(s), "auto") {
-			*of(c) = 0
-			return nil
-		}
-		if plain(c, s) == nil {
-			return nil
-		}
-		n, err := units.ParseBandwidth(s)
-		if err != nil {
-			return err
-		}
-		return plain(c, strconv.FormatInt(n, 10))
-	}
-	return f
-}

@@ -2,38 +2,15 @@ package s3
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"regexp"
-	"strings"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/node/object"
 )
 
-// maxCORSOrigins limits Config.CORSOrigins.
-const maxCORSOrigins = 100
-
-// originPattern matches an origin as browsers send it, with wildcards in host and port.
-var originPattern = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://([a-z0-9_.*-]+|\[[0-9a-f:]+\])(:([0-9]{1,5}|\*))?$`)
-
 // CheckCORSOrigins validates Config.CORSOrigins. It refuses entries that no browser would
 // ever match.
-func CheckCORSOrigins(origins []string) error {
-	if len(origins) > maxCORSOrigins {
-		return fmt.Errorf("%d origins are listed; the limit is %d", len(origins), maxCORSOrigins)
-	}
-	for _, origin := range origins {
-		scheme, _, _ := strings.Cut(origin, ":")
-		switch {
-		case origin == "*":
-		case !originPattern.MatchString(origin):
-			return fmt.Errorf(`invalid origin %q: use "*", or scheme://host[:port] in lower case without a path or trailing slash, such as https://app.example.com`, origin)
-		case scheme == "http" && strings.HasSuffix(origin, ":80"), scheme == "https" && strings.HasSuffix(origin, ":443"):
-			return fmt.Errorf("invalid origin %q: remove the default port, because browsers do not send it", origin)
-		}
-	}
-	return nil
-}
+func CheckCORSOrigins(origins []string) error { return clustersettings.CheckCORSOrigins(origins) }
 
 // defaultCORS is the rule for buckets that have none of their own.
 func defaultCORS(origins []string) object.CORS {

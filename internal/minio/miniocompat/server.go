@@ -39,6 +39,7 @@ type Settings map[string]string
 // Server is one start of "minio server".
 type Server struct {
 	Settings Settings
+	Sources  map[string]string // by setting, the variable of MinIO that gave its value
 	Warnings []string
 	Alone    bool // neither the settings nor the data directory name another node
 
@@ -63,7 +64,7 @@ type Server struct {
 // the user gave. Arguments override those, and they override MinIO's variables. secretsDir is where
 // a container's secrets are mounted, or "". NewServer changes nothing on disk.
 func NewServer(args Arguments, environ []string, native Settings, secretsDir string) (*Server, error) {
-	s := &Server{Settings: Settings{}, env: readVariables(environ)}
+	s := &Server{Settings: Settings{}, Sources: map[string]string{}, env: readVariables(environ)}
 	maps.Copy(s.Settings, native)
 	missingFile, err := s.applyConfigFile(secretsDir != "")
 	if err != nil {
@@ -110,7 +111,7 @@ func (s *Server) set(key, value, source string) {
 	switch old := s.Settings[key]; {
 	case value == "" || value == old:
 	case old == "":
-		s.Settings[key] = value
+		s.Settings[key], s.Sources[key] = value, source
 	default:
 		s.warn("%s is ignored because another argument or setting determines %s", source, key)
 	}

@@ -1,0 +1,119 @@
+// Package clustersettings declares the settings that belong to the cluster, and holds their current values on a node.
+//
+// Invariants:
+//
+//   - A node's own flag, variable or file wins over the cluster's value, which wins over every default.
+//   - Every setting of partd belongs either to the cluster or to the machine. No cluster value reaches the latter.
+//   - Equal values have the same text, which is never empty, and which Parse accepts.
+package clustersettings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// MaxValueLength limits the text of a cluster value, in bytes.
+const MaxValueLength = 16 << 10
+
+// The errors of Lookup.
+var (
+	ErrUnknown = errors.New("unknown setting")
+	ErrMachine = errors.New("belongs to each machine, not to the cluster")
+)
+
+// Setting is the declaration of one cluster setting.
+type Setting struct {
+	Key  string
+	Kind string // what a value looks like, for people
+	Help string
+
+	ChangesAnswers bool // nodes with different values answer clients differently
+	CanDelete      bool // a change can make the cluster delete something
+
+	zero   string              // the word for the zero value, if that is valid
+	check  func(*Values) error // for every value
+	strict func(*Values) error // only for new cluster values, because nodes have always started without this check
+	field
+}
+
+// All returns the cluster settings.
+func All() []Setting { return slices.Clone(table) }
+
+// Lookup returns the cluster setting with this key. Its error wraps ErrMachine or ErrUnknown.
+func Lookup(key string) (Setting, error) {
+	if i := slices.IndexFunc(table, func(s Setting) bool { return s.Key == key }); i >= 0 {
+		return table[i], nil
+	}
+	if slices.Contains(machineKeys, key) || slices.Contains(machineKeys, strings.TrimSuffix(key, "_file")) {
+		return Setting{}, fmt.Errorf(`%s %w; change it on each node with "partd config set", a flag or a variable`, key, ErrMachine)
+	}
+	return Setting{}, fmt.Errorf(`%w %.64q; "partctl config list" shows the cluster's settings`, ErrUnknown, key)
+}
+
+// Parse stores the value that text stands for in v. It checks only the syntax.
+func (s Setting) Parse(v *Values, text string) error {
+	if s.zero != "" && strings.EqualFold(strings.TrimSpace(text), s.zero) {
+		s.Copy(v, &Values{})
+		return nil
+	}
+	return s.parse(v, text)
+}
+
+// Show returns the text of the setting's value in v.
+func (s Setting) Show(v *Values) string {
+	if s.zero != "" && s.IsZero(v) {
+		return s.zero
+	}
+	return s.show(v)
+}
+
+// IsZero reports whether the setting's field in v is empty.
+func (s Setting) IsZero(v *Values) bool { return s.show(v) == s.show(&Values{}) }
+
+// Copy copies the setting's value.
+func (s Setting) Copy(to, from *Values) { s.assign(to, from) }
+
+// Normalize validates a new cluster value by itself, and returns the text to store. Live.Check tells whether it suits
+// the other settings.
+func (s Setting) Normalize(text string) (string, error) {
+	if len(text) > MaxValueLength {
+		return "", fmt.Errorf("%s: the value has %d bytes; the limit is %d", s.Key, len(text), MaxValueLength)
+	}
+	var v Values
+	if err := s.load(&v, strings.TrimSpace(text)); err != nil {
+		return "", err
+	}
+	if s.bounds != nil {
+		if err := s.bounds(&v); err != nil {
+			return "", fmt.Errorf("%s: %w", s.Key, err)
+		}
+	}
+	if s.strict != nil {
+		if err := s.strict(&v); err != nil {
+			return "", err
+		}
+	}
+	return s.Show(&v), nil
+}
+
+// load stores a value in v if a node can run with it.
+func (s Setting) load(v *Values, text string) error {
+	var parsed Values
+	if err := s.Parse(&parsed, text); err != nil {
+		return fmt.Errorf("%s: %w", s.Key, err)
+	}
+	if err := s.validate(&parsed); err != nil {
+		return err
+	}
+	s.Copy(v, &parsed)
+	return nil
+}
+
+func (s Setting) validate(v *Values) error {
+	if s.check == nil {
+		return nil
+	}
+	return s.check(v)
+}
