@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/console"
@@ -31,37 +32,51 @@ import (
 // serveClients creates the S3, QingStor, website and console handlers, and installs them on the client ports.
 // Until then, those ports respond with status 503. All handlers use the same object service, so they see the same
 // buckets and objects.
+//
+// A change of the settings installs new handlers, and running requests finish with the old ones.
 func (c *core) serveClients() {
+	c.bucketLog.Attach(c.registry, c.objects)
+	fetcher := fetch.New(fetch.Config{Hosts: c.cfg.FetchHosts, Public: c.cfg.FetchPublic, Lifetime: c.servers.Lifetime()})
+	sessions, stsAPI := c.newSTS()
+	c.settings.Follow(func(v *clustersettings.Values) {
+		if err := errors.Join(c.cfg.conflicts(v)...); err != nil {
+			c.log.Warn("a setting does not suit this node; see partctl config list", "err", err)
+		}
+		fetcher.SetQueueTimeout(v.QueueTimeout)
+		c.servers.ServeClients(c.newClientAPIs(v, fetcher, sessions, s3.WithCORS(v.CORSOrigins, stsAPI)))
+	})
+}
+
+func (c *core) newClientAPIs(
+	v *clustersettings.Values, fetcher *fetch.Fetcher, sessions *sts.Service, stsAPI http.Handler,
+) servers.ClientAPIs {
 	objects := c.objects
-	c.bucketLog.Attach(c.registry, objects)
-	fetcher := fetch.New(fetch.Config{Hosts: c.cfg.FetchHosts, Public: c.cfg.FetchPublic, Lifetime: c.servers.Lifetime(), QueueTimeout: c.cfg.QueueTimeout})
 	replication := &replicate.Settings{Registry: c.registry, Targets: c.targets}
 	qingStorAPI := qingstor.NewHandler(qingstor.Config{
 		Notifications: c.notifications, Fetcher: fetcher, TrustedProxies: c.proxies,
 		Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam,
 		Replication:   replication,
-		CustomDomains: c.cfg.CustomDomains, OwnNames: c.ownNames,
-		BaseDomains: c.cfg.BaseDomains, Zone: c.cfg.QingStorZone, Region: c.cfg.S3Region, Now: c.cfg.Now,
+		CustomDomains: v.CustomDomains, OwnNames: c.ownNames,
+		BaseDomains: v.BaseDomains, Zone: v.QingStorZone, Region: v.S3Region, Now: c.cfg.Now,
 		ClockUsable: c.clock.Verify, Logger: c.log, Observer: c.observe,
 	})
-	sessions, stsAPI := c.newSTS()
 	s3Config := s3.Config{
 		Notifications:  c.notifications,
 		TrustedProxies: c.proxies, Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam, Sessions: sessions,
 		Replication: replication, ReplicationProgress: c.replicationProgress(),
-		BaseDomains: c.cfg.BaseDomains, CORSOrigins: c.cfg.CORSOrigins, RefuseSignatureV2: c.cfg.S3SignatureV2 == "off", Now: c.cfg.Now,
-		ACLHeaders: c.cfg.S3ACLHeaders, MaxPutSize: int64(c.cfg.S3MaxPutSize),
+		BaseDomains: v.BaseDomains, CORSOrigins: v.CORSOrigins, RefuseSignatureV2: v.S3SignatureV2 == "off", Now: c.cfg.Now,
+		ACLHeaders: s3.ACLHeaders(v.S3ACLHeaders), MaxPutSize: int64(v.S3MaxPutSize),
 		Fetcher:     fetcher,
-		Region:      c.cfg.S3Region,
+		Region:      v.S3Region,
 		ClockUsable: c.clock.Verify, Logger: c.log, Observer: c.observe,
 	}
 	s3API := s3.NewHandler(s3Config)
-	c.servers.ServeClients(servers.ClientAPIs{
+	return servers.ClientAPIs{
 		QingStor: qingStorAPI,
-		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(sessions, sts.Route(stsAPI, s3API))),
-		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.websiteHosts()),
-		Console:  c.newConsole(sessions, s3API),
-	})
+		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(v, sessions, sts.Route(stsAPI, s3API))),
+		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.WithClusterValues(v).websiteHosts()),
+		Console:  c.newConsole(v, sessions, s3API),
+	}
 }
 
 // newSTS returns the Security Token Service, which issues and verifies temporary credentials, and its HTTP
@@ -70,21 +85,21 @@ func (c *core) newSTS() (*sts.Service, http.Handler) {
 	service := &sts.Service{Principals: c.iam, Registry: c.registry, Ring: c.ring, Cluster: c.dir.Cluster()}
 	service.ConsoleRing = c.consoleRing
 	service.WebIdentity = oidc.NewVerifier(c.registry, c.iam.Now, c.log)
-	return service, s3.WithCORS(c.cfg.CORSOrigins, sts.NewHandler(sts.Config{
+	return service, sts.NewHandler(sts.Config{
 		Service: service, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
-	}))
+	})
 }
 
 // withMinIOAdmin adds MinIO's admin API to the handler of the S3 port, if it is turned on. It takes precedence over
 // a bucket named "minio". Otherwise, whoever created that bucket would turn admin requests into uploads that succeed.
-func (c *core) withMinIOAdmin(sessions *sts.Service, next http.Handler) http.Handler {
-	if !c.cfg.MinIOAdminAPI {
+func (c *core) withMinIOAdmin(v *clustersettings.Values, sessions *sts.Service, next http.Handler) http.Handler {
+	if !v.MinIOAdminAPI {
 		return next
 	}
-	paths := c.minioPaths()
+	paths := c.minioPaths.Load()
 	api := minioadmin.NewHandler(minioadmin.Config{
 		IAM: c.iam, Sessions: sessions, Registry: c.registry, SetQuota: c.manager.SetQuota, Look: c.status.Overview, Record: c.events.RecordChange,
-		Region: c.cfg.S3Region, Started: c.started, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
+		Region: v.S3Region, Started: c.started, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if paths.IsAdmin(r) {
@@ -97,14 +112,14 @@ func (c *core) withMinIOAdmin(sessions *sts.Service, next http.Handler) http.Han
 
 // newConsole returns the handler of the web console. The console makes its S3 requests by calling the handler
 // s3API within this process, not over the network.
-func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
+func (c *core) newConsole(v *clustersettings.Values, sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
 		Sessions: sessions, IAM: c.iam, OIDC: oidc.NewVerifier(c.registry, c.iam.Now, c.log),
 		Admin: c.adminAPI, Memory: c.memory, Objects: c.objects, Usage: c.forClients(), WebsiteURL: c.websiteURL,
 		History: c.registry, Targets: c.registry.Targets, Deliveries: c.manager.Deliveries,
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servers.ServeAsLoad(s3API, w, r) }),
-		TLS: c.servers.Certificate() != nil, BaseDomains: c.cfg.BaseDomains, TrustedProxies: c.proxies,
-		Region: c.cfg.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
+		TLS: c.servers.Certificate() != nil, BaseDomains: v.BaseDomains, TrustedProxies: c.proxies,
+		Region: v.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
 	}
 	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Config.Validate has already checked the URLs
 	cfg.S3Port = c.servers.Ports().S3
@@ -124,12 +139,12 @@ func (n *Node) observe(a *dialect.Access) {
 	}
 }
 
-// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. The handler is
+// newMinIOPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. The handler is
 // also called while the node is starting, when n.core is still nil. Its LacksBucket callback therefore checks
 // ServesClients before it uses n.core: once ServesClients is true, n.core is set.
-func (n *Node) minioPaths() *s3.MinIOPaths {
+func (n *Node) newMinIOPaths(v *clustersettings.Values, startingUntil time.Time) *s3.MinIOPaths {
 	return &s3.MinIOPaths{
-		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),
+		Domains: front.NewDomains(slices.Concat(v.BaseDomains, v.CustomDomains, []string{"localhost"})),
 		Ready:   n.Ready,
 		Cluster: n.clusterServes,
 		LacksBucket: func(ctx context.Context, name string) bool {
@@ -139,8 +154,8 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 			_, err := n.core.Load().registry.BucketRights(ctx, name)
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
-		StartingUntil: time.Now().Add(n.cfg.MinIOLiveDelay),
-		AdminAPI:      n.cfg.MinIOAdminAPI,
+		StartingUntil: startingUntil,
+		AdminAPI:      v.MinIOAdminAPI,
 	}
 }
 
@@ -150,13 +165,14 @@ func (n *Node) websiteURL(bucket string) string {
 	if n.servers.Ports().Website == 0 {
 		return ""
 	}
-	origin, _ := n.cfg.websiteOrigin() // Config.Validate has already checked the URL
+	v := n.settings.Get()
+	origin, _ := n.cfg.websiteOrigin(v.WebsiteDomains) // a URL outside these domains would lead to no site
 	if origin == "" {
 		scheme, defaultPort, domain := "http", ":80", "localhost"
 		if n.servers.Certificate() != nil {
 			scheme, defaultPort = "https", ":443"
 		}
-		if domains := front.NewDomains(n.cfg.WebsiteDomains); len(domains) > 0 {
+		if domains := front.NewDomains(v.WebsiteDomains); len(domains) > 0 {
 			domain = domains[0]
 		}
 		origin = strings.TrimSuffix(fmt.Sprintf("%s://%s:%d", scheme, domain, n.servers.Ports().Website), defaultPort)

@@ -73,7 +73,7 @@ func (c Config) newLiveSettings() *clustersettings.Live {
 // conflicts checks values against the settings of this machine.
 func (c Config) conflicts(values *clustersettings.Values) []error {
 	c = c.WithClusterValues(values)
-	return []error{c.checkEncryption(), c.checkWebsiteURL(), c.checkBucketCount(), c.checkS3URL()}
+	return []error{c.checkSealingKeys(), c.checkWebsiteURL(), c.checkBucketCount(), c.checkS3URL()}
 }
 
 // checkOwnValues checks the machine's settings against the cluster settings whose values are known before the registry
@@ -95,7 +95,7 @@ func (c Config) checkWebsiteURL() error {
 	if origin, _ := parseOrigin("website_url", c.WebsiteURL); origin == "" { // Validate reports an invalid URL
 		return nil
 	}
-	_, err := c.websiteOrigin()
+	_, err := c.websiteOrigin(c.WebsiteDomains)
 	return err
 }
 

@@ -98,12 +98,12 @@ func parseOrigin(setting, text string) (string, error) {
 
 // websiteOrigin validates WebsiteURL, and returns it in the form of a browser's Origin header. It returns "" if
 // WebsiteURL is not set.
-func (c Config) websiteOrigin() (string, error) {
+func (c Config) websiteOrigin(domains []string) (string, error) {
 	origin, err := parseOrigin("website_url", c.WebsiteURL)
 	if origin == "" {
 		return "", err
 	}
-	if u, err := url.Parse(origin); err != nil || u.Hostname() != "localhost" && !slices.Contains(front.NewDomains(c.WebsiteDomains), u.Hostname()) {
+	if u, err := url.Parse(origin); err != nil || u.Hostname() != "localhost" && !slices.Contains(front.NewDomains(domains), u.Hostname()) {
 		return "", fmt.Errorf("the host of website_url %s must be one of website_domains", origin)
 	}
 	return origin, nil

@@ -113,6 +113,10 @@ func (c Config) checkEncryption() error {
 	if primary, err := sealing.ParseRing(c.PrimarySealingKey); err != nil || len(primary) > 1 {
 		return errors.New("primary_sealing_key must be one key of 32 bytes, encoded in base64")
 	}
+	return c.checkSealingKeys()
+}
+
+func (c Config) checkSealingKeys() error {
 	ring, err := sealing.ParseRing(c.SealingKeys)
 	if err == nil && len(ring) == 0 && c.DefaultEncryption {
 		return errors.New(`default_encryption needs a key-encryption key; set sealing_keys to the output of "openssl rand -base64 32", the same on every node`)

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -41,7 +40,6 @@ import (
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/provision"
-	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -120,7 +118,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 	c.view = view.NewTracker(view.Config{
 		Self: c.id, Name: cfg.Name, Registry: c.registry, Gossip: c.gossip, Peers: c.calls.Peers, Attempts: c.attempts, Logger: c.log,
 		LocalDrive: c.drives.Direct, HasDrives: func() bool { return len(c.drives.List()) > 0 }, ServingSince: c.servers.ServingSince,
-		SmallPartLimit: cfg.SmallPartLimit, PeerTLS: cfg.peerTLS(),
+		SmallPartLimit: func() int { return c.settings.Get().SmallPartLimit }, PeerTLS: cfg.peerTLS(),
 	})
 	c.loadMonitor = clientload.NewMonitor(clientload.Config{
 		Self: c.id, Own: &c.load, Registry: c.registry, Calls: c.calls, View: c.view.Current, HealBandwidth: cfg.HealBandwidth,
@@ -174,9 +172,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	}
 	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume, DialS3: cfg.DialS3}
 	c.onClose(closeData, func() error { c.targets.Close(); return nil })
-	c.notifications = notify.New(notify.Config{
-		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
-	})
+	c.notifications = notify.New(notify.Config{Registry: c.registry, Targets: c.targets, Recheck: 10 * cfg.FeedInterval})
 	minioKey, _, _ := strings.Cut(cfg.MinIOKMSSecretKey, ":")
 	c.kms = kms.New(kms.Config{
 		Registry: c.registry, Ring: c.ring, Transit: c.transit, MinIOKey: minioKey, External: provision.ExternalKMSKeys(cfg.Provision), Now: cfg.Now, Logger: c.log,
@@ -185,9 +181,9 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Busy: c.view.Busy, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
-		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: c.clock.Now, Logger: c.log,
-		DefaultEncryption: cfg.DefaultEncryption, Redundancy: c.redundancyGuard(),
+		Redundancy: c.redundancyGuard(), Now: c.clock.Now, Logger: c.log,
 	})
+	c.settings.Follow(c.adjustServices)
 	c.carriers = c.newCarriers()
 	c.migrator = c.newMigrator(c.objects)
 	c.carrier = c.newCarrier()
@@ -213,7 +209,7 @@ func (c *core) clocks() clock.Peers {
 func (c *core) createManagement() {
 	cfg := c.cfg
 	consoleURL, s3URL, _ := cfg.publicURLs() // Config.Validate has already checked the URLs
-	naming := configured.NamingRegistry{Raft: c.registry, Hosts: cfg.hosts()}
+	naming := configured.NamingRegistry{Raft: c.registry, Hosts: c.objects.Hosts}
 	provisioner := provision.Service{Registry: naming, Now: cfg.Now, KMS: c.kms}
 	c.manager = &manage.Operator{
 		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,

@@ -56,10 +56,27 @@ func (c *core) removeStoredURLs(ctx context.Context) error {
 	})
 }
 
+// watchDefaultEncryption calls warnOfPlainReplication whenever default_encryption is turned on.
+func (c *core) watchDefaultEncryption(ctx context.Context) error {
+	for was := false; ; {
+		changed := c.settings.Changed()
+		on := c.settings.Get().DefaultEncryption
+		if on && !was {
+			c.warnOfPlainReplication(ctx)
+		}
+		was = on
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+}
+
 // warnOfPlainReplication logs a warning for each bucket that is replicated to an http:// target. The node runs it
-// only if Config.DefaultEncryption is set. With that setting, all new objects are encrypted. Replication sends
+// only if default_encryption is set. With that setting, all new objects are encrypted. Replication sends
 // encrypted objects only over HTTPS, so it cannot send any new object to such a target.
-func (c *core) warnOfPlainReplication(ctx context.Context) error {
+func (c *core) warnOfPlainReplication(ctx context.Context) {
 	targets, err := c.registry.Targets(ctx)
 	for err != nil && tick.Sleep(ctx, calls.StartRetry) == nil {
 		targets, err = c.registry.Targets(ctx)
@@ -72,5 +89,4 @@ func (c *core) warnOfPlainReplication(ctx context.Context) error {
 				"give the target an https URL", "bucket", consumer.Bucket, "target", consumer.Target)
 		}
 	}
-	return nil
 }

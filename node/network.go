@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/cluster"
@@ -40,7 +41,8 @@ func (n *Node) openNetwork() error {
 	n.servers, err = servers.Listen(servers.Config{
 		ClientListen: cfg.ClientListen, PeerListen: cfg.PeerListen, AdminListen: cfg.AdminListen, S3Listen: cfg.S3Listen, WebsiteListen: cfg.WebsiteListen,
 		Advertise: cfg.Advertise, Certificate: certificate, ReloadCertificate: cfg.ClientCertificate == nil,
-		Proxies: n.proxies, StallTimeout: cfg.StallTimeout, MinIOPaths: n.minioPaths(), Load: &n.load, Now: cfg.Now, Logger: n.log,
+		Proxies: n.proxies, MinIOPaths: n.minioPaths.Load, Load: &n.load, Now: cfg.Now, Logger: n.log,
+		StallTimeout: func() time.Duration { return n.settings.Get().StallTimeout },
 	})
 	if err != nil {
 		return err

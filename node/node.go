@@ -29,6 +29,7 @@ import (
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/holds"
 	"github.com/partstore/partstore/node/peer"
+	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -80,6 +81,8 @@ type Node struct {
 	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool
 
+	minioPaths atomic.Pointer[s3.MinIOPaths] // for the current settings
+
 	rebuildProbed atomic.Bool // readyAndRebuilt has been called
 
 	mu      sync.Mutex
@@ -112,7 +115,8 @@ func (n *Node) open() error {
 		return err
 	}
 	n.settings = n.cfg.newLiveSettings()
-	n.memory = shares.NewQueue(int64(n.cfg.PayloadMemory)<<20, n.cfg.QueueTimeout)
+	n.memory = shares.New(int64(n.cfg.PayloadMemory) << 20)
+	n.adjustListeners()
 	n.engine = erasure.New(erasure.Config{Memory: n.memory})
 	n.holds = holds.New(n.dir, n.cfg.Now)
 	n.events = events.NewRecorder(n.id, n.log)
@@ -238,7 +242,7 @@ func (n *Node) newLocalOperator() *operator.Local {
 		Instruments: n.instruments, Metrics: n.reporter.Metrics(), Ring: n.ring, Ready: n.Ready, Rebuilt: n.readyAndRebuilt,
 		Settings: operator.Settings{
 			Seeds: cfg.Seeds, Advertise: cfg.Advertise, PayloadMemory: cfg.PayloadMemory, DialPeer: cfg.DialPeer, StoreFS: cfg.StoreFS,
-			Shared:     fmt.Sprintf("default_encryption=%t s3_acl_headers=%s max_upload_idle=%s", cfg.DefaultEncryption, cfg.S3ACLHeaders, cfg.MaxUploadIdle),
+			InEffect:   n.settings,
 			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: func() bool { return cfg.restrictsAdmin(n.dir.Cluster()) },
 			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings, AdminTokenFile: cfg.AdminTokenFile,
 			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,

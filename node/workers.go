@@ -82,9 +82,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	}
 	w.spawn("carrier", c.onceServing(c.carrier.Run))
 	w.spawn("change feed", c.onceServing(c.runFeeds))
-	if c.cfg.DefaultEncryption {
-		w.spawn("replication check", c.warnOfPlainReplication)
-	}
+	w.spawn("replication check", c.watchDefaultEncryption)
 	w.spawn("notification rules", c.removeStoredURLs)
 	if c.takeover != nil {
 		w.spawn("MinIO volume", func(ctx context.Context) error { return c.runTakeover(ctx, w) })

@@ -10,6 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -35,7 +36,10 @@ func newConfigCheck(environ []string) *cobra.Command {
 		Short:   "Check the settings and show where each value came from",
 		Long: `Print the settings that "partd serve" would use with the same flags, environment
 variables and file. Secrets are hidden. Every error is reported, and the exit
-status is 1 if there is any. Valid values that look like mistakes get a warning.`,
+status is 1 if there is any. Valid values that look like mistakes get a warning.
+
+Values that are set for the cluster replace the defaults shown here; see
+"partctl config list".`,
 		Example: "  partd config check\n  partd config check --config partstore.yaml",
 		Args:    noArgs,
 	}
@@ -103,6 +107,9 @@ func (v value) shown() string {
 }
 
 func (v value) from() string {
+	if v.cluster && v.origin == clustersettings.SourceDefault {
+		return "default, unless set for the cluster"
+	}
 	if v.text == "" {
 		return "-"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/datadir"
@@ -235,6 +236,9 @@ func (c *settingsChange) cautions(before, after verdict) (warnings []string) {
 		warnings = append(warnings, addressCautions(v, before.values)...)
 		if v.key == "scheme" && after.hasCluster {
 			warnings = append(warnings, `scheme: this setting applies only to a new cluster; to change the scheme of this one, use "partctl scheme set"`)
+		}
+		if v.cluster && v.origin == clustersettings.SourceFile && after.hasCluster {
+			warnings = append(warnings, v.key+`: this node will ignore the cluster's value; "partctl config set" changes all nodes`)
 		}
 		switch {
 		case strings.HasPrefix(v.origin, "environment"):

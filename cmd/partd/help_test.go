@@ -83,6 +83,9 @@ func TestSettingsReferenceIsCurrent(t *testing.T) {
 		if byDefault != "" {
 			fmt.Fprintf(&b, "- Default: %s\n", byDefault)
 		}
+		if s.cluster {
+			b.WriteString("- Scope: [cluster](#cluster-and-machine-settings)\n")
+		}
 		fmt.Fprintf(&b, "- Environment variable: `%s`\n", envName(s.key))
 		spellings := func(key string) string { return fmt.Sprintf("`%s`, `%s` or `--%s`", key, envName(key), flagName(key)) }
 		if s.secret {

@@ -28,7 +28,8 @@ bootstraps a single-node cluster and prints its root access key once. Use
 "partd join" to add more nodes.
 
 Settings come from flags, environment variables (PARTSTORE_*) and a YAML file,
-in that order of precedence.
+in that order of precedence. All three override the values that
+"partctl config set" stores for the cluster.
 
 On SIGTERM or SIGINT, the node reports that it is not ready, hands over
 leadership, finishes running requests and exits with status 0. A second signal

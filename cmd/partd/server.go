@@ -137,9 +137,8 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 // applyMinIOSettings changes values to what MinIO's arguments, variables and defaults make of them.
 func applyMinIOSettings(values []value, server *miniocompat.Server) {
 	for i, v := range values {
-		text, variable := server.Settings[v.key], server.Sources[v.key]
+		text, variable := cmp.Or(server.Settings[v.key], v.text), server.Sources[v.key]
 		switch {
-		case text == "":
 		case v.cluster && variable != "": // it overrides the cluster's value, even if it equals the default
 			values[i].text, values[i].origin = text, variable
 		case text == v.text:

@@ -318,42 +318,32 @@ func negated(of func(*serveConfig) *bool) field {
 }
 
 func count(of func(*serveConfig) *int) field {
-	return field{
-		set: func(c *serveConfig, s string) error {
-			n, err := strconv.Atoi(strings.TrimSpace(s))
-			if err != nil || n < 1 {
-				return fmt.Errorf("%q is not a whole number of at least 1", s)
-			}
-			*of(c) = n
-			return nil
-		},
-		show: func(c *serveConfig) string { return unlessZero(*of(c), strconv.Itoa(*of(c))) },
-	}
+	return number(of, clustersettings.ParseCount, strconv.Itoa)
+}
+
+func size(of func(*serveConfig) *int) field {
+	return number(of, clustersettings.ParseSize, clustersettings.ShowSize)
 }
 
 func duration(of func(*serveConfig) *time.Duration) field {
-	return field{
-		set: func(c *serveConfig, s string) error {
-			d, err := units.ParseDuration(s)
-			if err != nil {
-				return err
-			}
-			if d <= 0 {
-				return fmt.Errorf("%q is not a duration above zero; leave the setting out to use its default", s)
-			}
-			*of(c) = d
-			return nil
-		},
-		show: func(c *serveConfig) string {
-			text := strings.Replace(of(c).String(), "m0s", "m", 1) // 10m, not 10m0s
-			return unlessZero(*of(c), strings.Replace(text, "h0m", "h", 1))
-		},
-	}
+	return number(of, clustersettings.ParseDuration, clustersettings.ShowDuration)
 }
 
-func unlessZero[T comparable](v T, text string) string {
-	if v == *new(T) {
-		return ""
+// number is a field in which zero means that nothing is set.
+func number[T int | time.Duration](of func(*serveConfig) *T, parse func(string) (T, error), show func(T) string) field {
+	return field{
+		set: func(c *serveConfig, s string) error {
+			n, err := parse(s)
+			if err == nil {
+				*of(c) = n
+			}
+			return err
+		},
+		show: func(c *serveConfig) string {
+			if *of(c) == 0 {
+				return ""
+			}
+			return show(*of(c))
+		},
 	}
-	return text
 }

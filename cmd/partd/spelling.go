@@ -210,29 +210,3 @@ func mebibytes(of func(*serveConfig) *int) field {
 	}
 	return f
 }
-
-// size is a number of bytes, with or without a unit.
-func size(of func(*serveConfig) *int) field {
-	plain := count(of)
-	return field{
-		set: func(c *serveConfig, s string) error {
-			n, err := units.ParseBytes(s)
-			if err != nil {
-				return err
-			}
-			if n == 0 {
-				return fmt.Errorf("%q is too small", s)
-			}
-			return plain.set(c, strconv.FormatInt(n, 10))
-		},
-		show: func(c *serveConfig) string {
-			switch n := *of(c); {
-			case n > 0 && n%(1<<30) == 0:
-				return fmt.Sprintf("%dGiB", n>>30)
-			case n > 0 && n%(1<<10) == 0:
-				return fmt.Sprintf("%dKiB", n>>10)
-			}
-			return plain.show(c)
-		},
-	}
-}

@@ -75,6 +75,13 @@ type Config struct {
 	QueueTimeout time.Duration
 }
 
+// SetQueueTimeout replaces Config.QueueTimeout. f may be nil.
+func (f *Fetcher) SetQueueTimeout(timeout time.Duration) {
+	if f != nil {
+		f.slots.SetTimeout(timeout)
+	}
+}
+
 // New returns nil if no host is named: then nothing is fetched.
 func New(cfg Config) *Fetcher {
 	if len(cfg.Hosts) == 0 {

@@ -16,7 +16,7 @@ import (
 // disconnect a slow client if other requests need the memory that the client holds.
 type conn struct {
 	net.Conn
-	stall      time.Duration
+	stall      func() time.Duration
 	pace       pace
 	stream     pace          // measures the time spent in an endless response, such as a stream of events; see BeginStream
 	lease      *shares.Lease // counts this connection against the node's connection limit
@@ -34,7 +34,7 @@ type conn struct {
 // c.stall.
 func (c *conn) Read(p []byte) (n int, err error) {
 	if c.awaitsBody {
-		if err := c.limitRead(time.Now().Add(c.stall)); err != nil {
+		if err := c.limitRead(time.Now().Add(c.stall())); err != nil {
 			return 0, err
 		}
 		c.pace.begin()
@@ -102,10 +102,11 @@ func (c *conn) Write(p []byte) (int, error) {
 // socket buffer accepts new data only in large steps, so the bytes written alone would make a slow client look
 // stalled.
 func (c *conn) write(send func(written int) (int, error)) (n int, err error) {
+	stall := c.stall()
 	held, idle := -1, time.Duration(0)
 	c.pace.begin()
 	for {
-		step := min(c.stall-idle, paceStep)
+		step := min(stall-idle, paceStep)
 		if err := c.SetWriteDeadline(time.Now().Add(step)); err != nil {
 			return n, err
 		}
@@ -129,7 +130,7 @@ func (c *conn) write(send func(written int) (int, error)) (n int, err error) {
 		switch {
 		case c.isCut():
 			return n, ErrCutOff
-		case idle >= c.stall, c.closing.Load():
+		case idle >= stall, c.closing.Load():
 			return n, err
 		}
 	}

@@ -14,7 +14,7 @@ func TestAStreamIsNoLoadAndEndsWithItsContext(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		defer client.Close()
-		c := &conn{Conn: server, stall: time.Hour}
+		c := &conn{Conn: server, stall: func() time.Duration { return time.Hour }}
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), connKey{}, c))
 		defer BeginStream(ctx)()
 		time.Sleep(time.Minute)

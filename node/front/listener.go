@@ -23,6 +23,11 @@ import (
 //
 // If cert is not nil, the listener offers TLS, as OfferTLS does.
 func NewListener(ln net.Listener, stall time.Duration, conns *shares.Pool, cert *Certificate) net.Listener {
+	return NewAdjustableListener(ln, func() time.Duration { return stall }, conns, cert)
+}
+
+// NewAdjustableListener is NewListener with a timeout that can change, also for open connections.
+func NewAdjustableListener(ln net.Listener, stall func() time.Duration, conns *shares.Pool, cert *Certificate) net.Listener {
 	return listener{ln, stall, conns, cert}
 }
 
@@ -35,7 +40,7 @@ const connLimit = 32 << 10
 
 type listener struct {
 	net.Listener
-	stall time.Duration
+	stall func() time.Duration
 	conns *shares.Pool // limits the number of connections
 	cert  *Certificate // nil for plain HTTP
 }

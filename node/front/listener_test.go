@@ -210,7 +210,7 @@ func FuzzFraming(f *testing.F) {
 // One address cannot use up all connections. After it has closed some, it can open new ones.
 func TestConnectionsAreShared(t *testing.T) {
 	conns := make(chan net.Conn)
-	ln := listener{testpipe.Listener(conns), time.Minute, shares.New(8), nil}
+	ln := NewListener(testpipe.Listener(conns), time.Minute, shares.New(8), nil).(listener)
 	accepted := make(chan net.Conn, 8)
 	go func() {
 		for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -42,6 +43,7 @@ type Config struct {
 // Service stores the notification rules of buckets, sends their messages, and serves listeners.
 type Service struct {
 	cfg       Config
+	location  atomic.Pointer[location]
 	watchable watchable // cfg.Registry, if it is one
 
 	stopping context.Context // ends with EndStreams
@@ -58,8 +60,14 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, streams: map[string]int{}}
 	s.watchable, _ = cfg.Registry.(watchable)
 	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.SetLocation(cfg.Zone, cfg.Region)
 	return s
 }
+
+type location struct{ zone, region string }
+
+// SetLocation replaces Config.Zone and Config.Region for later messages.
+func (s *Service) SetLocation(zone, region string) { s.location.Store(&location{zone, region}) }
 
 // Configure is ConfigureAs for the bucket's owner.
 func (s *Service) Configure(ctx context.Context, b metadata.Bucket, rules []Rule) error {
@@ -187,7 +195,7 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 		if !r.matches(e) {
 			continue
 		}
-		body, err := s.payload(event{e, c.Owner, r, s.cfg.Region})
+		body, err := s.payload(event{e, c.Owner, r, s.location.Load().region})
 		if err == nil && r.SetBy != "" && c.Owner != metadata.RootUser { // root has every grant, and Send checks the other
 			_, err = s.cfg.Targets.Granted(ctx, c.Target, c.Owner)
 		}
@@ -210,7 +218,7 @@ func (s *Service) Notify(ctx context.Context, c metadata.Consumer, e metadata.Fe
 func (s *Service) payload(e event) ([]byte, error) {
 	switch {
 	case e.rule.Kind == QingStor:
-		return e.qingStorPayload(s.cfg.Zone), nil
+		return e.qingStorPayload(s.location.Load().zone), nil
 	case e.rule.isMinIO():
 		attributes, err := s.attributes(e)
 		return e.minioPayload(attributes), err

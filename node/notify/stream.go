@@ -192,7 +192,7 @@ func (st *Stream) writeAll(ctx context.Context, w io.Writer, access Access, all 
 }
 
 func (st *Stream) write(w io.Writer, sight Sight, entry metadata.FeedEntry) (err error) {
-	e := event{entry, sight.Owner, &st.rule, st.service.cfg.Region}
+	e := event{entry, sight.Owner, &st.rule, st.service.location.Load().region}
 	var attributes object.Attributes
 	if sight.Metadata {
 		if attributes, err = st.service.attributes(e); err != nil {

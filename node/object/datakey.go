@@ -49,7 +49,7 @@ func (s *Service) chooseSSE(ctx context.Context, bucket string, requested, sourc
 		m, err = s.bucketSSE(ctx, bucket)
 	}
 	if !m.Encrypts() {
-		m = requestedSSE(source, s.cfg.DefaultEncryption)
+		m = requestedSSE(source, s.inEffect().defaultEncryption)
 	}
 	if err != nil || !m.IsKMS() {
 		return m, err
@@ -115,7 +115,7 @@ func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Head
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
 	// Unlike a bucket's default encryption, the node-wide Config.DefaultEncryption blocks only appends. It lets
 	// open uploads finish, and it allows a move, which stores no new data.
-	if err == nil && (encrypts || s.cfg.DefaultEncryption && advice == plainAppend) {
+	if err == nil && (encrypts || s.inEffect().defaultEncryption && advice == plainAppend) {
 		err = Refuse(ErrInvalid, "The bucket has default encryption, and %s", advice)
 	}
 	return err

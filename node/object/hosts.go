@@ -60,7 +60,7 @@ func (h Hosts) Bindable(host string) bool {
 }
 
 // Hosts returns the host names in the node's settings.
-func (s *Service) Hosts() Hosts { return s.cfg.Hosts }
+func (s *Service) Hosts() Hosts { return s.inEffect().hosts }
 
 // BindingConflict returns why a stored binding has no effect, or "" if it is in effect. A binding has no effect in
 // these cases:
@@ -70,8 +70,9 @@ func (s *Service) Hosts() Hosts { return s.cfg.Hosts }
 //   - The whole host name is the name of another user's website bucket, and the binding is not older than that
 //     bucket.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
+	hosts := s.Hosts()
 	if s.optional.hosts == nil {
-		if s.cfg.Hosts.Reserved(d.Name) || s.cfg.Hosts.SiteLabel(d.Name) != "" {
+		if hosts.Reserved(d.Name) || hosts.SiteLabel(d.Name) != "" {
 			return "", s.registryLacks("RecentDomain and LocalBucketRights")
 		}
 		return "", nil
@@ -80,10 +81,10 @@ func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	if err != nil {
 		return "", unlessNoBucket(err)
 	}
-	if s.cfg.Hosts.Reserved(d.Name) && bound.Owner != metadata.RootUser {
+	if hosts.Reserved(d.Name) && bound.Owner != metadata.RootUser {
 		return "the name belongs to the cluster", nil
 	}
-	label := s.cfg.Hosts.SiteLabel(d.Name)
+	label := hosts.SiteLabel(d.Name)
 	name := cmp.Or(label, d.Name)
 	if !IsBucketName(name) {
 		return "", nil

@@ -19,11 +19,12 @@ type Limits struct {
 }
 
 func (s *Service) admitBucket(ctx context.Context, b metadata.Bucket) error {
-	if s.cfg.Limits.Buckets == 0 {
+	most := s.inEffect().limits.Buckets
+	if most == 0 {
 		return nil
 	}
 	_, total, err := s.cfg.Registry.Buckets(ctx, metadata.BucketQuery{Owner: b.Owner})
-	if err != nil || total < s.cfg.Limits.Buckets {
+	if err != nil || total < most {
 		return err
 	}
 	if _, err := s.cfg.Registry.Bucket(ctx, b.Name); !errors.Is(err, metadata.ErrBucketNotFound) {
@@ -33,7 +34,7 @@ func (s *Service) admitBucket(ctx context.Context, b metadata.Bucket) error {
 }
 
 func (s *Service) admitUpload(ctx context.Context, bucket string) error {
-	most := s.cfg.Limits.OpenUploads
+	most := s.inEffect().limits.OpenUploads
 	if most == 0 {
 		return nil
 	}
@@ -85,4 +86,10 @@ func (t *uploadCounts) next(bucket string, now time.Time, count func() (int, err
 	}
 	b.n++
 	return b.n, nil
+}
+
+func (t *uploadCounts) forget() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.of = cache.Map[string, *uploadCount]{}
 }

@@ -18,6 +18,7 @@ import (
 // Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.
 type Service struct {
 	cfg        Config
+	adjusted   atomic.Pointer[adjustable] // nil until Adjust is called
 	optional   optionalMethods
 	uploads    uploadCounts // cached numbers of open uploads, for Limits.OpenUploads
 	policies   policyCache[Policy]

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -99,7 +100,7 @@ func WithoutLine(ctx context.Context) context.Context {
 // the same client. And one growing lease at a time may use the last quarter, so that it can finish.
 type Pool struct {
 	total   int64
-	timeout time.Duration // how long the queue may stall before Lease.Queue fails
+	timeout atomic.Int64 // see Timeout
 
 	mu             sync.Mutex
 	free           int64
@@ -129,14 +130,16 @@ type waiter struct {
 
 // New returns a Pool of the given size with the default queue timeout.
 func New(total int64) *Pool {
-	return &Pool{
-		total: total, timeout: Patience, free: total,
+	p := &Pool{
+		total: total, free: total,
 		users: map[account]int64{}, addresses: map[account]int64{}, waiting: map[account][]*waiter{}, lines: map[*Lease]bool{},
 	}
+	p.timeout.Store(int64(Patience))
+	return p
 }
 
 // Timeout returns how long the queue may stall before Lease.Queue fails.
-func (p *Pool) Timeout() time.Duration { return p.timeout }
+func (p *Pool) Timeout() time.Duration { return time.Duration(p.timeout.Load()) }
 
 // Total returns the size of the pool.
 func (p *Pool) Total() int64 { return p.total }
@@ -326,7 +329,7 @@ func (p *Pool) slowLines() (lines []Line) {
 		switch {
 		case cut:
 			freeing += l.held
-		case l.client == w.lease.client && p.stalledFor(w) < p.timeout/ownCutDivisor:
+		case l.client == w.lease.client && p.stalledFor(w) < p.Timeout()/ownCutDivisor:
 		case l != w.lease && p.holds(l.client) >= p.holds(w.lease.client) && l.line.Slow():
 			slow = append(slow, l)
 		}

@@ -21,8 +21,16 @@ const MaxQueued = 15 * time.Minute
 // long.
 func NewQueue(total int64, timeout time.Duration) *Pool {
 	p := New(total)
-	p.timeout = timeout
+	p.SetTimeout(timeout)
 	return p
+}
+
+// SetTimeout changes the queue timeout, also for the requests that are waiting.
+func (p *Pool) SetTimeout(timeout time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.timeout.Store(int64(timeout))
+	p.wakeWaiters()
 }
 
 type noTimeoutKey struct{}
@@ -41,7 +49,7 @@ func (l *Lease) Queue(ctx context.Context, n int64) error {
 		return l.Wait(ctx, n, MaxQueued)
 	}
 	return l.wait(ctx, n, func(w *waiter) time.Duration {
-		return min(l.pool.timeout-l.pool.stalledFor(w), MaxQueued-time.Since(w.since))
+		return min(l.pool.Timeout()-l.pool.stalledFor(w), MaxQueued-time.Since(w.since))
 	})
 }
 
@@ -99,6 +107,10 @@ func (p *Pool) CloseQueue() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
+	p.wakeWaiters()
+}
+
+func (p *Pool) wakeWaiters() {
 	for _, queue := range p.waiting {
 		for _, w := range queue {
 			tick.Wake(w.served)

@@ -42,7 +42,8 @@ persistence:
   existingClaim: ""
 
 # Settings of partd, such as {scheme: 4+2}: docs/reference/configuration.md. Secrets, and the
-# paths, ports and cluster addresses that the chart manages, are refused.
+# paths, ports and cluster addresses that the chart manages, are refused. A cluster setting
+# here overrides "partctl config set", as do the domains that the ingresses set.
 settings: {}
 # The provisioning document, as a map or as text: docs/reference/provisioning.md.
 # Raise its revision when you change an item or its secret. Helm converts unquoted names such as

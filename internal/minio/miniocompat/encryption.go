@@ -22,9 +22,12 @@ func (s *Server) applyEncryption(secretsDir string) error {
 	if s.Volume != "" { // older releases of MinIO took their key in this form; here it only decrypts their files
 		s.KMSKey = s.env.take("MINIO_KMS_MASTER_KEY")
 	}
+	given := s.env[auto] != ""
 	on, err := s.takeSwitch(auto)
 	if on {
 		s.set("default_encryption", "true", auto)
+	} else if given && s.Settings["default_encryption"] == "" {
+		s.Sources["default_encryption"] = auto
 	}
 	return cmp.Or(s.applyKMSKey(secretsDir), err)
 }

@@ -22,10 +22,10 @@ type ClientAPIs struct {
 }
 
 // ServeClients installs the handlers of the client ports. Until it is called, those ports respond that the node is
-// starting.
+// starting. A later call replaces the handlers for new requests.
 func (s *Servers) ServeClients(apis ClientAPIs) {
 	began := time.Now()
-	s.servingSince.Store(&began)
+	s.servingSince.CompareAndSwap(nil, &began)
 	s.qingstor.setHandler(apis.QingStor)
 	s.website.setHandler(apis.Website)
 	s.s3.setHandler(apis.S3)
@@ -36,7 +36,7 @@ func (s *Servers) ServeClients(apis ClientAPIs) {
 // ServesClients reports whether ServeClients has returned.
 func (s *Servers) ServesClients() bool { return s.serving.Load() }
 
-// ServingSince returns the time at which ServeClients was called, or the zero time if it has not been called.
+// ServingSince returns the time at which ServeClients was first called, or the zero time if it has not been called.
 func (s *Servers) ServingSince() time.Time {
 	if since := s.servingSince.Load(); since != nil {
 		return *since
@@ -68,7 +68,7 @@ type listenerKey struct{}
 // serveAPI serves the client port api on ln until the server is closed. All client ports share conns, which limits
 // their total number of connections.
 func (s *Servers) serveAPI(api *apiListener, ln net.Listener, conns *shares.Pool) error {
-	api.Listener = front.NewListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
+	api.Listener = front.NewAdjustableListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
 	return serveHTTP(s.client, api)
 }
 
@@ -89,7 +89,7 @@ func (s *Servers) prepareClientServer() {
 		ConnContext: front.ConnContext,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			listener := r.Context().Value(listenerKey{}).(*apiListener)
-			if listener == &s.s3 && !front.Unencrypted(r) && s.cfg.MinIOPaths.Serve(w, r) {
+			if listener == &s.s3 && !front.Unencrypted(r) && s.cfg.MinIOPaths().Serve(w, r) {
 				// This was a request to one of MinIO's health check paths. It does not count as client load (see
 				// ServeAsLoad).
 				return

@@ -36,8 +36,8 @@ type Config struct {
 	ReloadCertificate bool               // whether to reload Certificate when its files change
 
 	Proxies      front.Proxies
-	StallTimeout time.Duration
-	MinIOPaths   *s3.MinIOPaths // MinIO-compatible health checks on the S3 port, served even while the node is starting
+	StallTimeout func() time.Duration
+	MinIOPaths   func() *s3.MinIOPaths // MinIO-compatible health checks on the S3 port, served even while the node is starting
 	Load         *clientload.Meter
 	Now          func() time.Time
 	Logger       *slog.Logger

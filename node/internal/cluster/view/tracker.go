@@ -40,7 +40,7 @@ type Config struct {
 	HasDrives    func() bool                                   // reports whether this node has an open drive
 	ServingSince func() time.Time                              // returns when this node began to serve clients
 
-	SmallPartLimit int
+	SmallPartLimit func() int
 	PeerTLS        bool
 }
 
@@ -122,7 +122,7 @@ func (tr *Tracker) Refresh() uint64 {
 	// cluster version 7, because until then the registry refuses erasure-coded parts of up to layout.SmallPartSize
 	// bytes.
 	if tr.cfg.Registry.Knows(metadata.Version7) {
-		v.CopyLimit = int64(tr.cfg.SmallPartLimit)
+		v.CopyLimit = int64(tr.cfg.SmallPartLimit())
 	}
 	live := make(map[layout.NodeID]cluster.Member)
 	for _, m := range tr.cfg.Gossip.Members() {

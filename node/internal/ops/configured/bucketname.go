@@ -17,7 +17,7 @@ import (
 // are created through the admin API or from the node's settings.
 type NamingRegistry struct {
 	*metadata.Raft
-	Hosts object.Hosts
+	Hosts func() object.Hosts
 }
 
 // Package provision finds these by type assertion.
@@ -29,7 +29,7 @@ var _ interface {
 // CheckBucketName returns an error if the name of the new bucket b is a host name that is bound to a bucket of
 // another user.
 func (r NamingRegistry) CheckBucketName(ctx context.Context, b metadata.Bucket) error {
-	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.Hosts}).NameIsBound(ctx, b)
+	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.Hosts()}).NameIsBound(ctx, b)
 	if bound {
 		return fmt.Errorf(`%w: %q is a host name that is bound to a bucket of another user; choose another name, or see "partctl domain unbind --help"`, admin.ErrRefused, b.Name)
 	}

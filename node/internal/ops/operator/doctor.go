@@ -68,7 +68,7 @@ func compareNodes(responses []examination) []admin.Check {
 	return slices.Concat(
 		doctor.Alike("version", programs, "run the same release on all nodes; partctl upgrade status shows which nodes differ"),
 		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"),
-		doctor.Alike("settings", settings, "set the same default_encryption, s3_acl_headers and max_upload_idle on all nodes, and restart those that you change"))
+		doctor.Alike("settings", settings, "give all nodes the same values; partctl health shows the commands"))
 }
 
 // examineUnresponsive returns a failed check for each node that did not respond. If gossip considers the node

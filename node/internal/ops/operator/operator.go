@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tokenfile"
 	"github.com/partstore/partstore/internal/vfs"
@@ -54,8 +55,8 @@ type Settings struct {
 	PayloadMemory int
 	DialPeer      func(ctx context.Context, network, addr string) (net.Conn, error)
 	StoreFS       vfs.FS
-	// Shared is the text form of the settings that must be the same on all nodes.
-	Shared string
+	// InEffect has the values of the cluster settings on this node.
+	InEffect *clustersettings.Live
 
 	AdminToken, AdminTokensFile string
 	AdminTokenFile              *tokenfile.File

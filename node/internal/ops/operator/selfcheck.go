@@ -70,7 +70,13 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 	}
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, boot, doctor.Limits(int64(settings.PayloadMemory)<<20),
 		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup), doctor.Keys(in.missingKeys), access})
-	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.Shared}
+	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.shared()}
+}
+
+// shared returns the settings that "partctl doctor" compares, in the form that nodes of earlier releases send too.
+func (s Settings) shared() string {
+	v := s.InEffect.Get()
+	return fmt.Sprintf("default_encryption=%t s3_acl_headers=%s max_upload_idle=%s", v.DefaultEncryption, v.S3ACLHeaders, v.MaxUploadIdle)
 }
 
 // ExamineNames checks that the host names in the "seeds" and "advertise" settings can be resolved.

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime/pprof"
 	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
@@ -41,7 +43,19 @@ func (l *Local) HandleSupport(context.Context, layout.NodeID, struct{}) (admin.N
 	}
 	err = errors.Join(err, pprof.Lookup("goroutine").WriteTo(&goroutines, 1)) // format 1 omits function arguments, which could reveal data
 	return admin.NodeSupport{
-		Node: admin.NodeRef{ID: l.cfg.Self, Name: l.cfg.Name}, Settings: l.cfg.Settings.ShownSettings, Machine: support.Machine(),
+		Node: admin.NodeRef{ID: l.cfg.Self, Name: l.cfg.Name}, Settings: l.cfg.Settings.shown(), Machine: support.Machine(),
 		Metrics: metrics.String(), Goroutines: goroutines.String(), Log: l.cfg.Settings.RecentLog.Records(),
 	}, err
+}
+
+// shown returns ShownSettings with the values that the node takes from the cluster.
+func (s Settings) shown() map[string]string {
+	shown := map[string]string{}
+	maps.Copy(shown, s.ShownSettings)
+	for _, e := range s.InEffect.List() {
+		if e.Source == clustersettings.SourceCluster {
+			shown[e.Key] = e.Value
+		}
+	}
+	return shown
 }
