@@ -110,6 +110,7 @@ type (
 	UserQuota          = objects.UserQuota
 	PlannedWrite       = objects.PlannedWrite
 	RepairChange       = topology.RepairChange
+	ClusterSettings    = topology.ClusterSettings
 	RepairPolicy       = topology.RepairPolicy
 	RepairVerb         = topology.RepairVerb
 	ResealedKey        = objects.ResealedKey

@@ -24,6 +24,7 @@ import (
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/internal/minio/takeover"
 	"github.com/partstore/partstore/node/internal/ops/backupsend"
+	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/ops/configured"
 	"github.com/partstore/partstore/node/internal/ops/manage"
 	"github.com/partstore/partstore/node/internal/ops/operator"
@@ -52,6 +53,7 @@ type core struct {
 	clock    *clock.Clock
 	attempts *object.Attempts
 	member   *membership.Member
+	follower *clusterconfig.Follower
 
 	view         *view.Tracker
 	loadMonitor  *clientload.Monitor
@@ -73,6 +75,8 @@ type core struct {
 	lifecycle     *object.Lifecycle
 	backups       *backups.Schedule // nil if automatic registry backups are disabled
 	keys          *keycheck.Scanner
+
+	clusterConfig *clusterconfig.Service
 
 	manager    *manage.Operator
 	takeover   *takeover.Takeover // nil unless the node runs on a MinIO volume
@@ -96,9 +100,11 @@ type core struct {
 func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, fail func(error)) *core {
 	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
 	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
+	c.follower = clusterconfig.NewFollower(registry, n.settings, n.log)
 	suspects := background.NewSuspects()
 	c.createStorage(suspects, fail)
 	c.createServices(suspects)
+	c.clusterConfig = c.newClusterConfig()
 	c.createManagement()
 	return c
 }
@@ -227,7 +233,8 @@ func (c *core) createManagement() {
 		Buckets: cfg.Buckets, Webhooks: cfg.Webhooks, RemovedWebhooks: cfg.RemovedWebhooks, WebhookCreated: cfg.WebhookCreated, Provision: cfg.Provision,
 	})
 	c.status = status.NewCluster(c.reporter, status.ClusterConfig{
-		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
+		ClusterConfig: c.clusterConfig,
+		Registry:      c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events, Carriers: c.carriers, Carrier: c.carrier,
 		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
@@ -248,7 +255,7 @@ func (c *core) createManagement() {
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
 		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
-		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait,
+		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait, ClusterConfig: c.clusterConfig,
 		BackupSender: &backupsend.Sender{
 			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,
 		},

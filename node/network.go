@@ -39,6 +39,7 @@ func (n *Node) openNetwork() error {
 		return err
 	}
 	n.servers, err = servers.Listen(servers.Config{
+		CatchUp:      n.catchUpSettings,
 		ClientListen: cfg.ClientListen, PeerListen: cfg.PeerListen, AdminListen: cfg.AdminListen, S3Listen: cfg.S3Listen, WebsiteListen: cfg.WebsiteListen,
 		Advertise: cfg.Advertise, Certificate: certificate, ReloadCertificate: cfg.ClientCertificate == nil,
 		Proxies: n.proxies, MinIOPaths: n.minioPaths.Load, Load: &n.load, Now: cfg.Now, Logger: n.log,

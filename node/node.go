@@ -209,7 +209,7 @@ func (n *Node) newAgent(privateSecret bool) *membership.Agent {
 		Dir: n.dir, Calls: n.calls, Events: n.events, Now: cfg.Now, Logger: n.log, Reopen: n.requestReopen,
 		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect, OutGrace: cfg.OutGrace,
 		DriveDirs: cfg.driveDirs(), BackupDir: cfg.backupDir(), Secrets: cfg.secrets(), PrivateSecret: privateSecret,
-		Advertise: cfg.Advertise, PeerTLS: cfg.peerTLS(), PeerOnLoopback: servers.IsLoopback(cfg.PeerListen),
+		Advertise: cfg.Advertise, PeerTLS: cfg.peerTLS(), PeerOnLoopback: servers.IsLoopback(cfg.PeerListen), BeforeJoin: n.promoteSettings,
 	})
 }
 

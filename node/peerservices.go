@@ -48,7 +48,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting,
-		calls.DiscardUnread: starting, calls.SkipWait: starting,
+		calls.DiscardUnread: starting, calls.SkipWait: starting, calls.Settings: starting,
 	}
 }
 
@@ -70,6 +70,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.Status:          respond(c.status.Own),
 		calls.Figures:         calls.Handler(c.status.HandleFigures),
 		calls.Backups:         calls.Handler(c.status.HandleBackups),
+		calls.Settings:        calls.Handler(c.clusterConfig.Handle),
 		calls.Clients:         calls.Handler(c.loadMonitor.HandleClients),
 		calls.Hold:            calls.Handler(c.background.HandleHold),
 		calls.BackupHolds:     calls.Handler(c.gate.HandleBackups),

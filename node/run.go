@@ -102,6 +102,9 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	if err := c.startWorkers(ctx, w); err != nil {
 		return registry, err
 	}
+	if err := c.follower.Await(ctx); err != nil {
+		return registry, err
+	}
 	return registry, c.member.Register(ctx)
 }
 

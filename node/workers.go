@@ -35,6 +35,7 @@ func (w *workers) spawn(name string, run func(context.Context) error) {
 // startWorkers has returned.
 func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("registry", c.member.RunRegistry)
+	w.spawn("cluster settings", c.follower.Run)
 	w.spawn("view", c.view.Run)
 	w.spawn("avoidance", c.view.Avoid.Run)
 	w.spawn("avoidance", c.view.AvoidReads.Run)

@@ -84,7 +84,7 @@ func TestGuessesGetASuggestion(t *testing.T) {
 		"helth":                     `"partctl health"?`,
 		"bukcet list":               `"partctl bucket list"?`,
 		"drain node2":               `"partctl drive drain" or "partctl node drain"?`,
-		"config set zone a":         "partd config",
+		"settings set zone a":       "partd config",
 		"xyzzy":                     "--help\"\n",
 	} {
 		status, stdout, stderr := partctl(t, newFakeCluster(), strings.Fields(line)...)

@@ -40,6 +40,9 @@ func newNodeInvite(e *env) *cobra.Command {
 		Long: `Create a join token and print the "partd join" command to run on the new node.
 Any number of nodes can use the token until it expires.
 
+If the cluster has one node, the cluster settings in its flags, variables or file
+become cluster values, except those that "partctl config" has set or unset.
+
 Keep the token secret. It cannot be revoked, and it gives access to all of the
 cluster's secrets.`,
 		Example: `  partctl node invite
@@ -54,6 +57,9 @@ cluster's secrets.`,
 		}
 		return e.print(i, func(w io.Writer) {
 			fmt.Fprintf(w, "partd join %s --token %s\n\nThe token expires at %s.\n\n%s", i.Address, i.Token, timestamp(i.Until), joinAdvice)
+			if i.Settings != nil {
+				printSharedSettings(w, *i.Settings)
+			}
 			if i.SealingKeysInSettings {
 				fmt.Fprintln(w, "\nSet sealing_keys_file or primary_sealing_key_file on the new machine first, as on this one, or joining saves the key-encryption keys on its data drive.")
 			}

@@ -107,7 +107,8 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVar(&e.pinFile, "pinned-cert", "", "`path` of a PEM file with the only certificate to accept, under any host name (env: "+pinEnv+")")
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	flags.BoolVar(&e.wide, "wide", false, "show all columns of tables; without it, they fit 100 columns on a terminal")
-	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newUpgrade(e))
+	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e),
+		newConfig(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))
 	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))

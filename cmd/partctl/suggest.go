@@ -40,7 +40,7 @@ var habits = []struct{ typed, command, note string }{
 	{"join", "node invite", ""},
 	{"undo", "object undelete", ""},
 	{"cp mv cat get put sync mirror find s3 s3api", "", useS3Client},
-	{"config", "", `To show or change the settings of a node, run "partd config" on it.`},
+	{"settings setting", "config list", `To show or change the settings of one machine, run "partd config" on it.`},
 }
 
 const maxSuggestions = 4

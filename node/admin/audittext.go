@@ -111,5 +111,5 @@ func (c *recordedChange) action(names eventNames) string {
 var irregularVerbs = map[string]string{
 	"apply": "applied", "catch": "caught", "copy": "copied", "drop": "dropped", "forget": "forgot", "make": "made",
 	"put": "saved", "readmit": "readmitted", "rebuild": "rebuilt", "reset": "reset", "run": "ran", "set": "set", "skip": "skipped",
-	"take": "took", "transfer": "transferred", "unbind": "unbound",
+	"take": "took", "transfer": "transferred", "unbind": "unbound", "unset": "unset",
 }

@@ -27,6 +27,9 @@ func (s *Status) shareAdvice(lost bool) {
 		r := &s.Reasons[i]
 		if own := slices.IndexFunc(s.Causes, func(c Cause) bool { return c.Code == r.Code }); own >= 0 {
 			s.Causes[own] = r.asCause()
+			if r.Code == ReasonSettingsDiffer {
+				s.Causes[own].Steps = s.SettingsDiffer.steps()
+			}
 		} else if len(s.Causes) > 0 {
 			s.takeSteps(r, s.handOverLastResort(*r))
 		}

@@ -96,6 +96,7 @@ const (
 	ReasonVaultTokenExpires   = "vault_token_expires"
 	ReasonKMSGrantMissing     = "kms_grant_missing"
 	ReasonProvisioning        = "provisioning_differs"
+	ReasonSettingsDiffer      = "settings_differ"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
 	ReasonSettingsInactive    = "settings_inactive"
@@ -901,6 +902,16 @@ var findings = []finding{
 		cure: func(*Status) [][]string {
 			return [][]string{{"partctl", "scrub", "status"}, {"partctl", "lifecycle", "status"}}
 		},
+	},
+	{
+		// Health stays ok, because the restarts that end this finding wait for that.
+		code: ReasonSettingsDiffer, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
+		means: "nodes use different values of a setting that changes the responses to clients",
+		risk:  "the result of a request depends on the node. For example, an upload can be stored unencrypted, or in the wrong bucket",
+		do: "set one value with `partctl config set`, and [remove the nodes' own values](../guides/settings.md#remove-an-override). " +
+			"`partctl health` shows the steps",
+		found: func(s *Status) string { return s.SettingsDiffer.message() },
+		cure:  func(s *Status) [][]string { return s.SettingsDiffer.commands() },
 	},
 	{
 		code: ReasonProvisioning, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,

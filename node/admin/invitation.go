@@ -24,6 +24,8 @@ type Invitation struct {
 	// SealingKeysInSettings says that the node keeps its key-encryption keys outside its data
 	// directory. A node that joins without that setting saves them inside its own.
 	SealingKeysInSettings bool `json:"sealing_keys_in_settings,omitempty"`
+
+	Settings *SharedSettings `json:"settings,omitempty"`
 }
 
 var invite = changes[time.Duration, Invitation]("POST /v1/invitations", metadata.EventMember, "invite nodes", "lifetime").parameter("lifetime")

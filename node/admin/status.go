@@ -97,6 +97,8 @@ type Status struct {
 
 	// LastBackup is absent below cluster version 10, which records no backups.
 	LastBackup *LastBackup `json:"last_backup,omitempty"`
+
+	SettingsDiffer SettingDifferences `json:"settings_differ,omitempty"`
 	// AwaitingData is set until a restore onto new drives has finished.
 	AwaitingData *AwaitingData `json:"awaiting_data,omitempty"`
 

@@ -165,6 +165,10 @@ var kinds = [256]struct {
 
 	txn.KindRestorePart:  {empty: func() txn.Command { return &maintenance.RestorePart{} }, since: txn.Version10, grows: true},
 	txn.KindRecordBackup: {empty: func() txn.Command { return &maintenance.RecordBackup{} }, since: txn.Version10, allowOneCopy: true},
+
+	txn.KindReplaceClusterSettings: {
+		empty: func() txn.Command { return &topology.ReplaceClusterSettings{} }, since: txn.Version11, allowOneCopy: true,
+	},
 }
 
 // kindSince returns the cluster version that a kind of command requires, or txn.Never if kinds lists none.

@@ -165,6 +165,10 @@ func samples() []txn.Command {
 		&maintenance.ClearIndex{Request: testRequest(115)},
 		&maintenance.RecordAudit{Result: maintenance.AuditResult{Index: 118, Problems: []string{"a"}, IndexProblems: []string{"b", "c"}, Unsafe: true}},
 		restoreOf(testUpload(1), testPart(7, 5<<20, layout.NewAttemptID(3, 1000, 9)), layout.NewAttemptID(4, 2000, 1)),
+		&topology.ReplaceClusterSettings{
+			Request: testRequest(210), Node: testNodeID(1), At: time.Unix(1700000060, 0).UTC(), Reasons: []string{"why"},
+			Settings: topology.ClusterSettings{Revision: 1, Values: map[string]string{"b": "2", "a": "1"}, Unset: []string{"c"}},
+		},
 		&maintenance.RecordBackup{
 			Request: testRequest(201), Now: time.Unix(1700000060, 0).UTC(),
 			Backup: maintenance.CompletedBackup{Instant: time.Unix(1700000000, 0).UTC(), Directory: "/backup", Number: 300},

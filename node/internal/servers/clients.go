@@ -123,5 +123,11 @@ func (s *Servers) ServeAsLoad(h http.Handler, w http.ResponseWriter, r *http.Req
 	}
 	defer s.requests.end(r.Context())
 	defer s.cfg.Load.Track(r.Context())()
+	if !s.ServingSince().IsZero() && s.cfg.CatchUp(r.Context()) != nil {
+		// The request has had its wait for the registry. If that returned now, the request would use it with old settings.
+		expired, cancel := context.WithTimeout(r.Context(), 0)
+		defer cancel()
+		r = r.WithContext(expired)
+	}
 	h.ServeHTTP(w, r)
 }

@@ -35,6 +35,9 @@ type Config struct {
 	Certificate       *front.Certificate // nil if clients use plain HTTP
 	ReloadCertificate bool               // whether to reload Certificate when its files change
 
+	// CatchUp returns nil once the node has read the cluster's current settings. It is called only after ServeClients.
+	CatchUp func(context.Context) error
+
 	Proxies      front.Proxies
 	StallTimeout func() time.Duration
 	MinIOPaths   func() *s3.MinIOPaths // MinIO-compatible health checks on the S3 port, served even while the node is starting

@@ -167,6 +167,8 @@ const (
 
 	KindRestorePart  Kind = 200
 	KindRecordBackup Kind = 201
+
+	KindReplaceClusterSettings Kind = 210
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A

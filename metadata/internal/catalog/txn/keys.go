@@ -92,6 +92,8 @@ const (
 
 	RowLastBackup = '3' // single row: the last complete backup
 
+	RowClusterSettings = '7' // single row: the values of the cluster settings
+
 	// The next four kinds belong to the index, which lets background tasks find their work without a scan; see
 	// objects/indexrows.go.
 	//

@@ -280,6 +280,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowAudit: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.AuditResult).Code)
 	},
+	txn.RowClusterSettings: func(_ *rowCheck, _, value []byte) error {
+		return codec.Decode(value, new(topology.ClusterSettings).Code)
+	},
 	txn.RowLastBackup: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.CompletedBackup).Code)
 	},

@@ -49,6 +49,7 @@ const (
 	Support       = "support"           // returns diagnostics for a support bundle
 	Backups       = "registry/backups"  // lists the registry backups that the node has written since a time
 	Figures       = "figures"           // returns the node's statistics for the cluster overview
+	Settings      = "settings"          // returns the node's own values of cluster settings, and checks new cluster values
 	Offline       = "offline"           // lists the called node's known peers that gossip does not show as alive
 	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
 	Receiving     = "upload/receiving"  // reports whether the node is currently receiving a part of the given upload

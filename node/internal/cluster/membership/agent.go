@@ -24,6 +24,8 @@ type Config struct {
 
 	// Reopen shuts the node down with the given reason. The node is then opened again in the same process.
 	Reopen func(reason error)
+	// BeforeJoin is called on a member before it accepts a join token. After an error, the new node tries again.
+	BeforeJoin func(context.Context) error
 
 	Zone            string
 	Seeds           []string

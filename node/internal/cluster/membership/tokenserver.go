@@ -105,6 +105,9 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	if err == nil {
 		_, err = member.registry.Members(ctx) // this linearizable read fails without a quorum, and the request is then refused
 	}
+	if err == nil {
+		err = a.cfg.BeforeJoin(ctx)
+	}
 	if err == nil && req.Elsewhere {
 		err = member.adoptContactedAddress(ctx)
 	}

@@ -33,6 +33,7 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/keys/keycheck"
 	"github.com/partstore/partstore/node/internal/ops/backupsend"
+	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/ops/manage"
 	"github.com/partstore/partstore/node/internal/ops/plan"
 	"github.com/partstore/partstore/node/internal/ops/status"
@@ -148,6 +149,8 @@ type OpenConfig struct {
 	BackupSender *backupsend.Sender
 	RebuildWait  *rebuildwait.Wait
 
+	ClusterConfig *clusterconfig.Service
+
 	Manager *manage.Operator
 	Planner *plan.Planner
 	Groups  *groups.Keeper
@@ -180,5 +183,13 @@ func (o *Operator) Leaving() bool { return o.leaving.Load() }
 // Invite implements admin.Service. It creates a join token, a secret with which a new node can join the cluster.
 // The token expires after lifetime.
 func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.Invitation, error) {
-	return o.open.Member.Invite(ctx, lifetime)
+	invitation, err := o.open.Member.Invite(ctx, lifetime)
+	if err != nil {
+		return invitation, err
+	}
+	shared, err := o.open.ClusterConfig.Promote(ctx, admin.ActorOf(ctx).String())
+	if len(shared.Promoted)+len(shared.Skipped) > 0 {
+		invitation.Settings = &shared
+	}
+	return invitation, err
 }

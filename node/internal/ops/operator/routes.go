@@ -64,6 +64,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.ShowNotificationEndpoint(), o.SetNotificationEndpoint(), o.RemoveNotificationEndpoint(),
 		o.ShowReplicationEndpoint(), o.SetReplicationEndpoint(), o.RemoveReplicationEndpoint(),
 		o.ShowPublicEndpoint(), o.GrantPublicEndpoint(), o.RemovePublicEndpoint(),
+		o.ListSettingsEndpoint(), o.ChangeSettingsEndpoint(),
 		o.ShowWebsiteEndpoint(), o.PublishWebsiteEndpoint(), o.UnpublishWebsiteEndpoint(),
 		o.SourceBucketsEndpoint(), o.PlanMigrationEndpoint(), o.CatchUpEndpoint(), o.EndMigrationEndpoint(),
 		o.ShowTakeoverEndpoint(), o.FreeVolumeEndpoint(), o.ResyncVolumeEndpoint(), o.AcknowledgeLostAccessEndpoint(),

@@ -127,6 +127,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	cl.hardware.Store(node.ID, s.Hardware)
 	cl.activities.Store(node.ID, s.Activity)
+	cl.noteSettings(ctx, node.ID, s)
 	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.RegistryStalled = s.RegistryStalled
 	node.DataDir = s.DataDir

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 )
 
@@ -69,6 +70,8 @@ type Report struct {
 	DataDir string `json:"data_dir,omitempty"`
 
 	Provisioning string `json:"provisioning,omitempty"`
+
+	Settings *clusterconfig.Profile `json:"settings,omitempty"`
 
 	AdminTokenFault string `json:"admin_token_fault,omitempty"`
 	RebuildWait     string `json:"rebuild_wait,omitempty"`
@@ -129,6 +132,7 @@ func (cl *Cluster) Own() Report {
 	s.DeletionBlocked = cl.open.Gate.Blocked()
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
+	s.Settings = new(cl.open.ClusterConfig.Profile())
 	s.Activity = cl.ownActivity()
 	s.VaultWarning = cl.open.KMS.TokenWarning()
 	s.RebuildWait = cl.open.RebuildWait.Reason()

@@ -27,6 +27,7 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/keys/keycheck"
 	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/ops/configured"
 	"github.com/partstore/partstore/node/internal/ops/manage"
 	"github.com/partstore/partstore/node/internal/servers"
@@ -81,6 +82,8 @@ func NewReporter(cfg Config) *Reporter { return &Reporter{cfg} }
 // ClusterConfig holds the dependencies that a Cluster needs in addition to its Reporter. Scheme, Rebalance,
 // OutGrace, HealInterval and GCGrace are copies of the settings with the same names in node.Config, which documents them.
 type ClusterConfig struct {
+	ClusterConfig *clusterconfig.Service
+
 	Registry   *metadata.Raft
 	Member     *membership.Member
 	View       *view.Tracker
@@ -122,6 +125,7 @@ type Cluster struct {
 	// the node is offline.
 	hardware     sync.Map
 	activities   sync.Map // the activity that each layout.NodeID last reported
+	profiles     sync.Map // the *clusterconfig.Profile that each layout.NodeID last reported
 	forecasts    forecastCache
 	usageHistory atomic.Pointer[usageHistory]
 

@@ -8,6 +8,7 @@ import {capacity, capital, events, headline, work} from './cards.js';
 import {requests, throughput} from './charts.js';
 import {healthCard} from './health.js';
 import {nodesCard} from './nodes.js';
+import {settingsCard} from './settings.js';
 import {transferCards} from './transfers.js';
 
 const interval = 5000; // between refreshes, in milliseconds
@@ -46,6 +47,7 @@ function dashboard(session, signal) {
     add(nodesCard()),
     transferCards({signal, timeout}).map(add),
     el('div.columns', liveCard('Capacity', capacity), el('div.stack', endpointCard(session), liveCard('Background work', work))),
+    add(settingsCard({signal, timeout})),
     liveCard('Recent events', events));
   element.update = overview => parts.forEach(part => part.update(overview));
   return element;

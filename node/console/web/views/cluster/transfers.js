@@ -20,7 +20,7 @@ const name = text => el('strong', userText(text));
 const problem = text => text && el('p.hint', el('bdi', shorten(text)));
 
 // column repeats its title in each cell, which is shown when the table is too narrow for a header.
-const column = (title, cell, kind) => ({title, kind, cell: item => [el('span.label.muted', title), el('div', cell(item))]});
+export const column = (title, cell, kind) => ({title, kind, cell: item => [el('span.label.muted', title), el('div', cell(item))]});
 
 const consumerColumns = [
   column('Bucket', c => [name(c.bucket), c.bucket_deleted && [' ', badge('Deleted')]]),

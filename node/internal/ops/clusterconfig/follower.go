@@ -1,0 +1,112 @@
+package clusterconfig
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
+)
+
+// Follower puts the registry's cluster values into effect on this node. It is safe for concurrent use.
+type Follower struct {
+	registry *metadata.Raft
+	live     *clustersettings.Live
+	log      *slog.Logger
+
+	caughtUp atomic.Bool // Sync has succeeded since the node started
+
+	mu      sync.Mutex
+	applied metadata.ClusterSettings
+}
+
+// NewFollower applies the values of the node's own copy of the registry, which needs no quorum.
+func NewFollower(registry *metadata.Raft, live *clustersettings.Live, log *slog.Logger) *Follower {
+	f := &Follower{registry: registry, live: live, log: log}
+	if err := f.applyLocal(); err != nil {
+		log.Warn("cannot read the cluster settings; will retry", "err", err)
+	}
+	return f
+}
+
+// Run applies each change that reaches the node's copy, until ctx ends.
+func (f *Follower) Run(ctx context.Context) error {
+	for {
+		_, version := f.registry.LocalTopology()
+		var retry <-chan time.Time
+		if f.applyLocal() != nil { // the registry reports its own faults
+			retry = time.After(time.Second)
+		}
+		select {
+		case <-f.registry.TopologyChanged(version):
+		case <-retry:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Sync applies every change that was acknowledged before the call. It fails without a quorum.
+func (f *Follower) Sync(ctx context.Context) error {
+	stored, err := f.registry.ClusterSettings(ctx)
+	if err != nil {
+		return err
+	}
+	f.apply(stored)
+	f.caughtUp.Store(true)
+	return nil
+}
+
+// CatchUp calls Sync, unless that has already succeeded since the node started.
+func (f *Follower) CatchUp(ctx context.Context) error {
+	if f.caughtUp.Load() {
+		return nil
+	}
+	return f.Sync(ctx)
+}
+
+// Await repeats CatchUp for as long as the registry is unavailable.
+func (f *Follower) Await(ctx context.Context) error {
+	for {
+		if err := f.CatchUp(ctx); !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
+			return err
+		}
+		if tick.Sleep(ctx, calls.StartRetry) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (f *Follower) applyLocal() error {
+	stored, err := f.registry.LocalClusterSettings()
+	if err == nil {
+		f.apply(stored)
+	}
+	return err
+}
+
+func (f *Follower) apply(stored metadata.ClusterSettings) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if stored.Revision <= f.applied.Revision {
+		return
+	}
+	if err := f.live.SetCluster(stored.Values); err != nil {
+		f.log.Warn("some cluster settings do not apply to this node", "err", err)
+	}
+	f.applied = stored
+	f.log.Info("applied the cluster settings", "revision", stored.Revision)
+}
+
+// current returns the record that is in effect. The caller must not modify it.
+func (f *Follower) current() metadata.ClusterSettings {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.applied
+}
