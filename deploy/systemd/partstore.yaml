@@ -4,6 +4,8 @@
 #   partd config set KEY VALUE
 #   partd config check
 #
+# For the settings of the whole cluster, such as base_domains, use "partctl config" instead.
+#
 # With these defaults, the first start bootstraps a new cluster and writes its keys to
 # secrets.json in data_dir. To join an existing cluster, run "partd join" instead of that start:
 # see docs/guides/deploy-a-cluster.md in /usr/share/doc/partstore or in the tarball.
@@ -21,8 +23,7 @@ data_dir: /var/lib/partstore/data
 #s3_listen: 0.0.0.0:9000
 #qingstor_listen: 0.0.0.0:7070
 
-# The domain that clients use, and its TLS certificate.
-#base_domains: [store.example.com]
+# The TLS certificate for clients.
 #client_tls_cert: /etc/partstore/tls.crt
 #client_tls_key: /etc/partstore/tls.key
 

@@ -122,6 +122,14 @@ var inProcess = []scenario{
 	{"a backup never ends", "DeletionBlocked", endlessBackup},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
+	{"one node has its own region", "SettingsDiffer", func(x *trial) func() {
+		x.nodes(2, func(cfg *node.Config) {
+			if cfg.Name == "node1" {
+				cfg.S3Region = "eu-west-1"
+			}
+		})
+		return func() { x.partctl("config", "set", "s3_region=eu-west-1") }
+	}},
 }
 
 // nodes are a cluster in this process.

@@ -54,6 +54,15 @@ func TestClusterView(t *testing.T) {
 		b.awaitNoText("Can rebuild")
 		b.checkView("cluster-single")
 	})
+	b.run("settings", func(b *browser) {
+		_, err := admin.ChangeSettings.Call(t.Context(), s.admin, admin.SettingsChange{Set: map[string]string{"max_buckets": "77"}})
+		s.Must(err)
+		b.signIn(s.console(1)+"#/cluster", rootKey)
+		b.awaitText("Show settings")
+		b.eval(`[...document.querySelectorAll('summary')].find(s => s.innerText === 'Show settings').click()`)
+		b.awaitText("max_buckets 77 Cluster", "s3_region us-east-1 Default")
+		b.checkView("cluster-settings")
+	})
 	b.run("without permission", func(b *browser) {
 		b.signIn(s.console(1)+"#/cluster", s.newUser("guest"))
 		b.awaitText("admin:ViewCluster", "partctl policy attach admin --user usr-guest", "S3 endpoint")

@@ -198,7 +198,7 @@ func TestTheQuickStartRunsTheImage(t *testing.T) {
 
 	// The checks below find the bucket in the container that replaces this one.
 	shell(unique.Replace(commands(t, "guides/settings.md#with-docker")))
-	shell("docker exec " + name + " partd config check | grep 'gc_grace.*30m'")
+	shell("docker exec " + name + " partd config check | grep 'access_log.*errors'")
 
 	keys := run(t, "docker", "exec", name, "partd", "config", "keys")
 	key := regexp.MustCompile(`ID=(\S+)\s+AWS_SECRET_ACCESS_KEY=(\S+)`).FindStringSubmatch(keys)

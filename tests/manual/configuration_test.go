@@ -42,7 +42,12 @@ func TestChangeASettingWithAndWithoutThePackage(t *testing.T) {
 	service, binary := all[0], all[1]
 	service.run("systemctl start partstore && partctl wait --for healthy")
 	service.follow("guides/settings.md#with-the-package-and-systemd")
-	service.run("partd config check | grep 'gc_grace.*30m'")
+	service.run("partd config check | grep 'access_log.*errors'")
+	service.follow("guides/settings.md#for-the-whole-cluster")
+	service.run("partd config set gc_grace 1h && systemctl restart partstore && partctl wait --for healthy")
+	service.run("partctl config list | grep 'gc_grace.*1h (file)'")
+	service.follow("guides/settings.md#remove-an-override")
+	service.run("partctl config list | grep 'gc_grace *30m *cluster *-'")
 
 	binary.mount("/mnt/home", "1g")
 	binary.run("rm -r /etc/partstore && cd /mnt/home")

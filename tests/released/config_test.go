@@ -1,0 +1,60 @@
+//go:build system
+
+package released
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/metadata"
+)
+
+func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: builds release 0.6")
+	}
+	t.Parallel()
+	own := map[int][]string{2: {"PARTSTORE_S3_REGION=own"}}
+	c := start(t, testprocess.Config{
+		Partd: programsOf(t, releases(t)[metadata.Version10-1]).partd, Dir: t.TempDir(), Nodes: 2,
+		Own: func(node int) []string { return own[node] },
+	})
+	upgrade := func(node int) {
+		c.Must(c.Stop(node))
+		c.Use(node, today.partd)
+		c.Must(c.Start(node))
+		c.AwaitReady()
+	}
+	expect := func(command string, status int, text string) (printed string) {
+		t.Helper()
+		c.Await(command, func() error {
+			out, got := c.ctl(today.partctl, 1, strings.Fields(command)...)
+			if printed = string(out); got != status || !strings.Contains(printed, text) {
+				return fmt.Errorf("exit status %d, want %d and %q: %s", got, status, text, out)
+			}
+			return nil
+		})
+		return printed
+	}
+
+	upgrade(1)
+	expect("health", 0, `differently: s3_region is "us-east-1" on node1, but "own" on node2`+"\n")
+	expect("config list", 0, "node2: own (node)")
+	expect("config set max_buckets 5", 1, "finished upgrade")
+	expect("upgrade --hold", 0, "")
+	upgrade(2)
+	expect("config set max_buckets 5", 1, "finished upgrade")
+	expect("upgrade --release", 0, "")
+
+	const cure = "config set s3_region=own"
+	expect("health", 0, "partctl "+cure)
+	if list := expect("config list", 0, "node2: own (environment)"); strings.Contains(list, "cluster") {
+		t.Errorf("the upgrade has promoted a value:\n%s", list)
+	}
+	expect(cure, 0, "remove the variable PARTSTORE_S3_REGION")
+	if health := expect("health", 0, ""); strings.Contains(health, "settings_differ") {
+		t.Errorf("the finding has not ended:\n%s", health)
+	}
+}
