@@ -974,6 +974,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
+  - name: settings_differ, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="settings_differ",severity="warning",job="partstore",instance="node1"}'
+        values: '1x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 1}]
+  - name: settings_differ, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="settings_differ",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x61'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 61m
+        exp_samples: [{value: 0}]
   - name: provisioning_differs, warning, lasts
     interval: 1m
     input_series:

@@ -489,6 +489,15 @@ groups:
           summary: "A drive has not been fully scrubbed for three times scrub_period, or a lifecycle or orphan scan began two days ago and has not succeeded since."
           description: "Impact: damage goes unnoticed, or expired and unreferenced data keeps using space. Fix: leave the node running until the task has caught up. If it makes no progress, check the node's clock, check that healing is not paused, and search the log for will retry."
           runbook: docs/reference/health-codes.md#task_overdue
+      - alert: PartstoreSettingsDiffer
+        expr: max by (job) (max_over_time(partstore_finding{code="settings_differ",severity="warning"}[2m])) > 0
+        for: 60m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes use different values of a setting that changes the responses to clients."
+          description: "Impact: the result of a request depends on the node. For example, an upload can be stored unencrypted, or in the wrong bucket. Fix: set one value with partctl config set, and remove the nodes' own values. partctl health shows the steps."
+          runbook: docs/reference/health-codes.md#settings_differ
       - alert: PartstoreProvisioningDiffers
         expr: max by (job) (max_over_time(partstore_finding{code="provisioning_differs",severity="warning"}[2m])) > 0
         for: 60m
