@@ -223,7 +223,7 @@ func (c *core) createManagement() {
 		Registry:   c.registry, IAM: c.iam, Ring: c.ring, KMS: c.kms, TargetDirectory: c.targets, Holders: c.view.Holders, Lifecycle: c.lifecycle,
 		Objects: c.objects, Migrator: c.migrator, NewSyncer: c.newSyncer, Memory: c.memory,
 		Now: cfg.Now, ClusterTime: c.clock.Now, CheckClock: c.clock.Trusted, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
-		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients,
+		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients, Receiving: c.anyReceiving,
 		OtherKeyUsers: func(ctx context.Context) []admin.NodeRef { return c.status.OtherKeyUsers(ctx) },
 		BackupsSince:  func(ctx context.Context, t time.Time) []admin.BackupFiles { return c.status.BackupsSince(ctx, t) },
 	}

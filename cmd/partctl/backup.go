@@ -111,8 +111,16 @@ func writeBackupSummary(w io.Writer, s nodebackup.Summary) {
 	}
 	t.AppendRow(row("as of", timestamp(s.Created)))
 	t.AppendRow(row("buckets", s.Buckets))
-	t.AppendRow(row("objects", fmt.Sprintf("%d, and %d noncurrent versions and delete markers", s.Objects, s.Versions)))
-	t.AppendRow(row("size", size(s.Bytes)))
+	t.AppendRow(row("objects", fmt.Sprintf("%d, and %d old versions and delete markers", s.Objects, s.Versions)))
+	stored := admin.Stored{Bytes: s.Stored.Bytes, NoncurrentBytes: s.Stored.NoncurrentBytes, UploadBytes: s.Stored.UploadBytes}
+	if stored.Total() > 0 {
+		t.AppendRow(row("in buckets", storedSummary(stored)))
+	}
+	parity := "with any parity"
+	if s.OfCluster() {
+		parity = "without parity"
+	}
+	t.AppendRow(row("size", fmt.Sprintf("%s in the backup, %s; shared data counts once", size(s.Bytes), parity)))
 	t.Render()
 	writeBackupWarnings(w, s.Omissions)
 	if s.OfLaterVersion() {

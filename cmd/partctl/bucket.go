@@ -32,9 +32,11 @@ func newBucketList(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List buckets with their owner, usage, versioning and quota",
-		Long: `List buckets. OBJECTS and SIZE count current versions only. The columns for
-upload size, versioning, object lock and quota appear if a listed bucket uses
-them. --sort bytes includes noncurrent versions and incomplete uploads.`,
+		Long: `List buckets. OBJECTS and SIZE count current objects only. TOTAL SIZE adds old
+versions and incomplete uploads, and is what --sort bytes uses. It and the columns
+for versioning, object lock and quota appear if they apply to a listed bucket.
+
+To see what uses the cluster's space, use "partctl space".`,
 		Example: `  partctl bucket list
   partctl bucket list --owner alice --sort bytes`,
 		Args: exactly(),
@@ -77,8 +79,8 @@ func isVersioned(b admin.Bucket) bool {
 var bucketColumns = []bucketColumn{
 	{"UPLOAD SIZE", func(b admin.Bucket) bool { return b.Uploads > 0 }, func(b admin.Bucket) any { return size(b.UploadBytes) }},
 	{"VERSIONING", isVersioned, func(b admin.Bucket) any { return versioningSummary(b) }},
-	{"NONCURRENT", isVersioned, func(b admin.Bucket) any { return b.NoncurrentObjects }},
-	{"NONCURRENT SIZE", isVersioned, func(b admin.Bucket) any { return size(b.NoncurrentBytes) }},
+	{"OLD VERSIONS", isVersioned, func(b admin.Bucket) any { return b.NoncurrentObjects }},
+	{"OLD VERSION SIZE", isVersioned, func(b admin.Bucket) any { return size(b.NoncurrentBytes) }},
 	{"DELETE MARKERS", isVersioned, func(b admin.Bucket) any { return b.DeleteMarkers }},
 	{"LOCK", func(b admin.Bucket) bool { return b.ObjectLock }, func(b admin.Bucket) any { return lockSummary(b) }},
 	{"REPLICA", func(b admin.Bucket) bool { return b.Replica }, func(b admin.Bucket) any { return yesNo(b.Replica) }},
@@ -91,11 +93,18 @@ func printBuckets(w io.Writer, buckets []admin.Bucket) {
 	for _, c := range columns {
 		header = append(header, optional(c.title))
 	}
+	hasTotal := slices.ContainsFunc(buckets, func(b admin.Bucket) bool { return b.Stored().Total() != b.Bytes })
+	if hasTotal {
+		header = append(header, "TOTAL SIZE")
+	}
 	t := newTable(w, header...)
 	for _, b := range buckets {
 		cells := row(terminal.Word(b.Name), terminal.Word(b.Owner), b.Objects, size(b.Bytes), b.Uploads, timestamp(b.Created))
 		for _, c := range columns {
 			cells = append(cells, c.cell(b))
+		}
+		if hasTotal {
+			cells = append(cells, size(b.Stored().Total()))
 		}
 		t.AppendRow(cells)
 	}
@@ -133,15 +142,24 @@ func newBucketShow(e *env) *cobra.Command {
 }
 
 func (e *env) showBucket(ctx context.Context, c *admin.Client, name string) error {
-	l, err := c.Buckets(ctx)
+	b, err := findBucket(ctx, c, name)
 	if err != nil {
 		return err
 	}
+	return e.printVerifiedBucket(ctx, c, b)
+}
+
+func findBucket(ctx context.Context, c *admin.Client, name string) (admin.Bucket, error) {
+	l, err := c.Buckets(ctx)
+	if err != nil {
+		return admin.Bucket{}, err
+	}
 	i := slices.IndexFunc(l.Buckets, func(b admin.Bucket) bool { return b.Name == name })
 	if i < 0 {
-		return &admin.Error{Code: "bucket_not_found", Message: fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, name)}
+		message := fmt.Sprintf(`bucket not found: %q; see "partctl bucket list"`, name)
+		return admin.Bucket{}, &admin.Error{Code: "bucket_not_found", Message: message}
 	}
-	return e.printVerifiedBucket(ctx, c, l.Buckets[i])
+	return l.Buckets[i], nil
 }
 
 func printBucket(w io.Writer, b admin.Bucket) {
@@ -151,9 +169,10 @@ func printBucket(w io.Writer, b admin.Bucket) {
 	t.AppendRow(row("owner", terminal.Word(b.Owner)))
 	t.AppendRow(row("created", timestamp(b.Created)))
 	t.AppendRow(row("objects", amount(b.Objects, b.Bytes)))
-	t.AppendRow(row("noncurrent versions", amount(b.NoncurrentObjects, b.NoncurrentBytes)))
+	t.AppendRow(row("old versions", amount(b.NoncurrentObjects, b.NoncurrentBytes)))
 	t.AppendRow(row("delete markers", b.DeleteMarkers))
 	t.AppendRow(row("incomplete uploads", amount(int64(b.Uploads), b.UploadBytes)))
+	t.AppendRow(row("total size", size(b.Stored().Total())))
 	t.AppendRow(row("versioning", versioningSummary(b)))
 	t.AppendRow(row("object lock", lockSummary(b)))
 	if b.Replica {

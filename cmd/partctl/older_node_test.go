@@ -46,6 +46,7 @@ func TestOlderNodeHasNoRoutesForRulesAndVersions(t *testing.T) {
 	for _, line := range []string{
 		"lifecycle set photos --expire-days 1", "lifecycle show photos", "bucket notification remove photos --all", "bucket replication set photos --target a",
 		"bucket public set photos", "object undelete photos a", "object versions photos a", "key create --bucket photos --bucket videos",
+		"upload abort --idle-for 1h --yes",
 		"drive add /mnt/b", "drive remove node1:/mnt/b", "drive replace " + layout.StoreID{0xfe}.String() + " --with /mnt/b",
 	} {
 		if status, _, stderr := partctl(t, newFakeCluster(), strings.Fields(line)...); status != 1 || !strings.Contains(stderr, "upgrade the cluster") {

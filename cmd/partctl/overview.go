@@ -45,7 +45,11 @@ func printOverview(w io.Writer, o admin.Overview) {
 		}
 	}
 	if o.Stored != nil {
-		t.AppendRow(row("objects", fmt.Sprintf("%d, %s in total", o.Stored.Objects, size(o.Stored.Bytes))))
+		t.AppendRow(row("objects", fmt.Sprint(o.Stored.Objects)))
+		t.AppendRow(row("in buckets", storedSummary(*o.Stored)))
+	}
+	if u := o.Status.Usage; u != nil {
+		t.AppendRow(row("on drives", driveSummary(*u)))
 	}
 	t.AppendRow(row("space", fmt.Sprintf("%s of %s free", size(o.Space.FreeBytes), size(o.Space.CapacityBytes))))
 	t.AppendRow(row("forecast", o.Space.Forecast()))

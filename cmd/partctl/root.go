@@ -112,7 +112,7 @@ func newRoot(e *env) *cobra.Command {
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))
 	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))
-	section(root, "Monitor", newStatus(e), newOverview(e), newEvents(e), newWait(e))
+	section(root, "Monitor", newStatus(e), newOverview(e), newSpace(e), newEvents(e), newWait(e))
 	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newSupport(e))
 	section(root, "Protect data and free space", newScheme(e), newRepair(e), newScrub(e), newGC(e))
 	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e), newCluster(e))

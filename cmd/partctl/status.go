@@ -60,6 +60,10 @@ func printStatus(w io.Writer, s admin.Status) {
 	if s.Usable != nil {
 		printField(w, "usable", usableSpace(s))
 	}
+	if s.Usage != nil {
+		printField(w, "in buckets", storedSummary(s.Usage.Stored))
+		printField(w, "on drives", driveSummary(*s.Usage))
+	}
 	if s.Freeing.Bytes > 0 {
 		printField(w, "", s.Freeing.String())
 	}

@@ -1,17 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -48,10 +47,15 @@ func (e *env) uploadList(ctx context.Context, c *admin.Client, q admin.UploadQue
 	if err != nil {
 		return err
 	}
+	for i := range l.Uploads {
+		if err := addSize(ctx, c, &l.Uploads[i]); err != nil {
+			return err
+		}
+	}
 	return e.print(l, func(w io.Writer) {
-		t := newTable(w, "BUCKET", "KEY", "UPLOAD", optional("CREATED"))
+		t := newTable(w, "BUCKET", "KEY", "UPLOAD", optional("CREATED"), "SIZE")
 		for _, u := range l.Uploads {
-			t.AppendRow(row(u.Bucket, terminal.Word(u.Key), u.ID, timestamp(u.Created)))
+			t.AppendRow(row(u.Bucket, terminal.Word(u.Key), u.ID, timestamp(u.Created), size(*u.Bytes)))
 		}
 		t.Render()
 		if n := len(l.Uploads); l.More && n > 0 {
@@ -59,6 +63,25 @@ func (e *env) uploadList(ctx context.Context, c *admin.Client, q admin.UploadQue
 			fmt.Fprintf(w, "\nFor the next page, add: --bucket %s --after-key %s --after-id %s\n", last.Bucket, terminal.Word(last.Key), last.ID)
 		}
 	})
+}
+
+// addSize sets u.Bytes if a node of an earlier release has listed the upload without it.
+func addSize(ctx context.Context, c *admin.Client, u *admin.Upload) error {
+	if u.Bytes != nil {
+		return nil
+	}
+	d, err := c.Upload(ctx, metadata.UploadRef{Bucket: u.Bucket, Key: u.Key, ID: u.ID})
+	if err != nil && !hasEnded(err) {
+		return err
+	}
+	u.Bytes = &d.Size
+	return nil
+}
+
+// hasEnded reports whether err says that a listed upload is gone, because its client was faster.
+func hasEnded(err error) bool {
+	refusal, ok := errors.AsType[*admin.Error](err)
+	return ok && (refusal.Code == "upload_not_found" || refusal.Code == "bucket_not_found")
 }
 
 func newUploadShow(e *env) *cobra.Command {
@@ -113,30 +136,39 @@ func printUpload(w io.Writer, d admin.UploadDetail) {
 
 func newUploadAbort(e *env) *cobra.Command {
 	var yes bool
-	var old oldUploads
+	var filter uploadFilter
 	cmd := &cobra.Command{
-		Use:   "abort BUCKET KEY UPLOAD | --older-than AGE",
+		Use:   "abort BUCKET KEY UPLOAD | --idle-for AGE | --older-than AGE",
 		Short: "Abort multipart uploads and delete their parts",
-		Long: `Abort one incomplete multipart upload, or all that are older than --older-than.
-Their parts are deleted permanently and their upload IDs become invalid.` + asksOrPreviews,
-		Example: `  partctl upload abort --older-than 7d --yes
+		Long: `Abort one incomplete multipart upload, or all that match the flags.
+Their parts are deleted permanently and their upload IDs become invalid.
+
+--idle-for keeps uploads that are receiving a part, and checks each upload again
+just before it aborts it. Time during which the cluster was down does not count.
+--older-than alone also aborts uploads that are still active.` + asksOrPreviews,
+		Example: `  partctl upload abort --idle-for 1d
+  partctl upload abort --older-than 7d --yes
   partctl upload abort photos video.mp4 UPLOAD_ID --yes`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("older-than") {
-				return exactly()(cmd, args)
+			if cmd.Flags().Changed("older-than") || cmd.Flags().Changed("idle-for") {
+				return cmp.Or(exactly()(cmd, args), filter.parseAges(cmd))
+			}
+			if cmd.Flags().Changed("bucket") {
+				return fmt.Errorf("%w: --bucket needs --idle-for or --older-than", errUsage)
 			}
 			return exactly("BUCKET", "KEY", "UPLOAD")(cmd, args)
 		},
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 			if len(args) == 0 {
-				return e.abortOld(ctx, c, old, yes)
+				return e.abortMatching(ctx, c, filter, yes)
 			}
 			return e.uploadAbort(ctx, c, args, yes)
 		}),
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, yesApproves)
-	cmd.Flags().StringVar(&old.age, "older-than", "", "abort all uploads older than this `age`, such as 7d or 12h")
-	cmd.Flags().StringVar(&old.bucket, "bucket", "", "limit --older-than to this `bucket`")
+	cmd.Flags().String("idle-for", "", "abort all uploads that have received nothing for this `age`, such as 1d or 30m")
+	cmd.Flags().String("older-than", "", "abort all uploads older than this `age`, such as 7d or 12h")
+	cmd.Flags().StringVar(&filter.bucket, "bucket", "", "limit --idle-for and --older-than to this `bucket`")
 	return cmd
 }
 
@@ -173,113 +205,4 @@ func (e *env) uploadAbort(ctx context.Context, c *admin.Client, args []string, y
 		fmt.Fprintf(w, "\nWould abort this upload and delete %s. Nothing was done. To proceed, add --yes.\n",
 			sizeInParts(d.Size, len(d.Parts)))
 	})
-}
-
-// oldUploads are those that began longer ago than an age, in one bucket or in all.
-type oldUploads struct{ age, bucket string }
-
-// abortedUploads is what an abort of old uploads did, or would do.
-type abortedUploads struct {
-	Aborted bool  `json:"aborted"`
-	Count   int   `json:"count"`
-	Bytes   int64 `json:"bytes"` // of their parts
-}
-
-func (e *env) abortOld(ctx context.Context, c *admin.Client, old oldUploads, yes bool) error {
-	age, err := parseAge(old.age)
-	if err != nil {
-		return err
-	}
-	buckets := []string{old.bucket}
-	if old.bucket == "" {
-		buckets = nil
-		list, err := c.Buckets(ctx)
-		if err != nil {
-			return err
-		}
-		for _, b := range list.Buckets {
-			buckets = append(buckets, b.Name)
-		}
-	}
-	until := time.Now().Add(-age)
-	done, err := e.uploadsUntil(ctx, c, buckets, until, yes)
-	if err == nil && e.willAsk(yes) {
-		will := fmt.Sprintf("This aborts %d uploads, and permanently deletes %s.", done.Count, size(done.Bytes))
-		if yes = true; done.Count > 0 {
-			if err := e.askFirst(ctx, false, will); err != nil {
-				return err
-			}
-			done, err = e.uploadsUntil(ctx, c, buckets, until, true)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return e.print(done, func(w io.Writer) {
-		if yes {
-			fmt.Fprintf(w, "Aborted %d uploads and deleted %s.\n", done.Count, size(done.Bytes))
-			return
-		}
-		fmt.Fprintf(w, "Would abort %d uploads and delete %s. Nothing was done. To proceed, add --yes.\n", done.Count, size(done.Bytes))
-	})
-}
-
-// uploadsUntil counts the uploads that began at or before a time, and aborts them if abort is set.
-func (e *env) uploadsUntil(ctx context.Context, c *admin.Client, buckets []string, until time.Time, abort bool) (abortedUploads, error) {
-	done := abortedUploads{Aborted: abort}
-	p := e.newProgress("uploads")
-	defer p.end()
-	for _, bucket := range buckets {
-		err := eachUpload(ctx, c, bucket, func(u admin.Upload) error {
-			if u.Created.After(until) {
-				return nil
-			}
-			ref := metadata.UploadRef{Bucket: u.Bucket, Key: u.Key, ID: u.ID}
-			d, err := c.Upload(ctx, ref)
-			if err == nil && abort {
-				err = c.AbortUpload(ctx, ref)
-			}
-			if err == nil {
-				done.Count, done.Bytes = done.Count+1, done.Bytes+d.Size
-				p.say("%d", done.Count)
-			}
-			if errors.Is(err, admin.ErrNotFound) {
-				return nil // its client was faster
-			}
-			return err
-		})
-		if err != nil {
-			return done, err
-		}
-	}
-	return done, nil
-}
-
-// eachUpload calls f with every unfinished upload of a bucket.
-func eachUpload(ctx context.Context, c *admin.Client, bucket string, f func(admin.Upload) error) error {
-	q := admin.UploadQuery{Bucket: bucket, Limit: admin.MaxUploadLimit}
-	for {
-		page, err := c.Uploads(ctx, q)
-		if err != nil {
-			return err
-		}
-		for _, u := range page.Uploads {
-			if err := f(u); err != nil {
-				return err
-			}
-			q.AfterKey, q.AfterID = u.Key, u.ID.String()
-		}
-		if !page.More || len(page.Uploads) == 0 {
-			return nil
-		}
-	}
-}
-
-// parseAge reads a time with days, such as 7d, or without, such as 12h.
-func parseAge(text string) (time.Duration, error) {
-	age, err := units.ParseDuration(text)
-	if err != nil || age < 0 {
-		return 0, fmt.Errorf("%w: invalid --older-than %q; use an age such as 7d or 12h", errUsage, text)
-	}
-	return age, nil
 }

@@ -30,6 +30,9 @@ func (s *Status) shareAdvice(lost bool) {
 			if r.Code == ReasonSettingsDiffer {
 				s.Causes[own].Steps = s.SettingsDiffer.steps()
 			}
+			if r.Code == ReasonDrivesFilling {
+				s.explainFilling(&s.Causes[own], r)
+			}
 		} else if len(s.Causes) > 0 {
 			s.takeSteps(r, s.handOverLastResort(*r))
 		}
@@ -89,7 +92,7 @@ func (s *Status) takeSteps(r *Reason, lastResort [][]string) {
 			text := strings.ToUpper(step.Text[:1]) + step.Text[1:]
 			for _, command := range step.Commands {
 				switch {
-				case command[0] != "partctl" || step.EmptyDrive != "":
+				case command[0] != "partctl" || step.EmptyDrive != "" || slices.Contains(command, daysPlaceholder):
 					text += " (" + terminal.Command(command) + ")"
 				case effectOf(command) == "":
 					harmless = append(harmless, command)

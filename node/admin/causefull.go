@@ -29,22 +29,14 @@ func (s causeSearch) fullDrives() []Cause {
 		c.Summary = fmt.Sprintf("%d drives are full", len(drives))
 		c.Detail = strings.Join(drives[:min(len(drives), maxFullNamed)], ", ") + when(len(drives) > maxFullNamed, " and others")
 	}
+	c.Detail = joinClauses(c.Detail, s.largestUse())
 	return []Cause{c}
 }
 
 // makeSpace advises on the full drives of the given nodes.
 func (s causeSearch) makeSpace(nodes []string) (steps []Remedy) {
-	switch {
-	case s.Freeing.Bytes == 0:
-	case s.Freeing.Hold != "":
-		steps = []Remedy{{Text: s.Freeing.String()}}
-	default:
-		steps = []Remedy{{
-			Text:     "wait: " + s.Freeing.String() + ". You can free it now, which fails any running download of a deleted object",
-			Commands: commands("partctl", "gc", "run", "--override", "skip-grace"),
-		}}
-	}
-	if len(steps) > 0 && s.Freeing.Enough {
+	steps = s.freeSpace()
+	if s.Freeing.Bytes > 0 && s.Freeing.Enough {
 		return steps
 	}
 	steps = append(steps, Remedy{Text: "delete objects, or any other files that take space on the same file system"})

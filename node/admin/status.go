@@ -104,6 +104,9 @@ type Status struct {
 
 	Freeing Freeing `json:"freeing,omitzero"`
 
+	// Usage is absent without a quorum, and in the responses of earlier releases.
+	Usage *SpaceUsage `json:"usage,omitempty"`
+
 	ExpiringKeys ExpiringKeys `json:"expiring_keys,omitzero"`
 
 	MissingGrants MissingGrants `json:"missing_kms_grants,omitzero"`

@@ -50,6 +50,8 @@ type Upload struct {
 	Key     string          `json:"key"`
 	ID      layout.UploadID `json:"id"`
 	Created time.Time       `json:"created"`
+	// Bytes is the size of its parts. It is set only in an UploadList, and not by earlier releases.
+	Bytes *int64 `json:"size,omitempty"`
 }
 
 // UploadDetail is an open upload with all its parts.
@@ -74,7 +76,31 @@ var (
 	listUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
 	showUpload  = shows[uploadRef, UploadDetail]("GET /v1/upload")
 	abortUpload = changes[uploadRef, None]("DELETE /v1/upload", noEvent, "abort upload", "bucket", "key", "id")
+
+	// CheckIdleUpload reports whether an upload has received nothing for some time, and no node is receiving a part of it.
+	CheckIdleUpload = shows[IdleUploadQuery, UploadIdleness]("GET /v1/upload/idle")
+	// AbortIdleUpload makes the same check, and aborts the upload if it is idle.
+	AbortIdleUpload = changes[IdleUploadQuery, UploadIdleness]("DELETE /v1/upload/idle", noEvent, "abort upload if idle",
+		"bucket", "key", "id", "idle_for")
 )
+
+// IdleUploadQuery names an upload, and how long it must have been idle.
+type IdleUploadQuery struct {
+	Bucket string          `query:"bucket,required"`
+	Key    string          `query:"key,required"`
+	ID     layout.UploadID `query:"id,required"`
+	For    time.Duration   `query:"idle_for,required"` // at least a second
+}
+
+// Ref returns the upload.
+func (q IdleUploadQuery) Ref() metadata.UploadRef {
+	return metadata.UploadRef{Bucket: q.Bucket, Key: q.Key, ID: q.ID}
+}
+
+// UploadIdleness is the response to an IdleUploadQuery.
+type UploadIdleness struct {
+	Idle bool `json:"idle"` // also false if an online node did not respond
+}
 
 type uploadRef struct {
 	Bucket string          `query:"bucket,required"`

@@ -24,7 +24,8 @@ var (
 	// A string of JSON, with the name of its field if it has one.
 	jsonString = regexp.MustCompile(`("(\w+)": ?)?("(?:[^"\\]|\\.)*")`)
 	// An argument of a suggested command, in a text or in a list.
-	nameArgument = regexp.MustCompile(`((?:--(?:bucket|user|owner)|"kms",\s*"(?:grant|create)|run: partctl kms (?:grant|create))(?: |",\s*"))([\w.@+/-]+)`)
+	nameArgument = regexp.MustCompile(`((?:--(?:bucket|user|owner)|"kms",\s*"(?:grant|create)|run: partctl kms (?:grant|create)|` +
+		`"lifecycle",\s*"set|partctl lifecycle set)(?: |",\s*"))([\w.@+/-]+)`)
 	// The end of a text may be cut off.
 	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*(?:"|\\?$)`)
 	// The label with the name of a bucket or user.

@@ -78,6 +78,7 @@ func TestMountsHaveNoPassword(t *testing.T) {
 func TestArgumentsOfCommandsAreDisguised(t *testing.T) {
 	document, _ := json.MarshalIndent([]any{
 		"run: partctl kms grant a/PRIVATE --public", []string{"partctl", "kms", "grant", "a/PRIVATE"},
+		"run: partctl lifecycle set PRIVATE --noncurrent-days DAYS", []string{"partctl", "lifecycle", "set", "PRIVATE"},
 		"partctl migrate status --bucket PRIVATE.b", []string{"partctl", "--bucket", "PRIVATE.b"},
 	}, "", "  ")
 	if hidden := newDisguise().JSON(document); strings.Contains(string(hidden), "PRIVATE") || !json.Valid(hidden) {

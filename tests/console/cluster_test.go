@@ -27,6 +27,7 @@ func TestClusterViewOfSixNodes(t *testing.T) {
 
 	b.signIn(s.console(2)+"#/cluster", rootKey)
 	b.awaitText("All 6 nodes are up", "2 drives or 2 nodes", "Objects 2 1 older version", "Data stored 3 MiB", "Usable capacity 4 TiB",
+		"Current objects 2 MiB Old versions 1 MiB Incomplete uploads 0 B Parity 1.5 MiB Being freed 0 B Total on drives 4.5 MiB",
 		"Nodes up 6 of 6", "Queued requests 0", "No forecast yet", s.Addrs(4).Peer, s.Dir(4), strings.Replace(s.Addrs(2).S3, "127.0.0.1", consoleHost, 1))
 	b.await(`/Upload\s+[\d.]+ KiB\/s\s+Download\s+[\d.]+ KiB\/s/.test(document.body.innerText)`) // of another node
 	b.checkView("cluster-healthy")

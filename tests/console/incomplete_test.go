@@ -126,6 +126,7 @@ func (p incompletePage) testBothAPIs() {
 	p.checkView("incomplete-buckets")
 	p.click(p.bucket)
 	p.awaitListed(first, second, qingstor)
+	p.awaitText(first+" 5 MiB", second+" 0 B", qingstor+" 4 B")
 	p.click("Settings")
 	p.click("incomplete uploads")
 	p.awaitListed(first, second, qingstor)

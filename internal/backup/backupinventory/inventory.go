@@ -41,9 +41,18 @@ type Summary struct {
 	Versions int `json:"versions"` // noncurrent versions and delete markers
 	Users    int `json:"users"`
 
+	Stored Stored `json:"stored,omitzero"` // absent before release 0.7
+
 	Keys      map[string]int `json:"keys,omitempty"`      // how many secrets each key-encryption key protects, by its ID
 	Omissions []string       `json:"omissions,omitempty"` // what makes any backup of this snapshot incomplete
 	Problems  []string       `json:"problems,omitempty"`  // contradictions between rows, which prevent a restore
+}
+
+// Stored is the size of the current objects, old versions and incomplete uploads of all buckets.
+type Stored struct {
+	Bytes           int64 `json:"bytes"`
+	NoncurrentBytes int64 `json:"noncurrent_bytes,omitempty"`
+	UploadBytes     int64 `json:"upload_bytes,omitempty"`
 }
 
 // MissingKeys returns the sorted IDs of the key-encryption keys that the snapshot needs and that ring lacks.

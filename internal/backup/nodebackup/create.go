@@ -276,6 +276,7 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 	m.Buckets = report.Buckets
 	m.Objects = report.Objects
 	m.Versions = report.Versions
+	m.Stored = report.Stored
 	m.Users = report.Users
 	m.Omissions = append(m.Omissions, report.Omissions...)
 	return m.findMissingKeys(report)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -56,6 +57,8 @@ type Summary struct {
 	Users    int       `json:"users"`
 
 	ClusterVersion int `json:"cluster_version,omitempty"` // absent before release 0.6
+
+	Stored backupinventory.Stored `json:"stored,omitzero"` // absent before release 0.7
 
 	Bytes     int64 `json:"bytes"`        // of the chunks or parts that it references
 	Copied    int64 `json:"copied_bytes"` // those that it added to the directory, and its registry file

@@ -130,7 +130,11 @@ function space({space, status, stored, forecast}) {
     el('div', pair([el('strong.figure', percent(share)), ` of ${size(shown.capacity_bytes)}${status.usable ? ' usable' : ''}`], `${size(shown.free_bytes)} free`),
       bar(share >= 0.9 ? 'bad' : share >= 0.8 ? 'warn' : 'good', share)),
     stored && el('p', el('strong', number(stored.objects)), stored.objects === 1 ? ' object, ' : ' objects, ',
-      el('strong', size(stored.bytes + stored.noncurrent_bytes)), ' stored'),
+      el('strong', size(stored.bytes + stored.noncurrent_bytes + stored.upload_bytes)), ' stored'),
+    stored && el('p.aside', `${size(stored.bytes)} current objects, ${size(stored.noncurrent_bytes)} old versions, `
+      + `${size(stored.upload_bytes)} incomplete uploads.`),
+    status.usage && el('p.aside', `On drives: ${size(status.usage.drive_bytes)}, with ${size(status.usage.parity_bytes)} parity `
+      + `and ${size(status.usage.freeing_bytes)} being freed.`),
     days === null ? el('p.aside', forecast) : el('p', el(days < 14 ? 'strong.warn' : 'strong', forecast)),
     status.usable && el('p.aside', `The drives have ${size(space.free_bytes)} of ${size(space.capacity_bytes)} free before redundancy.`),
     space.fullest && el('p.aside', `The fullest drive is on ${space.fullest.node.name}: ${space.fullest_percent}%.`));

@@ -327,6 +327,23 @@ func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, 
 	return parts, err
 }
 
+// LocalUploadSize returns the size of the parts of an open upload, or 0 if it has ended. It reads this node's copy,
+// which may lag.
+func (r *Catalog) LocalUploadSize(id layout.UploadID) (int64, error) {
+	var count PartCount
+	err := r.db.ReadLocal(func(rows pebble.Reader) error {
+		if found, err := txn.GetRow(rows, CountKey(id), count.Code); err != nil || !found || count.Counted {
+			return err
+		}
+		parts, err := AppendParts(nil, rows, id, 0, nil, false, count.Parts)
+		for i := range parts {
+			count.Bytes += parts[i].Size
+		}
+		return err
+	})
+	return count.Bytes, err
+}
+
 // Displaced identifies a chunk of a new part whose slot was reassigned to another drive during the upload, so that
 // the drive which holds the slot now lacks the chunk. After a reassignment, the new drive scans the part records
 // once to find the chunks that it must store. That scan can miss a part that is committed later, so the drive must

@@ -210,13 +210,19 @@ func (r *Catalog) Usage(ctx context.Context, bucket string) (Usage, error) {
 // Usages returns the usage of all buckets, by name. It omits buckets that were never written to.
 func (r *Catalog) Usages(ctx context.Context) (all map[string]Usage, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
-		all = map[string]Usage{}
-		return txn.Scan(rows, []byte{txn.RowUsage}, func(key, v []byte) error {
-			var u UsageRow
-			err := codec.Decode(v, u.Code)
-			all[string(key[1:])] = u.Usage
-			return err
-		})
+		all, err = ReadUsages(rows)
+		return err
 	})
 	return all, err
+}
+
+// ReadUsages is Usages for a snapshot.
+func ReadUsages(rows pebble.Reader) (map[string]Usage, error) {
+	all := map[string]Usage{}
+	return all, txn.Scan(rows, []byte{txn.RowUsage}, func(key, v []byte) error {
+		var u UsageRow
+		err := codec.Decode(v, u.Code)
+		all[string(key[1:])] = u.Usage
+		return err
+	})
 }

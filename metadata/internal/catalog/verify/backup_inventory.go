@@ -119,6 +119,11 @@ func describeRows(check Checker) (backupinventory.Summary, error) {
 	s.Objects = k.Counts.Objects
 	s.Versions = k.Counts.Versions
 	s.Users = k.Counts.Users
+	for _, u := range k.actual {
+		s.Stored.Bytes += u.Bytes
+		s.Stored.NoncurrentBytes += u.NoncurrentBytes
+		s.Stored.UploadBytes += u.UploadBytes
+	}
 	s.Problems = k.Problems
 	s.Omissions = describeUnmigrated(k.pending().Unmigrated)
 	return s, nil

@@ -28,3 +28,6 @@ export const preciseTime = time => preciseDates.format(new Date(time));
 
 // shellWord quotes text for a command that the user copies.
 export const shellWord = word => /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+// storedBytes is the size of the current objects, old versions and incomplete uploads of one bucket or of all.
+export const storedBytes = usage => usage.bytes + usage.noncurrent_bytes + usage.upload_bytes;

@@ -4,7 +4,7 @@ import {admin, api, isAbort, s3} from '../lib/api.js';
 import {formDialog, openDialog} from '../lib/dialog.js';
 import {el, fill, userText} from '../lib/dom.js';
 import {choice, field, input, searchBox} from '../lib/form.js';
-import {count, number, shellWord, size} from '../lib/format.js';
+import {count, number, shellWord, size, storedBytes} from '../lib/format.js';
 import {icon} from '../lib/icons.js';
 import {href, navigate} from '../lib/router.js';
 import {badge, button, empty, linkButton, notice, pageHeader, region, snippet, table, time, toast} from '../lib/ui.js';
@@ -77,6 +77,9 @@ const row = element => ({
   name: text(element, 'Name'), created: text(element, 'CreationDate'), badges: el('span'), objects: el('span'), size: el('span'),
 });
 
+const sizeDetails = usage =>
+  `${size(usage.bytes)} current objects, ${size(usage.noncurrent_bytes)} old versions, ${size(usage.upload_bytes)} incomplete uploads`;
+
 async function summarize(rows, signal) {
   const missing = rows.filter(b => !b.summarized);
   if (missing.length === 0) return;
@@ -86,7 +89,7 @@ async function summarize(rows, signal) {
     b.summarized = true;
     fill(b.badges, open && badge('Public', 'warn'), open && replica && ' ', replica && badge('Replica', 'info'));
     fill(b.objects, usage ? number(usage.objects) : '–');
-    fill(b.size, usage ? size(usage.bytes) : '–');
+    fill(b.size, usage ? el('span', {title: sizeDetails(usage)}, size(storedBytes(usage))) : '–');
   }
 }
 
@@ -94,7 +97,7 @@ const columns = [
   {title: 'Name', kind: 'main', cell: b => el('div.actions',
     el('a.named', {href: href('objects', {bucket: b.name})}, icon('bucket'), userText(b.name)), b.badges)},
   {title: 'Objects', kind: 'number.wide', cell: b => b.objects},
-  {title: 'Size', kind: 'number', cell: b => b.size},
+  {title: 'Total size', kind: 'number', cell: b => b.size},
   {title: 'Created', kind: 'wide', cell: b => time(b.created)},
   {kind: 'actions', cell: b => linkButton('', href('settings', {bucket: b.name}),
     {kind: 'quiet.small.square', icon: 'settings', title: 'Settings', 'aria-label': `Settings of ${b.name}`})},

@@ -56,6 +56,8 @@ type Operator struct {
 
 	BackupsSince func(context.Context, time.Time) []admin.BackupFiles // of all members
 
+	Receiving func(context.Context, layout.UploadID) bool // whether any node may be receiving a part of the upload
+
 	WebsiteURL func(bucket string) string // "" if the listener is off
 
 	Objects   *object.Service

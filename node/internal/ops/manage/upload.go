@@ -28,7 +28,11 @@ func (o *Operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.Uplo
 			return admin.UploadList{}, err
 		}
 		for _, u := range page.Uploads {
-			list.Uploads = append(list.Uploads, admin.Upload{Bucket: b.Name, Key: u.Key, ID: u.ID, Created: u.Created})
+			size, err := o.Registry.LocalUploadSize(u.ID)
+			if err != nil {
+				return admin.UploadList{}, err
+			}
+			list.Uploads = append(list.Uploads, admin.Upload{Bucket: b.Name, Key: u.Key, ID: u.ID, Created: u.Created, Bytes: &size})
 		}
 		if page.NextKey != "" || len(list.Uploads) == q.Limit {
 			list.More = page.NextKey != "" || i < len(buckets)-1

@@ -69,6 +69,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.SourceBucketsEndpoint(), o.PlanMigrationEndpoint(), o.CatchUpEndpoint(), o.EndMigrationEndpoint(),
 		o.ShowTakeoverEndpoint(), o.FreeVolumeEndpoint(), o.ResyncVolumeEndpoint(), o.AcknowledgeLostAccessEndpoint(),
 		o.CopyMissingEndpoint(), o.ResolveVolumeEndpoint(),
+		o.CheckIdleUploadEndpoint(), o.AbortIdleUploadEndpoint(),
 		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
 		o.ListKMSKeysEndpoint(), o.ShowKMSKeyEndpoint(), o.CreateKMSKeyEndpoint(), o.ChangeKMSKeyEndpoint(), o.RotateKMSKeyEndpoint(), o.DeleteKMSKeyEndpoint(),
 		o.ListMissingGrantsEndpoint(),

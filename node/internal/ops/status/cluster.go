@@ -139,6 +139,9 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.Traffic = cl.traffic(nodes)
 	s.Freeing = cl.open.Background.Freeing(nodes)
 	s.Stores.CountSpaceOnce(nodes)
+	if pending.caughtUp {
+		cl.addSpaceUsage(&s, topology.Groups)
+	}
 	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)

@@ -44,11 +44,13 @@ func (cl *Cluster) Overview(ctx context.Context) (look admin.Look) {
 	})
 	var pending pendingWork
 	asked.Go(func() { pending = cl.pending(ctx) })
-	asked.Go(func() { look.Stored = cl.totalUsage(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
 	look.Nodes = cl.nodesIn(ctx, topology)
 	asked.Wait()
 	look.Status = cl.status(ctx, topology, look.Nodes, pending)
+	if u := look.Status.Usage; u != nil {
+		look.Stored = &u.Stored
+	}
 	look.S3URL = cl.s3Endpoint()
 	var chunks int64
 	for _, f := range figures {
@@ -78,26 +80,6 @@ func (cl *Cluster) s3Endpoint() string {
 		return "https://" + net.JoinHostPort(host, port)
 	}
 	return "http://" + net.JoinHostPort(host, port)
-}
-
-// totalUsage sums the usage of all buckets. It returns nil if the registry does not respond within
-// calls.StatusTimeout.
-func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
-	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
-	defer cancel()
-	buckets, err := cl.open.Registry.Usages(ctx)
-	if err != nil {
-		return nil
-	}
-	var all admin.Stored
-	for _, b := range buckets {
-		all.Objects += b.Objects
-		all.Bytes += b.Bytes
-		all.NoncurrentObjects += b.NoncurrentObjects
-		all.NoncurrentBytes += b.NoncurrentBytes
-		all.UploadBytes += b.UploadBytes
-	}
-	return &all
 }
 
 // growth estimates how fast the drives fill up. chunkBytes is the size of all chunks in the cluster.

@@ -16,6 +16,7 @@ type pendingWork struct {
 	census.Pending
 	awaiting metadata.Awaiting // the parts that a restore has yet to store
 	current  bool              // it covers every write that was acknowledged before the request
+	caughtUp bool              // this node's copy of the registry has all those writes
 }
 
 // pending counts that work. Status must respond without a quorum too, so pending waits only briefly for this node's
@@ -24,7 +25,7 @@ func (cl *Cluster) pending(ctx context.Context) pendingWork {
 	caughtUp := cl.catchUp(ctx)
 	p, err := cl.open.Census.Pending(ctx)
 	awaiting, awaitingErr := cl.open.Census.Awaiting(ctx)
-	return pendingWork{Pending: p, awaiting: awaiting, current: caughtUp && err == nil && awaitingErr == nil}
+	return pendingWork{Pending: p, awaiting: awaiting, caughtUp: caughtUp, current: caughtUp && err == nil && awaitingErr == nil}
 }
 
 // awaitingData returns nil unless a restore onto new drives is unfinished.

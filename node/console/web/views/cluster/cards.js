@@ -1,7 +1,7 @@
 // The figures of the cluster view. Each function takes the overview.
 
 import {el, userText, visible} from '../../lib/dom.js';
-import {count, dateTime, duration, number, size} from '../../lib/format.js';
+import {count, dateTime, duration, number, size, storedBytes} from '../../lib/format.js';
 import {href} from '../../lib/router.js';
 import {facts, meter, notice, stat} from '../../lib/ui.js';
 
@@ -28,14 +28,29 @@ export function headline({stored, status, space, nodes}) {
   const unknown = label => stat(label, '–', el('p.hint', 'The registry did not respond'));
   return [
     stored ? stat('Objects', number(stored.objects), el('p.hint', count(stored.noncurrent_objects, 'older version'))) : unknown('Objects'),
-    stored ? stat('Data stored', size(stored.bytes + stored.noncurrent_bytes), el('p.hint', 'Before redundancy')) : unknown('Data stored'),
+    stored ? stat('Data stored', size(storedBytes(stored)), el('p.hint', 'Total in buckets')) : unknown('Data stored'),
     stat('Usable capacity', size(usable.capacity_bytes), el('p.hint', `${size(usable.free_bytes)} free`)),
     stat('Nodes up', `${up(active)} of ${number(active.length)}`, el('p.hint', `${up(drives)} of ${count(drives.length, 'drive')} up`)),
     status.queue && stat('Queued requests', number(status.queue.waiting), el('p.hint', queueNote(status.queue))),
   ];
 }
 
-export function capacity({space, status, stored, forecast, can_rebuild: canRebuild}) {
+// breakdown has the lines of "partctl space".
+function breakdown(usage) {
+  const amount = bytes => size(bytes) + (usage.estimated ? ' (estimated)' : '');
+  return [
+    ['Current objects', size(usage.bytes)],
+    ['Old versions', size(usage.noncurrent_bytes)],
+    [el('a', {href: href('uploads')}, 'Incomplete uploads'), size(usage.upload_bytes)],
+    usage.shared_bytes > 0 && ['Shared or not copied yet', `−${size(usage.shared_bytes)}`],
+    usage.writing_bytes > 0 && ['Writes in progress', size(usage.writing_bytes)],
+    ['Parity', amount(usage.parity_bytes)],
+    ['Being freed', amount(usage.freeing_bytes)],
+    ['Total on drives', el('strong', amount(usage.drive_bytes))],
+  ];
+}
+
+export function capacity({space, status, forecast, can_rebuild: canRebuild}) {
   const usable = status.usable ?? space, [data, parity] = status.scheme.split('+').map(Number);
   const oneCopy = status.reasons.some(reason => reason.code === 'no_redundancy') && status.stores.total === 1;
   const used = status.stores.down + status.stores.fenced > 0 ? 'used or offline' : 'used';
@@ -48,8 +63,7 @@ export function capacity({space, status, stored, forecast, can_rebuild: canRebui
       ['Raw space', `${size(space.free_bytes)} free of ${size(space.capacity_bytes)}`],
       canRebuild && ['Can rebuild', capital(canRebuild)],
       space.fullest && ['Fullest drive', [`${space.fullest_percent}%, on `, userText(space.fullest.node.name)]],
-      stored && ['Older versions', size(stored.noncurrent_bytes)],
-      stored && [el('a', {href: href('uploads')}, 'Incomplete uploads'), size(stored.upload_bytes)],
+      ...status.usage ? breakdown(status.usage) : [],
     ]),
   ];
 }

@@ -4,7 +4,7 @@ import {admin, api} from '../../lib/api.js';
 import {formDialog} from '../../lib/dialog.js';
 import {el} from '../../lib/dom.js';
 import {field, input, select} from '../../lib/form.js';
-import {count, number, size} from '../../lib/format.js';
+import {count, number, size, storedBytes} from '../../lib/format.js';
 import {href} from '../../lib/router.js';
 import {button, meter, notice, stat, toast} from '../../lib/ui.js';
 import {numberIn, row, section, wholeNumber} from './section.js';
@@ -50,8 +50,9 @@ function figures(bucket, u) {
       stat('Objects', number(u.objects)),
       stat('Size', size(u.bytes), u.upload_bytes > 0 && note([`and ${size(u.upload_bytes)} in `, uploads])),
       stat('Old versions', number(u.noncurrent_objects), u.noncurrent_objects > 0 && note(size(u.noncurrent_bytes)),
-        u.delete_markers > 0 && note(count(u.delete_markers, 'delete marker')))),
-    bytes > 0 && gauge('Size quota', u.bytes + u.noncurrent_bytes + u.upload_bytes, bytes, size),
+        u.delete_markers > 0 && note(count(u.delete_markers, 'delete marker'))),
+      stat('Total size', size(storedBytes(u)))),
+    bytes > 0 && gauge('Size quota', storedBytes(u), bytes, size),
     objects > 0 && gauge('Object quota', u.objects + u.noncurrent_objects, objects, number),
   ];
 }

@@ -78,7 +78,7 @@ function uploadBrowser(state, signal) {
     if (page instanceof Error) throw page;
     if (page.uploads.length === 0) return [nothingHere(state), state.after && footer(state, page)];
     const open = upload => showUpload(upload, {abort: may.abort && (() => abort([upload])), onEnded: listing.reload});
-    return [uploadTable(page.uploads, selectedIDs, {open, abort: may.abort && abort, onSelect}), footer(state, page)];
+    return [uploadTable(page.uploads, selectedIDs, {open, abort: may.abort && abort, onSelect, signal: current}), footer(state, page)];
   }
 
   const refresh = button('Refresh', listing.reload, {kind: 'quiet', icon: 'refresh', iconOnly: true});
