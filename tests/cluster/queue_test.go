@@ -74,19 +74,19 @@ func TestPartsAndCopiesQueueForMemory(t *testing.T) {
 	})
 }
 
-// holdMemory has an upload take the memory of a node with 1 MiB, until release is called. It keeps
+// holdMemory has an upload take the memory of node i, which has 1 MiB, until release is called. It keeps
 // sending, so that it is not cut off.
-func holdMemory(c *testcluster.Cluster) (release func()) {
+func holdMemory(c *testcluster.Cluster, i int) (release func()) {
 	body, feed := io.Pipe()
 	var running sync.WaitGroup
-	running.Go(func() { _ = c.Client(1).PutObject(c.T.Context(), bucket, "held", body, 1<<30) }) // it never ends well
+	running.Go(func() { _ = c.Client(i).PutObject(c.T.Context(), bucket, "held", body, 1<<30) }) // it never ends well
 	running.Go(func() {
 		for err := error(nil); err == nil; time.Sleep(100 * time.Millisecond) {
 			_, err = feed.Write(make([]byte, 32<<10))
 		}
 	})
 	c.Eventually("the upload holds memory", func() bool {
-		used, _ := metric(c, 1, `partstore_payload_memory_bytes{of="used"}`)
+		used, _ := metric(c, i, `partstore_payload_memory_bytes{of="used"}`)
 		return used > 0
 	})
 	return func() { feed.Close(); running.Wait() }
@@ -100,7 +100,7 @@ func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
 	open, err1 := c.Client(1).Initiate(ctx, bucket, "copy")
 	aborted, err2 := c.Client(1).Initiate(ctx, bucket, "copy")
 	c.Must(errors.Join(err1, err2))
-	release := holdMemory(c)
+	release := holdMemory(c, 1)
 
 	var copies sync.WaitGroup
 	defer copies.Wait()
