@@ -151,6 +151,9 @@ func (n *Node) newMinIOPaths(v *clustersettings.Values, startingUntil time.Time)
 			if !n.servers.ServesClients() {
 				return false
 			}
+			if n.catchUpSettings(ctx) != nil || n.settings.Get().MinIOAdminAPI { // a node that has just started may have missed a change
+				return false
+			}
 			_, err := n.core.Load().registry.BucketRights(ctx, name)
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
