@@ -46,7 +46,7 @@ func (s *Server) applyRootKey(secretsDir string) error {
 // RootKey returns the root key that "minio server" takes from its variables, or the default key if
 // the data directory last ran with that. It returns empty strings if there is neither.
 func RootKey(environ []string, dir, secretsDir string) (id, secret string) {
-	s := &Server{Settings: Settings{"data_dir": dir}, env: readVariables(environ)}
+	s := &Server{Settings: Settings{"data_dir": dir}, Sources: map[string]string{}, env: readVariables(environ)}
 	if _, err := s.applyConfigFile(secretsDir != ""); err != nil || dir == "" || !datadir.HasCluster(dir) || s.applyRootKey(secretsDir) != nil {
 		return "", ""
 	}
