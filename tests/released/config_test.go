@@ -48,7 +48,7 @@ func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
 	expect("config set max_buckets 5", 1, "finished upgrade")
 	expect("upgrade --release", 0, "")
 
-	const cure = "config set s3_region=own"
+	const cure = "config set s3_region own"
 	expect("health", 0, "partctl "+cure)
 	if list := expect("config list", 0, "node2: own (environment)"); strings.Contains(list, "cluster") {
 		t.Errorf("the upgrade has promoted a value:\n%s", list)

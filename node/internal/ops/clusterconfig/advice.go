@@ -33,7 +33,16 @@ func (c comparison) setForAll(text, value string) admin.Remedy {
 	if c.setting.CanDelete {
 		text += "; the command asks before it deletes anything"
 	}
-	return admin.Remedy{Text: text, Commands: [][]string{{"partctl", "config", "set", c.setting.Key + "=" + value}}}
+	command := append([]string{"partctl", "config"}, setWords(c.setting.Key, value)...)
+	return admin.Remedy{Text: text, Commands: [][]string{command}}
+}
+
+// setWords returns the arguments of a config command, in a form in which the value cannot be taken for a flag.
+func setWords(key, value string) []string {
+	if strings.HasPrefix(value, "-") {
+		return []string{"set", key + "=" + value}
+	}
+	return []string{"set", key, value}
 }
 
 func (c comparison) removeOverrides(value string) (steps []admin.Remedy) {
@@ -56,7 +65,7 @@ func (m Member) setOwn(key, value string) admin.Remedy {
 	own, hasOwn := m.Own[key]
 	hasFile := m.File != "" || m.Unit == systemd.Unit
 	if hasFile && (!hasOwn || !own.overrides() || own.Source == clustersettings.SourceFile) {
-		return m.editFile("set "+key+" in the settings file", "set", key+"="+value)
+		return m.editFile("set "+key+" in the settings file", setWords(key, value)...)
 	}
 	return m.editByHand(fmt.Sprintf("set %s to %q", m.origin(key), value))
 }
@@ -77,8 +86,8 @@ func (m Member) origin(key string) string {
 	}
 }
 
-func (m Member) editFile(what, verb, argument string) admin.Remedy {
-	edit := []string{"partd", "config", verb, argument}
+func (m Member) editFile(what string, words ...string) admin.Remedy {
+	edit := append([]string{"partd", "config"}, words...)
 	if m.File != "" {
 		edit = append(edit, "--config", m.File)
 	}

@@ -33,13 +33,13 @@ func TestAdviceForNodesThatDiffer(t *testing.T) {
 		{key: "gc_interval", nodes: "1h/flag -"},
 		{key: "base_domains", nodes: "a.test,b.test/flag *.B.test,a.test/file"},
 		{key: "s3_region", nodes: "a/flag b/default -", cluster: "a"},
-		{key: "s3_region", nodes: "- - a/flag", steps: []string{"partctl config set s3_region=a"}},
-		{key: "s3_region", nodes: "a/default -", steps: []string{"partctl config set s3_region=a"}},
-		{key: "s3_region", nodes: "b/flag a/file a/file", steps: []string{"set s3_region=a", "on n1, remove the flag --s3-region"}},
-		{key: "s3_region", nodes: "- a/file", cluster: "b", steps: []string{"n2.*unset s3_region --config /etc/p.yaml", "^or.*s3_region=a"}},
+		{key: "s3_region", nodes: "- - a/flag", steps: []string{"partctl config set s3_region a"}},
+		{key: "s3_region", nodes: "-a/default -", steps: []string{"partctl config set s3_region=-a"}},
+		{key: "s3_region", nodes: "b/flag a/file a/file", steps: []string{"set s3_region a", "on n1, remove the flag --s3-region"}},
+		{key: "s3_region", nodes: "- a/file", cluster: "b", steps: []string{"n2.*unset s3_region --config /etc/p.yaml", "^or.*s3_region a"}},
 		{key: "s3_region", nodes: "b/flag a/environment", cluster: "b", steps: []string{"n2, remove the variable PARTSTORE_S3_REGION"}},
 		{key: "s3_region", nodes: "b/flag a/MINIO_REGION", cluster: "b", steps: []string{"n2, remove the variable MINIO_REGION"}},
-		{key: "s3_region", nodes: "a/node - b/flag", held: true, steps: []string{"n2.*partd config set s3_region=a", `n3.*--s3-region to "a"`}},
+		{key: "s3_region", nodes: "a/node - b/flag", held: true, steps: []string{"n2.*partd config set s3_region a", `n3.*--s3-region to "a"`}},
 	} {
 		cluster := map[string]string{}
 		if tc.cluster != "" {
