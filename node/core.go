@@ -12,7 +12,6 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/cluster"
-	"github.com/partstore/partstore/node/feed"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/cluster/clock"
 	"github.com/partstore/partstore/node/internal/cluster/groups"
@@ -127,7 +126,7 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 		SmallPartLimit: func() int { return c.settings.Get().SmallPartLimit }, PeerTLS: cfg.peerTLS(),
 	})
 	c.loadMonitor = clientload.NewMonitor(clientload.Config{
-		Self: c.id, Own: &c.load, Registry: c.registry, Calls: c.calls, View: c.view.Current, HealBandwidth: cfg.HealBandwidth,
+		Self: c.id, Own: &c.load, Registry: c.registry, Calls: c.calls, View: c.view.Current, HealBandwidth: c.pace.healBandwidth,
 		LinkSpeed: func() float64 {
 			self, _ := c.gossip.Member(c.id)
 			return links.InterfaceSpeed(net.ParseIP(self.Host))
@@ -143,11 +142,12 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 	c.background = background.New(background.Config{
 		Self: c.id, Registry: c.registry, Dir: c.dir, Member: c.member, Drives: c.drives, View: c.view, Holds: c.clusterHolds, Suspects: suspects,
 		Load: c.loadMonitor, Calls: c.calls, Events: c.events, Engine: c.engine, Attempts: c.attempts, Memory: c.memory, Now: cfg.Now, Logger: c.log,
-		DataDir: cfg.DataDir, GCGrace: cfg.GCGrace, GCInterval: cfg.GCInterval, OrphanInterval: cfg.OrphanInterval, HealInterval: cfg.HealInterval,
-		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory, Gate: c.gate,
+		DataDir: cfg.DataDir, GCGrace: c.pace.gcGrace, GCInterval: c.pace.gcInterval,
+		OrphanInterval: c.pace.orphanInterval, HealInterval: c.pace.healInterval,
+		ScrubPeriod: c.pace.scrubPeriod, HealBandwidth: c.pace.healBandwidth, PayloadMemory: cfg.PayloadMemory, Gate: c.gate,
 	})
 	c.census = census.NewCounter(census.Config{
-		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval,
+		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: c.pace.healInterval,
 	})
 	c.driveManager = drives.NewManager(c.drives, drives.ManagerConfig{
 		Registry: c.registry, View: c.view, Calls: c.calls, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,
@@ -194,9 +194,9 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.migrator = c.newMigrator(c.objects)
 	c.carrier = c.newCarrier()
 	c.lifecycle = &object.Lifecycle{
-		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
+		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, Logger: c.log,
 		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
-		Held: c.gate.KeepsObjects,
+		Held: c.gate.KeepsObjects, LiveMaxAge: c.pace.maxUploadAge,
 	}
 	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)
 	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
@@ -219,7 +219,7 @@ func (c *core) createManagement() {
 	provisioner := provision.Service{Registry: naming, Now: cfg.Now, KMS: c.kms}
 	c.manager = &manage.Operator{
 		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,
-		FeedLimits: feed.Limits{Bucket: int64(cfg.FeedBucketLimit), Total: int64(cfg.FeedTotalLimit)},
+		FeedLimits: c.pace.feedLimits,
 		Registry:   c.registry, IAM: c.iam, Ring: c.ring, KMS: c.kms, TargetDirectory: c.targets, Holders: c.view.Holders, Lifecycle: c.lifecycle,
 		Objects: c.objects, Migrator: c.migrator, NewSyncer: c.newSyncer, Memory: c.memory,
 		Now: cfg.Now, ClusterTime: c.clock.Now, CheckClock: c.clock.Trusted, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
@@ -237,11 +237,12 @@ func (c *core) createManagement() {
 		Registry:      c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, KMS: c.kms, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events, Carriers: c.carriers, Carrier: c.carrier,
-		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
-		GCGrace: cfg.GCGrace, Gate: c.gate, RebuildWait: c.rebuildWait,
+		Scheme: cfg.Scheme, Rebalance: c.pace.rebalance, Standalone: cfg.isStandalone(), S3URL: s3URL,
+		OutGrace: c.pace.outGrace, HealInterval: c.pace.healInterval,
+		GCGrace: c.pace.gcGrace, Gate: c.gate, RebuildWait: c.rebuildWait,
 	})
 	c.planner = &plan.Planner{
-		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
+		Self: c.id, Registry: c.registry, GCGrace: c.pace.gcGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
 		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
 		Locate: c.background.Locate,
 	}
@@ -249,11 +250,12 @@ func (c *core) createManagement() {
 	c.keeper = groups.NewKeeper(groups.Config{
 		Registry: c.registry, Member: c.member, View: c.view, Status: c.status, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
 		Gossip: c.gossip, Events: c.events, Logger: c.log,
-		Scheme: c.cfg.Scheme, BootstrapExpect: c.cfg.BootstrapExpect, Rebalance: c.cfg.Rebalance == "on", OutGrace: c.cfg.OutGrace, GCInterval: c.cfg.GCInterval,
+		Scheme: c.cfg.Scheme, BootstrapExpect: c.cfg.BootstrapExpect, Rebalance: c.pace.rebalance,
+		OutGrace: c.pace.outGrace, GCInterval: c.pace.gcInterval,
 	})
 	c.operator = operator.New(c.local, operator.OpenConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
-		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
+		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: c.pace.gcGrace,
 		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
 		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait, ClusterConfig: c.clusterConfig,
 		BackupSender: &backupsend.Sender{

@@ -20,8 +20,8 @@ import (
 func (c *core) runFeeds(ctx context.Context) error {
 	w := &feed.Worker{
 		Registry: c.registry, Notifier: c.notifications, Open: c.newSyncer().Open, Started: c.started, Leads: c.registry.Leads,
-		Limits: c.manager.FeedLimits, Memory: c.memory,
-		Interval: c.cfg.FeedInterval, ScanInterval: c.cfg.ReplicationScanInterval,
+		LiveLimits: c.pace.feedLimits, Memory: c.memory,
+		Interval: c.cfg.FeedInterval, LiveScanInterval: c.pace.scanInterval,
 		Now: c.clock.Now, Logger: c.log.With("component", "feed"),
 		Event: c.events.LimitedWarnings(),
 	}

@@ -47,6 +47,7 @@ type Node struct {
 
 	// settings has the current values of the cluster settings. Their fields in cfg are only this node's own values.
 	settings *clustersettings.Live
+	pace     pace
 
 	ring    sealing.Ring    // the key-encryption keys, which encrypt stored secrets
 	transit *transit.Client // of the key service; nil if there is none
@@ -117,6 +118,7 @@ func (n *Node) open() error {
 	n.settings = n.cfg.newLiveSettings()
 	n.memory = shares.New(int64(n.cfg.PayloadMemory) << 20)
 	n.adjustListeners()
+	n.pace = newPace(n.settings, n.syncSettings)
 	n.engine = erasure.New(erasure.Config{Memory: n.memory})
 	n.holds = holds.New(n.dir, n.cfg.Now)
 	n.events = events.NewRecorder(n.id, n.log)
@@ -207,7 +209,8 @@ func (n *Node) newAgent(privateSecret bool) *membership.Agent {
 	cfg := n.cfg
 	return membership.NewAgent(membership.Config{
 		Dir: n.dir, Calls: n.calls, Events: n.events, Now: cfg.Now, Logger: n.log, Reopen: n.requestReopen,
-		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect, OutGrace: cfg.OutGrace,
+		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect,
+		OutGrace: n.pace.outGrace, OwnOutGrace: n.settings.Explicit()["out_grace"] != "",
 		DriveDirs: cfg.driveDirs(), BackupDir: cfg.backupDir(), Secrets: cfg.secrets(), PrivateSecret: privateSecret,
 		Advertise: cfg.Advertise, PeerTLS: cfg.peerTLS(), PeerOnLoopback: servers.IsLoopback(cfg.PeerListen), BeforeJoin: n.promoteSettings,
 	})

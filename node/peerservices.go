@@ -43,6 +43,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 
 		peer.ServiceCarry: respond(func() carry.Report { return carry.Report{Declined: true} }),
+		calls.KeptBackups: starting,
 
 		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
@@ -85,6 +86,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.AddDrive:        calls.Handler(c.driveManager.HandleAdd),
 		calls.Unfence:         calls.Handler(c.driveManager.HandleUnfence),
 		calls.DiscardUnread:   calls.Handler(c.background.HandleDiscardUnread),
+		calls.KeptBackups:     calls.Handler(c.handleKeptBackups),
 		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
 		calls.SkipWait:        calls.Handler(c.rebuildWait.HandleSkip),
 		calls.Pace:            calls.Handler(c.driveManager.HandlePace),

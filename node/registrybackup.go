@@ -24,7 +24,7 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	}
 	cfg := backups.Config{
 		FS: vfs.OS{}, Dir: c.cfg.BackupDir, Node: c.cfg.Name, Cluster: cluster,
-		Interval: c.cfg.BackupInterval, Keep: c.cfg.BackupKeep,
+		LiveInterval: c.pace.backupInterval, LiveKeep: c.pace.backupKeep,
 		Write: c.writeBackup, Verify: verifyBackup, Now: c.cfg.Now, Logger: c.log,
 	}
 	if cfg.Dir == "" {

@@ -77,10 +77,8 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 		runLifecycle = c.onceServing(runLifecycle)
 	}
 	w.spawn("lifecycle", runLifecycle)
-	if c.cfg.MaxUploadIdle > 0 {
-		idle := &object.IdleUploads{Lifecycle: c.lifecycle, Registry: c.registry, MaxIdle: c.cfg.MaxUploadIdle, Receiving: c.anyReceiving}
-		w.spawn("idle uploads", idle.Run)
-	}
+	idle := &object.IdleUploads{Lifecycle: c.lifecycle, Registry: c.registry, LiveMaxIdle: c.pace.maxUploadIdle, Receiving: c.anyReceiving}
+	w.spawn("idle uploads", idle.Run)
 	w.spawn("carrier", c.onceServing(c.carrier.Run))
 	w.spawn("change feed", c.onceServing(c.runFeeds))
 	w.spawn("replication check", c.watchDefaultEncryption)

@@ -168,7 +168,7 @@ var table = []Setting{
 		field: duration(func(v *Values) *time.Duration { return &v.ReplicationScanInterval }),
 	},
 	{
-		Key: "backup_interval", Kind: "duration", check: checkBackupInterval,
+		Key: "backup_interval", Kind: "duration", CanDelete: true, check: checkBackupInterval,
 		Help:  "time between automatic registry backups",
 		field: duration(func(v *Values) *time.Duration { return &v.BackupInterval }),
 	},

@@ -41,7 +41,8 @@ func (s causeSearch) makeSpace(nodes []string) (steps []Remedy) {
 	}
 	steps = append(steps, Remedy{Text: "delete objects, or any other files that take space on the same file system"})
 	if s.movesFreeSpace() {
-		return append(steps, Remedy{Text: "or wait: data has begun to move to emptier drives, and its old copies are freed after gc_grace (10 minutes by default)"})
+		const wait = "or wait: data has begun to move to emptier drives, and its old copies are freed after gc_grace"
+		return append(steps, Remedy{Text: wait + when(s.evidence.GCGrace != "", " ("+s.evidence.GCGrace+")")})
 	}
 	if s.in.Container {
 		return append(steps, Remedy{Text: "or enlarge the volumes, which needs no restart"}, s.in.addNode("or "))

@@ -17,6 +17,7 @@ type Evidence struct {
 	Stuck map[layout.StoreID]bool
 	// Received has the drives that got data so recently that its old copies may not be freed yet.
 	Received map[layout.StoreID]bool
+	GCGrace  string // the value of gc_grace
 	// FormerAddress is set while the node announces another gossip address than this one, which was the last to work.
 	FormerAddress string
 }

@@ -54,6 +54,19 @@ func (s *Schedule) list(now time.Time) (made []time.Time, err error) {
 	if err := vfs.MkdirAll(s.cfg.FS, s.cfg.Dir); err != nil {
 		return nil, err
 	}
+	return s.madeUntil(now)
+}
+
+// Made returns the times of the backups that count toward Config.Keep, oldest first. It changes nothing.
+func (s *Schedule) Made() ([]time.Time, error) {
+	made, err := s.madeUntil(s.cfg.Now())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return made, err
+}
+
+func (s *Schedule) madeUntil(now time.Time) (made []time.Time, err error) {
 	entries, err := s.cfg.FS.ReadDir(s.cfg.Dir)
 	for _, e := range entries {
 		end, ours := strings.CutPrefix(e.Name, s.prefix())

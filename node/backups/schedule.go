@@ -12,11 +12,12 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
-// Config says which backups to keep. Every field but Shared, Check and Needed is required.
+// Config says which backups to keep. Every field but LiveInterval, LiveKeep, Shared, Check and Needed is required.
 type Config struct {
 	FS      vfs.FS
 	Dir     string // made if absent
@@ -25,6 +26,10 @@ type Config struct {
 
 	Interval time.Duration // at least MinInterval
 	Keep     int           // at least 1
+
+	// LiveInterval and LiveKeep, if set, replace Interval and Keep.
+	LiveInterval tunable.Duration
+	LiveKeep     tunable.Value[int]
 
 	// Write writes a backup. An error that wraps metadata.ErrUnavailable is no fault of the
 	// backups, and is tried again soon. Verify returns nil if it reads a sound backup.
@@ -93,7 +98,7 @@ func (s *Schedule) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.cfg.Now()
-	overdue := min(now.Sub(s.newest.Add(s.cfg.Interval)), now.Sub(s.began))
+	overdue := min(now.Sub(s.newest.Add(s.interval().Get())), now.Sub(s.began))
 	state := State{Dir: s.cfg.Dir, Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > maxOverdue}
 	if !s.newest.IsZero() {
 		state.File = s.file(s.newest)
@@ -103,8 +108,9 @@ func (s *Schedule) State() State {
 
 // Run makes backups until ctx ends. No failure of a backup ends it.
 func (s *Schedule) Run(ctx context.Context) error {
-	backoff := tick.Backoff{First: firstRetry, Max: min(longestPause, s.cfg.Interval)}
-	for retry := backoff.First; ; {
+	for retry := firstRetry; ; {
+		newInterval, newKeep := s.interval().Changed(), s.keep().Changed()
+		backoff := tick.Backoff{First: firstRetry, Max: min(longestPause, s.interval().Get())}
 		pause := firstRetry
 		switch err := s.round(ctx); {
 		case errors.Is(err, errNotNeeded):
@@ -116,9 +122,15 @@ func (s *Schedule) Run(ctx context.Context) error {
 			pause, retry = retry, backoff.Next(retry)
 		default:
 			s.setFault(nil)
-			pause, retry = s.State().Made.Add(s.cfg.Interval).Sub(s.cfg.Now()), firstRetry
+			pause, retry = s.State().Made.Add(s.interval().Get()).Sub(s.cfg.Now()), firstRetry
 		}
-		if tick.Sleep(ctx, min(pause, longestPause)) != nil {
+		select {
+		case <-ctx.Done():
+		case <-newInterval:
+		case <-newKeep:
+		case <-time.After(min(pause, longestPause)):
+		}
+		if ctx.Err() != nil {
 			return nil
 		}
 	}
@@ -128,17 +140,17 @@ var errNotNeeded = errors.New("no backup is needed")
 
 // BackUpNow makes a backup even if none is due, and returns its file.
 func (s *Schedule) BackUpNow(ctx context.Context) (file string, err error) {
-	if err := s.backUp(ctx, 0); err != nil {
+	if err := s.backUp(ctx, tunable.Fixed[time.Duration](0)); err != nil {
 		return "", err
 	}
 	return s.State().File, nil
 }
 
 // round makes a backup if one is due.
-func (s *Schedule) round(ctx context.Context) error { return s.backUp(ctx, s.cfg.Interval) }
+func (s *Schedule) round(ctx context.Context) error { return s.backUp(ctx, s.interval()) }
 
 // backUp makes a backup if the newest is at least maxAge old, and then deletes those that are too many.
-func (s *Schedule) backUp(ctx context.Context, maxAge time.Duration) error {
+func (s *Schedule) backUp(ctx context.Context, maxAge tunable.Duration) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	now := s.cfg.Now()
@@ -161,7 +173,11 @@ func (s *Schedule) backUp(ctx context.Context, maxAge time.Duration) error {
 		return err
 	}
 	s.setNewest(made)
-	if len(made) == 0 || now.Sub(made[len(made)-1]) >= maxAge {
+	due, err := isDue(ctx, made, now, maxAge)
+	if err != nil {
+		return err
+	}
+	if due {
 		if err := s.add(ctx, s.file(now), shared); vfs.IsFull(err) || errors.Is(err, errNoSpace) {
 			return errors.Join(err, s.freeSpace(ctx, made))
 		} else if err != nil {
@@ -172,8 +188,40 @@ func (s *Schedule) backUp(ctx context.Context, maxAge time.Duration) error {
 		s.setNewest(made)
 		s.cfg.Logger.Info("backed up the registry", "file", s.file(now), "took", s.cfg.Now().Sub(now))
 	}
-	return s.prune(made, min(s.cfg.Keep, s.fitting(made)))
+	keep, err := s.toKeep(ctx, len(made))
+	if err != nil {
+		return err
+	}
+	return s.prune(made, min(keep, s.fitting(made)))
 }
+
+// isDue reports whether the newest backup is at least maxAge old. It confirms maxAge, because a new backup replaces an old one.
+func isDue(ctx context.Context, made []time.Time, now time.Time, maxAge tunable.Duration) (bool, error) {
+	if len(made) == 0 {
+		return true, nil
+	}
+	age := now.Sub(made[len(made)-1])
+	if age < maxAge.Get() {
+		return false, nil
+	}
+	confirmed, err := maxAge.Confirmed(ctx)
+	return err == nil && age >= confirmed, err
+}
+
+// toKeep returns how many of so many backups to keep. If it cannot confirm the setting, that is all of them.
+func (s *Schedule) toKeep(ctx context.Context, count int) (int, error) {
+	if count <= s.keep().Get() {
+		return count, nil
+	}
+	keep, err := s.keep().Confirmed(ctx)
+	if err != nil {
+		return count, err
+	}
+	return keep, nil
+}
+
+func (s *Schedule) interval() tunable.Duration { return s.cfg.LiveInterval.Or(s.cfg.Interval) }
+func (s *Schedule) keep() tunable.Value[int]   { return s.cfg.LiveKeep.Or(s.cfg.Keep) }
 
 func (s *Schedule) setNewest(made []time.Time) {
 	s.mu.Lock()

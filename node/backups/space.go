@@ -43,7 +43,8 @@ func (w sparing) Write(p []byte) (int, error) {
 // freeSpace deletes the backups that the next one would replace, because that one did not fit. The
 // newest stays, and must be intact.
 func (s *Schedule) freeSpace(ctx context.Context, made []time.Time) error {
-	keep := max(1, s.cfg.Keep-1)
+	withNext, _ := s.toKeep(ctx, len(made)+1) // after an error, all backups stay, and the caller reports the full drive
+	keep := max(1, withNext-1)
 	if len(made) <= keep {
 		return nil
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -62,7 +63,7 @@ type Report struct {
 	Starting bool
 }
 
-// Config configures a Controller. All fields except View, Split, RestoreHold and Now are required.
+// Config configures a Controller. All fields except View, Split, RestoreHold, LiveGrace, LiveRebalance and Now are required.
 type Config struct {
 	Registry Registry
 	// Leads reports whether this node is the registry leader.
@@ -91,7 +92,11 @@ type Config struct {
 	Moves int
 	// Rebalance enables moving slots to drives that have too few slots for their capacity.
 	Rebalance bool
-	Logger    *slog.Logger
+	// LiveGrace and LiveRebalance, if set, replace Grace and Rebalance.
+	LiveGrace     tunable.Duration
+	LiveRebalance tunable.Value[bool]
+
+	Logger *slog.Logger
 	// Now replaces time.Now, for simulations that call Step.
 	Now func() time.Time
 }
@@ -185,8 +190,9 @@ const askTimeout = 2 * time.Second
 
 // Run makes decisions whenever this node is the leader, until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
-	interval := min(c.cfg.Grace/8, checkInterval)
-	tick.WhileLeading(ctx, interval, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, interval) })
+	tunable.Fraction(c.cfg.LiveGrace.Or(c.cfg.Grace), 8, checkInterval).Follow(ctx, func(ctx context.Context, interval time.Duration) {
+		tick.WhileLeading(ctx, interval, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, interval) })
+	})
 	return nil
 }
 
@@ -224,6 +230,7 @@ func (c *Controller) Step(ctx context.Context) (decided bool, err error) {
 }
 
 func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
+	c.readSettings()
 	if c.since(c.asked) > min(c.cfg.Grace/8, askInterval) || len(t.Stores) != c.stores {
 		c.ask(ctx, t)
 		c.asked, c.stores = c.cfg.Now(), len(t.Stores)
@@ -232,6 +239,14 @@ func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint
 	c.noteArrivals(t)
 	c.noteAwaited(t)
 	return c.decide(ctx, t, version)
+}
+
+// readSettings fixes the settings for one decision.
+func (c *Controller) readSettings() {
+	c.cfg.Grace = c.cfg.LiveGrace.Or(c.cfg.Grace).Get()
+	if rebalance := c.cfg.LiveRebalance.Or(c.cfg.Rebalance).Get(); rebalance != c.cfg.Rebalance {
+		c.cfg.Rebalance, c.planned = rebalance, nil
+	}
 }
 
 func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t) }

@@ -98,6 +98,7 @@ func (c *consumer) run(ctx context.Context) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		timer.Stop()
+		newScanInterval := c.LiveScanInterval.Changed()
 		if next := c.work(ctx); !next.IsZero() {
 			timer.Reset(time.Until(next))
 		}
@@ -106,6 +107,7 @@ func (c *consumer) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
+		case <-newScanInterval:
 		case s := <-c.updates:
 			c.update(s)
 		case r := <-c.results:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 )
@@ -29,6 +30,7 @@ var errDown = errors.New("connection refused")
 type fixture struct {
 	*testing.T
 	*metadatatest.Registry
+	limits *testsetting.Setting[Limits]
 	worker *Worker
 	leads  atomic.Bool
 	reads  atomic.Int64 // of FeedStatus
@@ -63,8 +65,9 @@ func testAt(t *testing.T, version metadata.Version, limits Limits, body func(f *
 		f.must(err)
 		f.must(f.CreateBucket(t.Context(), metadata.Bucket{Name: bucket}))
 		f.leads.Store(true)
+		f.limits = testsetting.New(limits)
 		f.worker = &Worker{
-			Registry: f, Notifier: f, Syncer: f, Leads: f.leads.Load, Limits: limits,
+			Registry: f, Notifier: f, Syncer: f, Leads: f.leads.Load, LiveLimits: f.limits.Value(),
 			Interval: time.Second, ScanInterval: time.Hour, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 			Event: func(kind, _ string) { f.locked(func() { f.events = append(f.events, kind) }) },
 		}

@@ -67,15 +67,36 @@ func groupByFeed(all []metadata.ConsumerStatus) map[feedKey]*feedState {
 	return feeds
 }
 
+// Exceeding returns the consumers whose backlog the limits would cut, or for whose sake they would refuse writes, and
+// the size to which such a backlog shrinks.
+func (l Limits) Exceeding(all []metadata.ConsumerStatus) (over []metadata.ConsumerStatus, keptBytes int64) {
+	feeds := groupByFeed(all)
+	var backlogs []int64
+	for _, f := range feeds {
+		backlogs = append(backlogs, f.backlog)
+	}
+	high, low := l.level(backlogs), l.relaxed().level(backlogs)
+	for _, s := range all {
+		if feeds[feedKey{s.Bucket, s.Feed}].backlog > high && s.BacklogBytes > low {
+			over = append(over, s)
+		}
+	}
+	return over, low
+}
+
 // keeper trims the feeds and applies the limits.
 type keeper struct {
 	*Worker
+	limits Limits                // those of the current or last check
 	trimAt map[feedKey]time.Time // of the feeds that have something to trim
 }
 
 func (k *keeper) run(ctx context.Context, latest *atomic.Pointer[[]metadata.ConsumerStatus]) {
 	var checked *[]metadata.ConsumerStatus
 	for pending := false; ctx.Err() == nil; _ = tick.Sleep(ctx, tick.Left(k.Interval)) {
+		if limits := k.LiveLimits.Or(k.Limits).Get(); limits != k.limits {
+			k.limits, pending = limits, true
+		}
 		if all := latest.Load(); all != nil && (all != checked || pending) && k.Leads() {
 			checked, pending = all, k.check(ctx, groupByFeed(*all))
 		}
@@ -88,7 +109,7 @@ func (k *keeper) check(ctx context.Context, feeds map[feedKey]*feedState) (pendi
 	for _, f := range feeds {
 		stored, backlogs = append(stored, f.stored), append(backlogs, f.backlog)
 	}
-	maxStored, high, low := k.Limits.level(stored), k.Limits.level(backlogs), k.Limits.relaxed().level(backlogs)
+	maxStored, high, low := k.limits.level(stored), k.limits.level(backlogs), k.limits.relaxed().level(backlogs)
 	now, trimAt, routine := time.Now(), map[feedKey]time.Time{}, 0
 	for id, f := range feeds {
 		var err error
@@ -133,6 +154,9 @@ func (k *keeper) overflow(ctx context.Context, id feedKey, f *feedState, high, l
 		if t.OnFull == metadata.OnFullBlock && s.Cursor < needed.Cursor {
 			needed = s
 		}
+	}
+	if err := k.LiveLimits.Or(k.Limits).Confirm(ctx, k.limits); err != nil {
+		return err
 	}
 	was := f.consumers[0].FeedFull
 	if full := needed.BacklogBytes > high || was && needed.BacklogBytes > low; full != was {

@@ -105,3 +105,22 @@ func TestChangingATargetToDropReopensTheBucket(t *testing.T) {
 		f.put("accepted")
 	})
 }
+
+func TestOnlyTheCurrentLimitsDropChanges(t *testing.T) {
+	small := Limits{Bucket: 8 << 10, Total: 1 << 30}
+	test(t, small, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerNotification, hook)
+		f.down()
+		for _, failure := range []error{metadata.ErrUnavailable, nil} {
+			f.limits.SetUnnoticed(largeLimits, failure)
+			f.put(numbered("k", 400)...)
+			if f.pass(3 * time.Second); f.status(bucket, hook).Lost > 0 {
+				f.Fatalf("a stale limit dropped changes (%v)", failure)
+			}
+		}
+		f.limits.Set(small)
+		if f.pass(3 * time.Second); f.status(bucket, hook).Lost == 0 {
+			f.Error("a lower limit does not apply until the next write")
+		}
+	})
+}

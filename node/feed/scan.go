@@ -57,8 +57,10 @@ func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
 	if !s.Running {
 		now, latest := c.Now(), c.stored
 		latest.Scan = s.Scan
-		if age := now.Sub(s.Finished); age.Abs() < c.ScanInterval && !Unscanned(latest, c.Started, now) { // it is negative if a clock was wrong
-			return time.Now().Add(c.ScanInterval - max(age, 0))
+		interval := c.LiveScanInterval.Or(c.ScanInterval).Get()
+		age := now.Sub(s.Finished) // negative if a clock was wrong
+		if age.Abs() < interval && !Unscanned(latest, c.Started, now) {
+			return time.Now().Add(interval - max(age, 0))
 		}
 		c.unsaved = true
 		s.Scan = metadata.Scan{Running: true, Since: c.stored.Cursor, Began: now, Finished: s.Finished}

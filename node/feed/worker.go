@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/transfer/inflight"
 	"github.com/partstore/partstore/node/shares"
@@ -50,7 +51,8 @@ type Registry interface {
 }
 
 // Worker runs all consumers while its node is the leader. If two nodes believe that they lead, a
-// change may be delivered twice, but none is skipped. All fields but Open, Memory and Started are required.
+// change may be delivered twice, but none is skipped. All fields but Open, Memory, Started, LiveLimits
+// and LiveScanInterval are required.
 type Worker struct {
 	Registry Registry
 	Notifier Notifier
@@ -74,6 +76,10 @@ type Worker struct {
 
 	// ScanInterval is the time from the end of a replication scan to the start of the next.
 	ScanInterval time.Duration
+
+	// LiveLimits and LiveScanInterval, if set, replace Limits and ScanInterval.
+	LiveLimits       tunable.Value[Limits]
+	LiveScanInterval tunable.Duration
 
 	Now    func() time.Time          // the cluster's time
 	Event  func(kind, reason string) // records an operator event, and must not block

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -65,7 +66,9 @@ type IdleUploadRegistry interface {
 type IdleUploads struct {
 	Lifecycle *Lifecycle // lists the uploads, and rate-limits and counts the aborts
 	Registry  IdleUploadRegistry
-	MaxIdle   time.Duration
+	MaxIdle   time.Duration // 0 for no limit
+	// LiveMaxIdle, if set, replaces MaxIdle.
+	LiveMaxIdle tunable.Duration
 	// Receiving reports whether any node is receiving a part of an upload. It returns true if it cannot tell.
 	Receiving func(context.Context, layout.UploadID) bool
 
@@ -80,21 +83,37 @@ type seenUpload struct {
 }
 
 // Run runs passes periodically until ctx ends. The first pass starts within a minute, so that idle uploads are
-// checked even on a node that never stays up for a whole interval.
+// checked even on a node that never stays up for a whole interval. After a change of the limit, it starts at once.
 func (w *IdleUploads) Run(ctx context.Context) error {
-	interval := min(w.MaxIdle/4, lifecycleInterval)
-	for pause := min(interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = interval {
+	delay := time.Minute
+	w.LiveMaxIdle.Or(w.MaxIdle).Follow(ctx, func(ctx context.Context, maxIdle time.Duration) {
+		if maxIdle > 0 {
+			w.runPasses(ctx, delay, min(maxIdle/4, lifecycleInterval))
+		} else {
+			w.seen = nil
+		}
+		delay = 0
+	})
+	return nil
+}
+
+func (w *IdleUploads) runPasses(ctx context.Context, delay, interval time.Duration) {
+	for pause := min(interval, delay); tick.Sleep(ctx, pause) == nil; pause = interval {
 		if l := w.Lifecycle; !l.Leads() || l.isHeld(ctx) {
 			w.seen = nil
 		} else if err := w.Pass(ctx); err != nil && ctx.Err() == nil && !endsPass(err) {
 			l.Logger.WarnContext(ctx, "cannot abort idle uploads; will retry", "err", err)
 		}
 	}
-	return nil
 }
 
 // Pass checks every open upload once. It must not run concurrently with itself.
 func (w *IdleUploads) Pass(ctx context.Context) (err error) {
+	setting := w.LiveMaxIdle.Or(w.MaxIdle)
+	maxIdle := setting.Get()
+	if maxIdle == 0 {
+		return nil
+	}
 	ctx = metadata.WithOrigin(ctx, metadata.Origin{Cause: metadata.CauseLifecycle})
 	p := w.Lifecycle.newPass(0)
 	if p.now, err = p.Agree(ctx); err != nil {
@@ -104,16 +123,17 @@ func (w *IdleUploads) Pass(ctx context.Context) (err error) {
 		w.seen = map[layout.UploadID]seenUpload{}
 	}
 	var unread error
-	err = p.abortInAllBuckets(ctx, func(u *metadata.Upload) bool {
-		idle, err := w.isIdle(ctx, u, p.now.Add(-w.MaxIdle))
+	due := func(u *metadata.Upload) bool {
+		idle, err := w.isIdle(ctx, u, p.now.Add(-maxIdle), maxIdle)
 		if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) && !errors.Is(err, metadata.ErrBucketNotFound) {
 			unread = err
 		}
 		if idle {
-			p.Logger.InfoContext(ctx, "aborting an idle upload", "bucket", u.Bucket, "key", u.Key, "upload", u.ID, "max_upload_idle", w.MaxIdle)
+			p.Logger.InfoContext(ctx, "aborting an idle upload", "bucket", u.Bucket, "key", u.Key, "upload", u.ID, "max_upload_idle", maxIdle)
 		}
 		return idle
-	})
+	}
+	err = p.abortInAllBuckets(ctx, abortRule{due: due, confirm: func(ctx context.Context) error { return setting.Confirm(ctx, maxIdle) }})
 	if err == nil {
 		maps.DeleteFunc(w.seen, func(_ layout.UploadID, s seenUpload) bool { return s.pass != w.pass })
 	}
@@ -121,7 +141,7 @@ func (w *IdleUploads) Pass(ctx context.Context) (err error) {
 }
 
 // isIdle reports whether an upload has received nothing since the wall-clock time cutoff.
-func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff time.Time) (bool, error) {
+func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff time.Time, maxIdle time.Duration) (bool, error) {
 	s, known := w.seen[u.ID]
 	if s.pass = w.pass; !known {
 		s.first = time.Now()
@@ -135,16 +155,16 @@ func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff tim
 	if w.Receiving(ctx, u.ID) {
 		s.receiving = time.Now()
 	}
-	if time.Since(s.receiving) < w.MaxIdle {
+	if time.Since(s.receiving) < maxIdle {
 		return false, nil
 	}
 	page, err := w.Registry.Parts(ctx, u.UploadRef, -1, int(layout.MaxPartNumber)+1)
 	if err != nil || len(page.Parts) == 0 {
-		return err == nil && time.Since(s.first) >= w.MaxIdle, err
+		return err == nil && time.Since(s.first) >= maxIdle, err
 	}
-	now, maxIdle := w.Registry.RunningTime(), layout.RegistryTime(w.MaxIdle.Milliseconds())
+	now, limit := w.Registry.RunningTime(), layout.RegistryTime(maxIdle.Milliseconds())
 	for i := range page.Parts {
-		if part := &page.Parts[i]; part.Modified.After(cutoff) || part.Layout.Attempt.Began()+maxIdle > now {
+		if part := &page.Parts[i]; part.Modified.After(cutoff) || part.Layout.Attempt.Began()+limit > now {
 			return false, nil
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/storage/schedule"
@@ -63,6 +64,9 @@ type Lifecycle struct {
 	MaxAge   time.Duration                            // how long an upload may stay open; 0 for no limit
 	Logger   *slog.Logger
 
+	// LiveMaxAge replaces MaxAge. Optional.
+	LiveMaxAge tunable.Duration
+
 	// Awaited reports whether replication has yet to deliver a version. Such a version is not deleted. Optional.
 	Awaited func(*metadata.Object) (bool, error)
 
@@ -72,6 +76,8 @@ type Lifecycle struct {
 
 	// Schedule persists the time of the next pass across restarts. Optional.
 	Schedule schedule.Task
+
+	abortingOld sync.Mutex // held by abortOldUploads, so that no upload is counted twice
 
 	mu     sync.Mutex
 	status LifecycleStatus
@@ -130,6 +136,10 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 func (w *Lifecycle) Run(ctx context.Context) error {
 	passed, pause := w.Schedule.Resume(lifecycleInterval, day)
 	w.note(func(s *LifecycleStatus) { s.Passed = passed.Truncate(time.Second) })
+	var follower sync.WaitGroup
+	defer follower.Wait()
+	untilFirstPass := pause
+	follower.Go(func() { w.followMaxAge(ctx, untilFirstPass) })
 	backoff := tick.Backoff{First: schedule.StartDelay, Max: lifecycleInterval}
 	for retry := backoff.First; ; {
 		w.note(func(s *LifecycleStatus) { s.Next = w.Now().Add(pause).Truncate(time.Second) })
@@ -172,7 +182,9 @@ var errNotLeading = errors.New("this node is no longer the leader")
 // errHeld ends a pass. The next one starts when Held returns false.
 var errHeld = errors.New("deletion is on hold; run partctl health")
 
-func endsPass(err error) bool { return errors.Is(err, errNotLeading) || errors.Is(err, errHeld) }
+func endsPass(err error) bool {
+	return errors.Is(err, errNotLeading) || errors.Is(err, errHeld) || errors.Is(err, tunable.ErrChanged)
+}
 
 func (w *Lifecycle) isHeld(ctx context.Context) bool { return w.Held != nil && w.Held(ctx) }
 
@@ -265,9 +277,16 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 	return nil
 }
 
-// abort aborts the uploads under prefix for which the function `due` returns true. It calls the function `check`
+// abortRule selects the uploads to abort.
+type abortRule struct {
+	due func(*metadata.Upload) bool
+	// confirm is called right before each abort, and fails unless the setting behind the rule still applies. Optional.
+	confirm func(context.Context) error
+}
+
+// abort aborts the uploads under prefix that the rule selects. It calls the function `check`
 // before each page of the listing, and stops if that returns an error.
-func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, due func(*metadata.Upload) bool) error {
+func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, rule abortRule) error {
 	q, afterID := metadata.ListQuery{Prefix: prefix, Limit: lifecyclePage}, ""
 	for {
 		if err := check(ctx); err != nil {
@@ -278,11 +297,16 @@ func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check 
 			return err
 		}
 		for _, u := range page.Uploads {
-			if !due(&u) {
+			if !rule.due(&u) {
 				continue
 			}
 			if err := p.wait(ctx); err != nil {
 				return err
+			}
+			if rule.confirm != nil {
+				if err := rule.confirm(ctx); err != nil {
+					return err
+				}
 			}
 			if err := p.Registry.AbortUpload(ctx, u.UploadRef); err != nil {
 				return err
@@ -295,18 +319,10 @@ func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check 
 	}
 }
 
-// abortOldUploads aborts the uploads in all buckets that have been open for longer than MaxAge.
-func (p *lifecyclePass) abortOldUploads(ctx context.Context) error {
-	if p.MaxAge == 0 {
-		return nil
-	}
-	return p.abortInAllBuckets(ctx, func(u *metadata.Upload) bool { return reached(u.Created.Add(p.MaxAge), p.now) })
-}
-
-func (p *lifecyclePass) abortInAllBuckets(ctx context.Context, due func(*metadata.Upload) bool) error {
+func (p *lifecyclePass) abortInAllBuckets(ctx context.Context, rule abortRule) error {
 	buckets, _, err := p.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	for _, b := range buckets {
-		failed := p.abort(ctx, b.Name, "", p.checkLeader, due)
+		failed := p.abort(ctx, b.Name, "", p.checkLeader, rule)
 		if ctx.Err() != nil || endsPass(failed) {
 			return failed
 		}

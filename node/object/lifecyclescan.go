@@ -331,11 +331,11 @@ func (s *bucketScan) deleteBatch(ctx context.Context, batch []metadata.VersionDe
 
 func (s *bucketScan) abortUploads(ctx context.Context) error {
 	for _, g := range s.uploads {
-		err := s.abort(ctx, s.bucket, g.prefix, s.check, func(u *metadata.Upload) bool {
+		err := s.abort(ctx, s.bucket, g.prefix, s.check, abortRule{due: func(u *metadata.Upload) bool {
 			return g.any(func(r *LifecycleRule) bool {
 				return strings.HasPrefix(u.Key, r.Prefix) && reached(u.Created.Add(time.Duration(r.AbortDays)*day), s.now)
 			})
-		})
+		}})
 		if err != nil {
 			return err
 		}

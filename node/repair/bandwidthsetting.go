@@ -92,15 +92,16 @@ func transferTime(moved, bandwidth int64) time.Duration {
 
 // bandwidth returns how many bytes per second the node may move, or 0 if there is no limit.
 func (h *Healer) bandwidth() int64 {
+	configured := h.cfg.LiveBandwidth.Or(h.cfg.Bandwidth).Get()
 	p, err := h.cfg.Records.RepairPolicy()
 	if err != nil {
-		return h.cfg.Bandwidth
+		return configured
 	}
 	nodes := 1
 	if p.Total > 0 {
 		nodes = h.cfg.Pacer.sharers(h.cfg.View())
 	}
-	return p.BandwidthOr(h.cfg.Bandwidth, nodes)
+	return p.BandwidthOr(configured, nodes)
 }
 
 // atOnce returns the operator's limit on how many chunks the node heals at a time, or 0 if there is none.

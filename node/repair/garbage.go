@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/capability"
 )
@@ -62,6 +62,8 @@ type CollectorConfig struct {
 	// Interval is the time between the starts of two sweeps through the queue. If a sweep takes longer, the next
 	// starts immediately.
 	Interval time.Duration
+	// LiveGrace and LiveInterval, if set, replace Grace and Interval.
+	LiveGrace, LiveInterval tunable.Duration
 	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind
 	// schedule (see behindIntervals). At other times, or if CommitsAtOnce is 0, the limit is 1.
 	CommitsAtOnce int
@@ -128,14 +130,16 @@ type Swept struct {
 
 // Run sweeps the queue periodically until ctx is done.
 func (c *Collector) Run(ctx context.Context) error {
-	for pause := c.cfg.Interval; tick.Sleep(ctx, pause) == nil; {
+	var took time.Duration // by the last sweep, unless it failed
+	pause := func(interval time.Duration) time.Duration { return interval - took }
+	for c.cfg.interval().Sleep(ctx, pause) == nil {
 		began := time.Now()
 		swept, err := c.step(ctx)
-		pause = c.cfg.Interval - time.Since(began)
+		took = time.Since(began)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			pause = c.cfg.Interval
+			took = 0
 			c.cfg.Logger.Log(ctx, levelOf(err), "garbage collection failed; will retry", "err", err)
 		case swept != Swept{}:
 			c.cfg.Logger.Info("garbage collection pass finished", "parts", swept.Parts, "chunks", swept.Chunks, "bytes", swept.Bytes, "waiting", swept.Waiting)
@@ -159,7 +163,7 @@ func (c *Collector) step(ctx context.Context) (Swept, error) {
 		return Swept{}, nil
 	}
 	unreachable, back := c.probe(ctx)
-	if back || !c.stuck.backsOff() {
+	if back || !c.stuck.backsOff(c.cfg.interval().Get()) {
 		c.cursor = nil
 	}
 	return c.sweep(ctx, unreachable)
@@ -185,7 +189,7 @@ func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bo
 	s := sweep{Collector: c, unreachable: unreachable}
 	refused, fromHead := c.stuck.refused, c.cursor == nil
 	err := s.run(ctx)
-	c.stuck.note(&s, fromHead, c.cfg.Interval)
+	c.stuck.note(&s, fromHead, c.cfg.interval().Get())
 	if c.stuck.refused > refused && c.cfg.Tell != nil {
 		c.cfg.Tell(metadata.EventGarbageNamed, fmt.Sprintf("%d entries of the garbage queue are still referenced and were not deleted", c.stuck.refused))
 	}
@@ -200,9 +204,9 @@ func (s *sweep) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		due := s.due(page, now)
-		if len(due) == 0 {
-			return nil
+		due, err := s.confirmedDue(ctx, page, now)
+		if err != nil || len(due) == 0 {
+			return err
 		}
 		if err := s.free(ctx, due); err != nil {
 			return err
@@ -214,9 +218,20 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 }
 
+// confirmedDue is like due, but does not rely on a grace period that may be stale.
+func (c *Collector) confirmedDue(ctx context.Context, page []metadata.Garbage, now layout.RegistryTime) ([]metadata.Garbage, error) {
+	if len(c.due(page, now)) == 0 {
+		return nil, nil
+	}
+	if _, err := c.cfg.grace().Confirmed(ctx); err != nil {
+		return nil, err
+	}
+	return c.due(page, now), nil
+}
+
 // due returns the entries at the start of a page whose grace period is over.
 func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []metadata.Garbage {
-	grace := layout.RegistryTime(c.cfg.Grace.Milliseconds())
+	grace := layout.RegistryTime(c.cfg.grace().Get().Milliseconds())
 	for i, g := range page {
 		if int64(g.Since) < c.skipBefore.Load() {
 			continue
@@ -344,7 +359,7 @@ const behindIntervals = 3
 // commitsAtOnce returns how many calls of FreeGarbage may run concurrently for a batch. Client requests wait while
 // the registry applies these commands, so the collector runs several only when it needs to catch up.
 func (c *Collector) commitsAtOnce(batch []garbagePart) int {
-	allowed := layout.RegistryTime((c.cfg.Grace + behindIntervals*c.cfg.Interval).Milliseconds())
+	allowed := layout.RegistryTime((c.cfg.grace().Get() + behindIntervals*c.cfg.interval().Get()).Milliseconds())
 	if len(batch) > 0 && batch[0].entry.Since+allowed < c.cfg.Queue.Now() {
 		return max(1, c.cfg.CommitsAtOnce)
 	}

@@ -20,7 +20,7 @@ type Forecast struct {
 // stay queued for that drive, but the other drives have freed their share.
 func (c *Collector) Forecast(blocked bool) (Forecast, error) {
 	now := c.cfg.Queue.Now()
-	wait := layout.RegistryTime((c.cfg.Grace + c.cfg.Interval).Milliseconds())
+	wait := layout.RegistryTime((c.cfg.grace().Get() + c.cfg.interval().Get()).Milliseconds())
 	var after *metadata.Garbage
 	if visited := max(now-min(now, wait), layout.RegistryTime(c.skipBefore.Load())); blocked && visited > 0 {
 		after = lastAt(visited - 1)
@@ -42,7 +42,7 @@ func (c *Collector) Forecast(blocked bool) (Forecast, error) {
 	}
 	until := func(since layout.RegistryTime) time.Duration {
 		left := since + wait - min(now, since+wait)
-		return max(time.Duration(left)*time.Millisecond, c.cfg.Interval)
+		return max(time.Duration(left)*time.Millisecond, c.cfg.interval().Get())
 	}
 	newest, err := c.newest(page[len(page)-1].Since, now)
 	return Forecast{Bytes: v.Waiting.Bytes, First: until(page[0].Since), Last: until(newest)}, err

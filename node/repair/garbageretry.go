@@ -35,8 +35,11 @@ type stuck struct {
 	retry            time.Time               // when to retry the entries; zero if there are none
 }
 
-// backsOff reports whether sweeps have left entries in the queue and it is too early to retry them.
-func (k *stuck) backsOff() bool { return time.Now().Before(k.retry) }
+// backsOff reports whether sweeps have left entries in the queue and it is too early to retry them. A back-off
+// ends early if it is too long for the present time between sweeps.
+func (k *stuck) backsOff(interval time.Duration) bool {
+	return time.Now().Before(k.retry) && k.pause <= maxRetryIntervals*interval
+}
 
 // note adds the entries that the sweep s could not free to k's counts, and starts a back-off if none is running.
 // fromHead is true if s started at the head of the queue. Such a sweep has retried all entries that earlier sweeps

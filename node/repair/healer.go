@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
@@ -81,6 +82,9 @@ type HealerConfig struct {
 	// Bandwidth limits healing, in bytes read and written per second (see Moved). 0 means no limit. An operator
 	// can override it with the repair policy in the registry.
 	Bandwidth int64
+	// LiveGrace, LiveInterval and LiveBandwidth, if set, replace Grace, Interval and Bandwidth.
+	LiveGrace, LiveInterval tunable.Duration
+	LiveBandwidth           tunable.Value[int64]
 	// Pacer is shared by all healers that are subject to the same limits, normally those of one node. If it is
 	// nil, the Healer gets its own.
 	Pacer *Pacer
@@ -201,7 +205,8 @@ func (h *Healer) Run(ctx context.Context) error {
 		h.RequestPass() // for the records that were applied before the drive was opened
 	}
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
-	timer := passTimer{Healer: h, wait: h.cfg.Interval, view: h.cfg.View()}
+	interval := h.cfg.interval().Get()
+	timer := passTimer{Healer: h, interval: interval, wait: interval, view: h.cfg.View()}
 	for timer.await(ctx) == nil {
 		timer.begin()
 		healed, err := r.next(ctx)

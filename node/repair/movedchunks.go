@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -69,6 +70,10 @@ func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 	if len(confirmed) == 0 {
 		return ctx.Err()
 	}
+	grace, err := a.cfg.grace().Confirmed(ctx)
+	if err != nil {
+		return err
+	}
 	a.work.Lock()
 	defer a.work.Unlock()
 	topology, err := a.cfg.Topology(ctx)
@@ -76,7 +81,7 @@ func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 		return err
 	}
 	for _, s := range confirmed {
-		if !a.mayDelete(topology, s) {
+		if !a.mayDelete(topology, s, grace) {
 			continue
 		}
 		if a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
@@ -95,10 +100,10 @@ func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 // mayDelete reports whether a stray may be deleted according to topology t. Its slot must still belong to the
 // drive that confirmed having the chunk. The slot must also have been settled for the grace period, so that no
 // reader still looks for the chunk on this drive.
-func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
+func (a *arrivals) mayDelete(t metadata.Topology, s stray, grace time.Duration) bool {
 	group, same := s.group(t)
 	slot := s.slot().slot
-	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
+	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(grace.Milliseconds()) <= a.cfg.Now()
 }
 
 // askHolders empties a.strays, and returns those strays for which the holder confirms that it has the chunk. It is

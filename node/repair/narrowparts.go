@@ -57,7 +57,7 @@ func uploadsAreFull(view *layout.View, size int64) bool {
 // reencodeAll tries to re-encode the collected parts, and leaves those that fail to a later pass. It stops after
 // HealerConfig.Interval, so that the next pass can look for missing chunks, which are more urgent.
 func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
-	end := time.Now().Add(w.cfg.Interval)
+	end := time.Now().Add(w.cfg.interval().Get())
 	for i, p := range w.narrow {
 		if i > 0 && time.Now().After(end) {
 			return nil

@@ -53,6 +53,8 @@ type passTimer struct {
 	wait  time.Duration // maximum time until the next pass
 	retry time.Duration // the back-off after a pass that left work undone; 0 if it left none
 
+	interval time.Duration // the setting from which `wait` was computed
+
 	began time.Time    // when the last pass began
 	view  *layout.View // the cluster at that time
 }
@@ -84,18 +86,22 @@ func (t *passTimer) end(healed Healed, err error) {
 	default:
 		undone = true
 	}
+	t.interval = t.cfg.interval().Get()
 	if !undone || t.walker == nil { // without a Walker, each retry would read all records
-		t.wait, t.retry = t.cfg.Interval, 0
+		t.wait, t.retry = t.interval, 0
 		return
 	}
-	t.retry = tick.Backoff{First: firstHealRetry, Max: t.cfg.Interval}.Next(t.retry)
+	t.retry = tick.Backoff{First: firstHealRetry, Max: t.interval}.Next(t.retry)
 	t.wait = t.retry
 }
 
 // await blocks until the next pass is due, which is normally after t.wait. Once t.pause has passed, it also returns
-// if a slot is moving to this drive, if the notes have new work, or if a pass is wanted.
+// if a slot is moving to this drive, if the notes have new work, or if a pass is wanted. A change of the interval ends
+// the wait at once.
 func (t *passTimer) await(ctx context.Context) error {
-	due, done := context.WithTimeout(ctx, t.wait)
+	unchanged, stop := t.cfg.interval().While(ctx, t.interval)
+	defer stop()
+	due, done := context.WithTimeout(unchanged, t.wait)
 	defer done()
 	for t.backOff(due); due.Err() == nil; _ = tick.Sleep(due, arrivalCheck) {
 		view := t.cfg.View()

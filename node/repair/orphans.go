@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/storage/schedule"
 )
@@ -24,7 +25,7 @@ type Records interface {
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
 }
 
-// OrphansConfig configures Orphans. All fields except Schedule are required.
+// OrphansConfig configures Orphans. All fields except LiveInterval and Schedule are required.
 type OrphansConfig struct {
 	Cluster layout.ClusterID
 	Records Records
@@ -40,6 +41,8 @@ type OrphansConfig struct {
 	// a pass collects possible orphans and asks the registry about them in batches, and it stops collecting a
 	// batch after Interval.
 	Interval time.Duration
+	// LiveInterval, if set, replaces Interval.
+	LiveInterval tunable.Duration
 	// Schedule remembers across restarts when the next pass is due.
 	Schedule schedule.Task
 	// Save persists the progress, so that a pass can resume after a restart.
@@ -120,7 +123,8 @@ func (o *Orphans) Last() (last Pass, passes int) {
 // orphans. Recovering them needs the other nodes, which may join later, so one pass is not enough. An empty drive
 // skips the extra passes.
 func (o *Orphans) Run(ctx context.Context) error {
-	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
+	interval := o.cfg.interval().Get()
+	_, pause := o.cfg.Schedule.Resume(interval, interval)
 	newCluster := o.now.Cluster != o.cfg.Cluster
 	if newCluster {
 		pause = 0
@@ -128,31 +132,50 @@ func (o *Orphans) Run(ctx context.Context) error {
 	urgent := newCluster
 	retries := 0
 	for {
-		select {
-		case <-ctx.Done():
+		woken := o.await(ctx, pause, pause == interval)
+		if ctx.Err() != nil {
 			return nil
-		case <-o.wake:
-			urgent = true
-		case <-time.After(pause):
 		}
 		o.cfg.Schedule.Begin()
-		pass, err := o.sweep(ctx, urgent)
+		pass, err := o.sweep(ctx, urgent || woken)
+		interval = o.cfg.interval().Get()
 		if err == nil && pass.Chunks == 0 {
 			newCluster = false // an empty drive has nothing to recover
 		}
 		repeatSoon := newCluster || err != nil || pass.Needed > 0
 		if repeatSoon {
-			pause = tick.Backoff{First: firstRetry, Max: o.cfg.Interval}.Pause(retries)
+			pause = tick.Backoff{First: firstRetry, Max: interval}.Pause(retries)
 			retries++
 		} else {
-			pause = o.cfg.Interval
+			pause = interval
 			retries = 0
 		}
-		urgent = pause < o.cfg.Interval // an early pass does not wait for the Walker's rate limit
+		urgent = pause < interval // an early pass does not wait for the Walker's rate limit
 		if err == nil {
 			o.cfg.Schedule.Finish(pause)
 		}
 		o.logPass(ctx, pass, err)
+	}
+}
+
+// await waits until the next pass is due, and reports whether Wake ended the wait. A regular pause is as long as the
+// interval, also if that changes meanwhile. Any other pause is at most that long.
+func (o *Orphans) await(ctx context.Context, pause time.Duration, regular bool) (woken bool) {
+	for began := time.Now(); ; {
+		changed := o.cfg.interval().Changed()
+		wait := o.cfg.interval().Get()
+		if !regular {
+			wait = min(wait, pause)
+		}
+		select {
+		case <-changed:
+			continue
+		case <-o.wake:
+			return true
+		case <-ctx.Done():
+		case <-time.After(wait - time.Since(began)):
+		}
+		return false
 	}
 }
 
@@ -248,7 +271,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 		}
 		pass.Chunks += len(page)
 		suspects = append(suspects, unreferenced...)
-		if len(page) == 0 || len(suspects) >= maxSuspects || time.Since(lastAsked) > o.cfg.Interval {
+		if len(page) == 0 || len(suspects) >= maxSuspects || time.Since(lastAsked) > o.cfg.interval().Get() {
 			if err := o.freeCollectable(ctx, suspects, &pass); err != nil {
 				return pass, err
 			}

@@ -83,8 +83,11 @@ func (r *Reencoder) State() ReencoderState {
 func (r *Reencoder) Run(ctx context.Context) error {
 	var last []layout.GroupID
 	var due time.Time
-	backoff := tick.Backoff{First: policyPoll, Max: r.cfg.Healer.cfg.Interval}
+	backoff := tick.Backoff{First: policyPoll, Max: r.cfg.Healer.cfg.interval().Get()}
 	for pause := backoff.First; tick.Sleep(ctx, tick.Left(policyPoll)) == nil; {
+		if interval := r.cfg.Healer.cfg.interval().Get(); interval != backoff.Max {
+			backoff.Max, due, pause = interval, time.Time{}, policyPoll
+		}
 		if old := r.oldGroups(); !slices.Equal(old, last) {
 			last, due, pause = old, time.Time{}, policyPoll
 			r.awaitBalance(ctx)

@@ -30,7 +30,7 @@ var errNoIndex = errors.New("the registry's index is incomplete")
 type routine struct {
 	*Healer
 	held     map[slotID]bool       // slots that the drive holds, or that are still moving off it
-	released []layout.RegistryTime // for each slot that has moved away, the time from which its chunks may be deleted here
+	released []layout.RegistryTime // for each slot that has moved away, the time at which its grace period began
 
 	blockedUntil time.Time    // end of the back-off after a pass that made no progress
 	blockedIn    *layout.View // the cluster view that the last routine pass used
@@ -73,7 +73,7 @@ func (r *routine) backsOff(view *layout.View) bool {
 // mayFreeSlots reports whether the grace period has passed for a slot that moved off this drive, so that its
 // chunks can be deleted here. It reports each such slot only once.
 func (r *routine) mayFreeSlots(view *layout.View) bool {
-	now, grace := r.cfg.Now(), layout.RegistryTime(r.cfg.Grace.Milliseconds())
+	now, grace := r.cfg.Now(), layout.RegistryTime(r.cfg.grace().Get().Milliseconds())
 	held := r.heldSlots(view)
 	for id := range r.held {
 		for g := range layout.CurrentGroups(view.Groups, id.group) {
@@ -82,13 +82,13 @@ func (r *routine) mayFreeSlots(view *layout.View) bool {
 			case g.Unsettled(id.slot):
 				held[slotID{g.ID, id.slot}] = true
 			default:
-				r.released = append(r.released, g.Move(id.slot).Settled+grace)
+				r.released = append(r.released, g.Move(id.slot).Settled)
 			}
 		}
 	}
 	r.held = held
 	waiting := len(r.released)
-	r.released = slices.DeleteFunc(r.released, func(t layout.RegistryTime) bool { return t <= now })
+	r.released = slices.DeleteFunc(r.released, func(t layout.RegistryTime) bool { return t+grace <= now })
 	return len(r.released) < waiting
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -34,7 +35,7 @@ type Scrub struct {
 	interrupt func() // cancels the current pass
 }
 
-// ScrubConfig configures the Scrub of one drive. Now, Sort, Load and Finished are optional. Either Period or
+// ScrubConfig configures the Scrub of one drive. LivePeriod, Now, Sort, Load and Finished are optional. Either Period or
 // Capacity must be set. All other fields are required.
 type ScrubConfig struct {
 	Store chunkstore.Replacer // the local drive
@@ -44,6 +45,8 @@ type ScrubConfig struct {
 	// Period is the wall-clock time between the starts of two passes, including any time during which the node is
 	// down. If Period is zero, DefaultScrubPeriod is used.
 	Period time.Duration
+	// LivePeriod, if set, replaces Period.
+	LivePeriod tunable.Duration
 	// Capacity returns the size of the drive in bytes, from which the default period is computed.
 	Capacity func() int64
 	// Now returns the wall-clock time. If it is nil, time.Now is used.
@@ -132,7 +135,7 @@ func (s *Scrub) Run(ctx context.Context) error {
 		pass, end := context.WithCancel(ctx)
 		s.enter(end)
 		if _, chunks := s.skip(1); first && chunks > 0 && !s.State().Hurried {
-			_ = tick.Sleep(pass, min(scrubStartDelay, s.Period()/100))
+			_ = s.cfg.LivePeriod.Sleep(pass, func(time.Duration) time.Duration { return min(scrubStartDelay, s.Period()/100) })
 		}
 		if err := s.pass(pass); err != nil && pass.Err() == nil {
 			s.cfg.Logger.Log(ctx, levelOf(err), "scrub was interrupted; will retry", "err", err)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"math"
 	"time"
-
-	"github.com/partstore/partstore/internal/tick"
 )
 
 // This file decides when the scrub reads. A pass reads every chunk of a drive once, and one pass starts in each
@@ -46,8 +44,8 @@ func DefaultScrubPeriod(capacity int64) time.Duration {
 
 // Period returns the time between the starts of two passes.
 func (s *Scrub) Period() time.Duration {
-	if s.cfg.Period > 0 {
-		return s.cfg.Period
+	if period := s.cfg.LivePeriod.Or(s.cfg.Period).Get(); period > 0 {
+		return period
 	}
 	return DefaultScrubPeriod(s.cfg.Capacity())
 }
@@ -87,6 +85,7 @@ func (s *Scrub) Overdue() bool {
 func (s *Scrub) await(ctx context.Context) error {
 	state := s.State()
 	for behind := time.Duration(0); !state.Hurried; {
+		changed := s.cfg.LivePeriod.Changed()
 		now, period := s.clock(), s.Period()
 		pause := min(state.due(period).Sub(now), clockPoll)
 		if pause <= 0 {
@@ -101,8 +100,11 @@ func (s *Scrub) await(ctx context.Context) error {
 			behind += pause
 		}
 		s.save()
-		if err := tick.Sleep(ctx, pause); err != nil {
-			return err
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		case <-time.After(pause):
 		}
 	}
 	return ctx.Err()

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 )
@@ -171,6 +172,11 @@ func TestFormerHolderDeletesItsChunks(t *testing.T) {
 	b.stores[2].offline.Store(true)
 	wantDeleted(0, "when the holder cannot be asked")
 	b.stores[2].offline.Store(false)
+	grace := testsetting.New(time.Second)
+	h.cfg.LiveGrace = grace.Value()
+	grace.SetUnnoticed(time.Hour, nil)
+	wantDeleted(0, "when the node has missed that the grace period is longer")
+	grace.Set(time.Second)
 	held := true
 	h.cfg.KeepsChunks = func() bool { return held }
 	wantDeleted(0, "while a backup or restore holds the chunks")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -19,7 +20,7 @@ type WalkRecords interface {
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
 }
 
-// WalkerConfig configures a Walker. All fields but CatchUp are required.
+// WalkerConfig configures a Walker. All fields but CatchUp and LiveInterval are required.
 type WalkerConfig struct {
 	Records WalkRecords
 	Garbage GarbageLister
@@ -32,7 +33,9 @@ type WalkerConfig struct {
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	// Interval is the minimum time between two routine walks that look for missing chunks.
 	Interval time.Duration
-	Logger   *slog.Logger
+	// LiveInterval, if set, replaces Interval.
+	LiveInterval tunable.Duration
+	Logger       *slog.Logger
 }
 
 // Walker compares all drives of a node with the part records in a single scan, called a walk. A walk finds missing
@@ -141,15 +144,15 @@ func (w *Walker) Last() Walked {
 //
 // The rate limit of idleFactor does not apply to walks for unchecked drives and for urgent requests.
 func (w *Walker) Run(ctx context.Context) error {
-	healAt := time.Now()
+	var healed time.Time           // when the last walk for missing chunks began; zero if it failed
 	var pacedAt, checkAt time.Time // the earliest start times of the next walk; see await
-	for w.await(ctx, healAt, pacedAt, checkAt) == nil {
+	for w.await(ctx, healed, pacedAt, checkAt) == nil {
 		checks := w.unchecked()
 		if checks && w.catchUp(ctx) != nil {
 			break
 		}
 		began := time.Now()
-		heals := checks || !began.Before(healAt)
+		heals := checks || began.Sub(healed) >= w.cfg.interval().Get()
 		k := w.newWalk(heals)
 		err := k.run(ctx)
 		pacedAt = began.Add(idleFactor * counted(k.worked, k.rows+k.chunks))
@@ -157,12 +160,12 @@ func (w *Walker) Run(ctx context.Context) error {
 		case ctx.Err() != nil:
 		case err != nil:
 			w.cfg.Logger.Log(ctx, levelOf(err), "drive audit failed; will retry", "err", err)
-			pacedAt = time.Now().Add(min(w.cfg.Interval, walkRetry))
+			pacedAt = time.Now().Add(min(w.cfg.interval().Get(), walkRetry))
 			if checkAt = pacedAt; heals {
-				healAt = pacedAt
+				healed = time.Time{}
 			}
 		case heals:
-			healAt = began.Add(w.cfg.Interval)
+			healed = began
 			w.mu.Lock()
 			w.last = Walked{Began: began, Parts: k.rows, Worked: k.worked}
 			w.mu.Unlock()
@@ -182,15 +185,16 @@ func (w *Walker) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// await blocks until the next walk is due. healAt is when the next routine walk for missing chunks is due. pacedAt
+// await blocks until the next walk is due. `healed` is when the last walk for missing chunks began. pacedAt
 // is the earliest start that the rate limit (idleFactor) allows. A walk for an unchecked drive ignores that limit
 // and waits only until checkAt, which is in the future only after a failed walk.
-func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) error {
-	if healAt.Before(pacedAt) {
-		healAt = pacedAt
-	}
+func (w *Walker) await(ctx context.Context, healed, pacedAt, checkAt time.Time) error {
 	for ctx.Err() == nil {
-		due := healAt
+		changed := w.cfg.interval().Changed()
+		due := healed.Add(w.cfg.interval().Get())
+		if due.Before(pacedAt) {
+			due = pacedAt
+		}
 		switch asked, urgent := w.asked(); {
 		case urgent:
 			return nil
@@ -202,6 +206,7 @@ func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) 
 		select {
 		case <-ctx.Done():
 		case <-w.wake:
+		case <-changed:
 		case <-time.After(time.Until(due)):
 			return nil
 		}

@@ -52,6 +52,7 @@ const (
 	Settings      = "settings"          // returns the node's own values of cluster settings, and checks new cluster values
 	Offline       = "offline"           // lists the called node's known peers that gossip does not show as alive
 	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
+	KeptBackups   = "backups/kept"      // lists the registry backups that a change of a cluster setting can delete
 	Receiving     = "upload/receiving"  // reports whether the node is currently receiving a part of the given upload
 )
 

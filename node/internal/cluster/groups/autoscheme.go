@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/ops/plan"
@@ -43,13 +43,14 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()
 	reset := func() { last, since = nil, time.Now() }
-	return tick.EveryWhileLeading(ctx, k.cfg.Registry.Leads, min(k.cfg.OutGrace/8+1, autoSchemeInterval), reset, func(ctx context.Context) {
+	interval := tunable.Fraction(k.cfg.OutGrace, 8, autoSchemeInterval)
+	return tunable.EveryWhileLeading(ctx, k.cfg.Registry.Leads, interval, reset, func(ctx context.Context) {
 		t, _ := k.cfg.Registry.LocalTopology()
 		drives, stable := k.stableDrives(t)
 		if !stable || !slices.Equal(drives, last) {
 			last, since = drives, time.Now()
 		}
-		if time.Since(since) < k.cfg.OutGrace {
+		if time.Since(since) < k.cfg.OutGrace.Get() {
 			return
 		}
 		since = time.Now() // if the change fails, wait for another OutGrace before retrying
@@ -77,7 +78,7 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 //   - All of the returned drives are online.
 //   - No slot of a placement group is empty or still being moved.
 func (k *Keeper) stableDrives(t metadata.Topology) (drives []layout.Candidate, stable bool) {
-	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !k.cfg.Rebalance {
+	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !k.cfg.Rebalance.Get() {
 		return nil, false
 	}
 	view := k.cfg.View.Current()

@@ -43,7 +43,7 @@ func (k *Keeper) NewController() *control.Controller {
 		Split:   k.cfg.Registry.SplitGroups,
 		Gossips: func(node layout.NodeID) bool { _, alive := k.cfg.Gossip.Member(node); return alive },
 		View:    k.cfg.View.Current,
-		Grace:   k.cfg.OutGrace, Pace: controlPace, Moves: layout.LeastMoves, Rebalance: k.cfg.Rebalance,
+		Pace:    controlPace, Moves: layout.LeastMoves, LiveGrace: k.cfg.OutGrace, LiveRebalance: k.cfg.Rebalance,
 		Logger: k.cfg.Logger.With("component", "controller"),
 	})
 }

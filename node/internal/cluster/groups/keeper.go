@@ -8,9 +8,9 @@ package groups
 
 import (
 	"log/slog"
-	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/iam"
@@ -38,8 +38,8 @@ type Config struct {
 
 	Scheme               layout.Scheme
 	BootstrapExpect      int
-	Rebalance            bool
-	OutGrace, GCInterval time.Duration
+	Rebalance            tunable.Value[bool]
+	OutGrace, GCInterval tunable.Duration
 }
 
 // Keeper provides the background loops that maintain the placement groups. Every node runs them, but they act only

@@ -46,7 +46,7 @@ func (k *Keeper) checkForRestore(ctx context.Context, t metadata.Topology, schem
 		return plan.Restore{}, fmt.Errorf("%w: the cluster already has scheme %s; leave out --scheme, or first run partctl scheme set %s",
 			admin.ErrRefused, class.Scheme, scheme)
 	}
-	return k.cfg.Planner.SpaceForRestore(ctx, t, class, nil, k.cfg.Rebalance)
+	return k.cfg.Planner.SpaceForRestore(ctx, t, class, nil, k.cfg.Rebalance.Get())
 }
 
 func (k *Keeper) createForRestore(ctx context.Context, t metadata.Topology, scheme layout.Scheme, dryRun bool) (plan.Restore, error) {
@@ -67,7 +67,7 @@ func (k *Keeper) createForRestore(ctx context.Context, t metadata.Topology, sche
 	if err != nil {
 		return plan.Restore{}, fmt.Errorf("%w: %w; add drives or nodes, or choose another scheme with --scheme", admin.ErrRefused, err)
 	}
-	r, err := k.cfg.Planner.SpaceForRestore(ctx, t, class, groups, k.cfg.Rebalance)
+	r, err := k.cfg.Planner.SpaceForRestore(ctx, t, class, groups, k.cfg.Rebalance.Get())
 	if err != nil || dryRun || r.Problem != "" {
 		return r, err
 	}

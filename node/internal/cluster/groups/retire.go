@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 )
 
 // RetireOld runs until ctx ends. After a change of the erasure coding scheme, the placement groups of the old
@@ -17,7 +17,7 @@ import (
 // 1% if a scan takes many seconds.
 func (k *Keeper) RetireOld(ctx context.Context) error {
 	next := time.Now()
-	return tick.EveryWhileLeading(ctx, k.cfg.Registry.Leads, k.cfg.GCInterval, nil, func(ctx context.Context) {
+	return tunable.EveryWhileLeading(ctx, k.cfg.Registry.Leads, k.cfg.GCInterval, nil, func(ctx context.Context) {
 		began := time.Now()
 		if !k.cfg.Registry.Leads() || k.cfg.Member.Diverged() != nil || began.Before(next) {
 			return

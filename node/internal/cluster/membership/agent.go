@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
@@ -30,7 +31,8 @@ type Config struct {
 	Zone            string
 	Seeds           []string
 	BootstrapExpect int
-	OutGrace        time.Duration
+	OutGrace        tunable.Duration
+	OwnOutGrace     bool     // the node overrides the cluster's out_grace
 	DriveDirs       []string // the directories of the drives outside the data directory
 	BackupDir       string   // the directory for registry backups; empty if none is configured
 
@@ -73,7 +75,8 @@ func NewAgent(cfg Config) *Agent {
 	a, dir, id := &Agent{cfg: cfg, run: layout.NewRequestID()}, cfg.Dir, cfg.Dir.Identity()
 	a.formation = &formation{
 		identityStore: dir.identityStore,
-		self:          id.Node, name: id.Name, expect: cfg.BootstrapExpect, seeds: cfg.Seeds, grace: cfg.OutGrace,
+		self:          id.Node, name: id.Name, expect: cfg.BootstrapExpect, seeds: cfg.Seeds,
+		grace: cfg.OutGrace.Get(), ownGrace: cfg.OwnOutGrace,
 		gossip: cfg.Calls.Gossip, call: a.callFormation, log: cfg.Logger, secrets: digestSecrets(cfg.Secrets),
 		privateSecret: cfg.PrivateSecret, hostNamed: dir.hostNamed, nameIsSet: dir.cfg.Name != "", dataDir: dir.cfg.Path,
 	}

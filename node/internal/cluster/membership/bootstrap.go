@@ -51,6 +51,7 @@ type formation struct {
 	// those signs; otherwise ""
 	previousUse string
 	grace       time.Duration // how long to delay joining while an offline member has this node's name; see join.go
+	ownGrace    bool          // grace overrides the cluster's value
 	gossip      gossip
 	call        func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log         *slog.Logger

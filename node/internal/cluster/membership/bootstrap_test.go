@@ -85,7 +85,7 @@ func (n *formNode) call(_ context.Context, addr string, req formRequest) (formRe
 	case req.Kind == formRelease:
 		reply = to.f.released()
 	case to.disk.Formed && req.Name != "":
-		reply = formReply{Free: to.offlineNamesake.IsZero(), Known: to.offlineNamesake}
+		reply = formReply{Free: to.offlineNamesake.IsZero(), Known: to.offlineNamesake, OutGrace: to.grace}
 	case to.disk.Formed:
 		reply = formReply{Accepted: true, Cluster: to.disk.Cluster}
 	}

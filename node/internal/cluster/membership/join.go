@@ -83,6 +83,9 @@ func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formRepl
 		if err == nil && !reply.Known.IsZero() && f.nameConflictSince.IsZero() {
 			f.nameConflictSince = time.Now()
 		}
+		if err == nil && reply.OutGrace > 0 && !f.ownGrace {
+			f.grace = reply.OutGrace
+		}
 		if err != nil || !reply.Free || f.mustRename(reply) {
 			return reply, err
 		}
@@ -113,7 +116,11 @@ func (mb *Member) checkName(ctx context.Context, name string, requester layout.N
 	slots := plan.CountSlots(t)
 	for _, m := range t.Members {
 		if m.Name == name && m.ID != requester && !slices.Contains(members.Removed, m.ID) && hasNeededDrive(t, slots, m.ID) {
-			return formReply{Known: m.ID}, nil
+			reply := formReply{Known: m.ID}
+			if !mb.cfg.OwnOutGrace {
+				reply.OutGrace = mb.cfg.OutGrace.Get()
+			}
+			return reply, nil
 		}
 	}
 	return formReply{Free: true, Taken: nameTaken(t, name, requester)}, nil

@@ -268,3 +268,23 @@ func TestAForeignClusterIsLogged(t *testing.T) {
 		}
 	})
 }
+
+func TestANamesakeWaitsForTheClustersGraceUnlessItHasItsOwn(t *testing.T) {
+	for _, own := range []bool{false, true} {
+		testbubble.Run(t, func(t *testing.T) {
+			w := reliableWorld(t)
+			member := w.add("node1", 1, "")
+			w.steps(t, 3)
+			member.offlineNamesake, member.grace = layout.NewNodeID(), time.Hour
+			back := w.add("node4", 0, "")
+			back.f.ownGrace = own
+			for range 10 {
+				w.steps(t, 2)
+				time.Sleep(time.Minute)
+			}
+			if back.disk.Formed != own {
+				t.Errorf("own grace of a minute: %t; joined after 10 minutes: %t", own, back.disk.Formed)
+			}
+		})
+	}
+}

@@ -85,6 +85,8 @@ type formReply struct {
 	Taken   bool          `json:"taken,omitempty"` // true if Free is true although another node has or had the requested name
 	Process *processReply `json:"twin,omitempty"`
 	Owners  *ownersReply  `json:"owners,omitempty"`
+	// OutGrace comes with Known. It is the cluster's out_grace, or zero if the responder overrides that.
+	OutGrace time.Duration `json:"out_grace,omitempty"`
 	// Because is the responder's reason for refusing a formPromise request. It is empty if the responder refuses
 	// because it is bound to another cluster or proposal.
 	Because string `json:"because,omitempty"`

@@ -21,7 +21,8 @@ func (o *Operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 
 // feedStatus also returns the rows behind the consumers, in the same order.
 func (o *Operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
-	s := admin.FeedStatus{BucketLimitBytes: o.FeedLimits.Bucket, TotalLimitBytes: o.FeedLimits.Total}
+	limits := o.FeedLimits.Get()
+	s := admin.FeedStatus{BucketLimitBytes: limits.Bucket, TotalLimitBytes: limits.Total}
 	ctx, cancel := context.WithTimeout(ctx, targetsTimeout)
 	defer cancel()
 	all, err := o.Registry.FeedStatus()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/feed"
@@ -32,7 +33,7 @@ type Operator struct {
 	Cluster    layout.ClusterID
 	Started    time.Time // when the node started
 	ConsoleURL string
-	FeedLimits feed.Limits
+	FeedLimits tunable.Value[feed.Limits]
 	Logger     *slog.Logger
 	Memory     *shares.Pool
 

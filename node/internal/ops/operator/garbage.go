@@ -18,7 +18,7 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 		return admin.GarbageStatus{}, err
 	}
 	s := admin.GarbageStatus{
-		GraceSeconds: o.open.GCGrace.Seconds(), Entries: survey.Entries, Parts: survey.Parts,
+		GraceSeconds: o.open.GCGrace.Get().Seconds(), Entries: survey.Entries, Parts: survey.Parts,
 		Waiting: admin.Amount(survey.Waiting), Due: admin.Amount(survey.Due),
 		OldestSeconds: (time.Duration(survey.Oldest) * time.Millisecond).Seconds(),
 	}

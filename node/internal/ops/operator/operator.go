@@ -18,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tokenfile"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -142,7 +143,7 @@ type OpenConfig struct {
 	Keys        *keycheck.Scanner
 	IAM         *iam.Service
 	Provisioner provision.Service
-	GCGrace     time.Duration
+	GCGrace     tunable.Duration
 
 	Holds        *holds.Cluster
 	Gate         *holds.Gate

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -17,7 +18,7 @@ import (
 type Planner struct {
 	Self     layout.NodeID
 	Registry *metadata.Raft
-	GCGrace  time.Duration
+	GCGrace  tunable.Duration
 
 	Now     func() time.Time
 	View    func() *layout.View

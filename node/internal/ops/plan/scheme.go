@@ -218,7 +218,7 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 	holding := max(1, len(fleet.Takers))
 	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
 	policy.Hurries = true // the most garbage waits at the highest speed
-	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Seconds()))
+	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Get().Seconds()))
 	plan.Room = max(0, growth) + waiting
 	disksBefore := fleet.DisksSurvived(t.Groups, plan.From)
 	disks := fleet.DisksSurvived(slices.Concat(t.Groups, groups), to)

@@ -68,7 +68,7 @@ func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.
 		Tallies:   cl.open.Census.Tallies(),
 		Pending:   pending.Pending,
 		Reports:   map[layout.NodeID]*census.Report{},
-		Rebalance: cl.open.Rebalance,
+		Rebalance: cl.open.Rebalance.Get(),
 	}
 	for _, n := range nodes {
 		if report := cl.activityOf(n.ID).Backlog; report != nil {

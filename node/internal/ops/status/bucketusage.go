@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/events"
@@ -48,7 +48,8 @@ func (cl *Cluster) WatchUsage(ctx context.Context) error {
 		warned = nil
 		cl.bucketUsage.Store(nil)
 	}
-	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, findingsInterval), reset, func(ctx context.Context) {
+	every := tunable.Fraction(cl.open.OutGrace, 8, findingsInterval)
+	return tunable.EveryWhileLeading(ctx, cl.open.Registry.Leads, every, reset, func(ctx context.Context) {
 		r, err := cl.open.Manager.ReadUsage(ctx)
 		if err != nil {
 			cl.cfg.Logger.Debug("cannot read the usage of buckets", "err", err)

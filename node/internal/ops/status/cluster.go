@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
@@ -134,7 +135,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
 	}
-	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace)
+	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace.Get())
 	stuck := cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
 	s.Freeing = cl.open.Background.Freeing(nodes)
@@ -147,6 +148,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	cl.open.Manager.AddToStatus(&s)
 	s.SetEvidence(admin.Evidence{
 		Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology),
+		GCGrace:       clustersettings.ShowDuration(cl.open.GCGrace.Get()),
 		FormerAddress: cl.cfg.Agent.FormerAddress(),
 	})
 	s.ClocksDiffer = cl.open.Clock.Undecided()
@@ -224,7 +226,7 @@ func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Start
 // after the grace period, and gossip then needs a moment to report the space.
 func (cl *Cluster) recentReceivers(t metadata.Topology) map[layout.StoreID]bool {
 	const reportDelay = 30 * time.Second
-	kept := layout.RegistryTime((cl.open.GCGrace + reportDelay).Milliseconds())
+	kept := layout.RegistryTime((cl.open.GCGrace.Get() + reportDelay).Milliseconds())
 	now := cl.open.Registry.RunningTime()
 	drives := map[layout.StoreID]bool{}
 	for _, g := range t.Groups {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
@@ -37,7 +37,8 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 		// write the events for its first findings before it becomes idle.
 		interval /= 2
 	}
-	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, interval), reset, func(ctx context.Context) {
+	every := tunable.Fraction(cl.open.OutGrace, 8, interval)
+	return tunable.EveryWhileLeading(ctx, cl.open.Registry.Leads, every, reset, func(ctx context.Context) {
 		s, err := cl.Status(ctx)
 		// If ctx was canceled, the calls to other nodes may have failed, and s would wrongly show those nodes as
 		// unresponsive.

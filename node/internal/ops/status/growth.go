@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/storage/statefile"
 )
@@ -46,7 +46,7 @@ func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 		}
 	}
 	defer save()
-	return tick.Every(ctx, min(time.Minute, cl.open.HealInterval), func() error {
+	return tunable.Every(ctx, tunable.Fraction(cl.open.HealInterval, 1, time.Minute), func() error {
 		before, now := *cl.usageHistory.Load(), usageSample{Time: cl.cfg.Now().UTC()}
 		if !before.due(now.Time) {
 			return nil

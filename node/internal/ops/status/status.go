@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tokenfile"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
@@ -80,7 +81,7 @@ type Reporter struct{ cfg Config }
 func NewReporter(cfg Config) *Reporter { return &Reporter{cfg} }
 
 // ClusterConfig holds the dependencies that a Cluster needs in addition to its Reporter. Scheme, Rebalance,
-// OutGrace, HealInterval and GCGrace are copies of the settings with the same names in node.Config, which documents them.
+// OutGrace, HealInterval and GCGrace are the settings with the same names in node.Config, which documents them.
 type ClusterConfig struct {
 	ClusterConfig *clusterconfig.Service
 
@@ -107,11 +108,11 @@ type ClusterConfig struct {
 	RebuildWait *rebuildwait.Wait
 
 	Scheme                 layout.Scheme
-	Rebalance              bool
+	Rebalance              tunable.Value[bool]
 	Standalone             bool   // true if the node's configuration lists no other nodes
 	S3URL                  string // the configured public URL of the S3 API, normalized; "" if there is none
-	OutGrace, HealInterval time.Duration
-	GCGrace                time.Duration
+	OutGrace, HealInterval tunable.Duration
+	GCGrace                tunable.Duration
 }
 
 // Cluster reports on the whole cluster, as seen from a node with an open registry. It is safe for

@@ -44,7 +44,7 @@ func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
 		// These keep the healer from deleting chunks that may still be needed.
 		KeepsChunks: w.cfg.Gate.KeepsChunks,
 		RestoreHold: w.cfg.Member.RestoreHold,
-		Grace:       w.cfg.GCGrace,
+		LiveGrace:   w.cfg.GCGrace,
 		Now:         w.cfg.Registry.RunningTime,
 
 		// Where chunks belong.
@@ -62,12 +62,12 @@ func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
 		Relabel:  object.Relabel,
 
 		// Limits on speed and memory.
-		Interval:  w.cfg.HealInterval,
-		Bandwidth: int64(w.cfg.HealBandwidth),
-		Pacer:     &w.Pacer,
-		Clients:   w.cfg.Load.Clients,
-		Budget:    w.cfg.Memory.Spare(),
-		MaxMemory: w.cfg.healMemory(),
+		LiveInterval:  w.cfg.HealInterval,
+		LiveBandwidth: w.cfg.HealBandwidth,
+		Pacer:         &w.Pacer,
+		Clients:       w.cfg.Load.Clients,
+		Budget:        w.cfg.Memory.Spare(),
+		MaxMemory:     w.cfg.healMemory(),
 
 		// Where results are reported.
 		Lost:     w.cfg.Registry.MarkDamaged,
@@ -89,11 +89,11 @@ func (w *Work) newOrphans(d *drives.Drive, healer *repair.Healer) *repair.Orphan
 		Records: w.cfg.Registry,
 		Needs:   w.keepDuringHold(salvage.Needs),
 
-		Interval: w.cfg.OrphanInterval,
-		Schedule: w.orphanTask(d),
-		Freed:    d.Freed.Add,
-		Save:     func(state repair.OrphansState) error { return statefile.Save(file, state) },
-		Logger:   w.cfg.Logger,
+		LiveInterval: w.cfg.OrphanInterval,
+		Schedule:     w.orphanTask(d),
+		Freed:        d.Freed.Add,
+		Save:         func(state repair.OrphansState) error { return statefile.Save(file, state) },
+		Logger:       w.cfg.Logger,
 	}, statefile.Load[repair.OrphansState](w.cfg.Logger, file))
 }
 
@@ -111,19 +111,19 @@ func (w *Work) newReencoder(d *drives.Drive, healer *repair.Healer) *repair.Reen
 func (w *Work) newScrub(d *drives.Drive, healer *repair.Healer) *repair.Scrub {
 	file := w.stateFile("scrub", d.ID())
 	return repair.NewScrub(repair.ScrubConfig{
-		Store:    d,
-		Owner:    object.Owner,
-		Healer:   healer,
-		Period:   w.cfg.ScrubPeriod,
-		Now:      w.cfg.Now,
-		Pick:     rand.IntN,
-		Sort:     d.SortByPosition,
-		Load:     w.cfg.Load.Load,
-		Capacity: func() int64 { return w.registeredCapacity(d) },
-		Finished: func() { w.cfg.Registry.VerifyMirror(d.MirrorDir()) },
-		Save:     func(state repair.ScrubState) error { return statefile.Save(file, state) },
-		Tell:     w.eventRecorder(d),
-		Logger:   w.cfg.Logger,
+		Store:      d,
+		Owner:      object.Owner,
+		Healer:     healer,
+		LivePeriod: w.cfg.ScrubPeriod,
+		Now:        w.cfg.Now,
+		Pick:       rand.IntN,
+		Sort:       d.SortByPosition,
+		Load:       w.cfg.Load.Load,
+		Capacity:   func() int64 { return w.registeredCapacity(d) },
+		Finished:   func() { w.cfg.Registry.VerifyMirror(d.MirrorDir()) },
+		Save:       func(state repair.ScrubState) error { return statefile.Save(file, state) },
+		Tell:       w.eventRecorder(d),
+		Logger:     w.cfg.Logger,
 	}, statefile.Load[repair.ScrubState](w.cfg.Logger, file))
 }
 

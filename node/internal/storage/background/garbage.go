@@ -137,6 +137,12 @@ func (w *Work) OwnGarbage() (all repair.Amount) {
 	return all
 }
 
+// GarbageWith estimates the contents of the garbage queue as if it had another grace period.
+func (w *Work) GarbageWith(grace time.Duration) (repair.Survey, error) {
+	cfg := repair.CollectorConfig{Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w}, Grace: grace}
+	return repair.NewCollector(cfg).RecentSurvey()
+}
+
 // garbageQueue wraps the registry and replaces its Now method with RunningTime. The collector uses Now to measure
 // the grace period that must pass before garbage is deleted. The registry's own Now advances only with writes, so
 // the period would never expire in an idle cluster. RunningTime also advances while there are no writes.

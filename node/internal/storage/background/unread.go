@@ -25,7 +25,8 @@ var errReadableAgain = errors.New("some of the files can be read again, so nothi
 
 // discardWhenHealed discards the unread data of a drive once no part needs it.
 func (w *Work) discardWhenHealed(ctx context.Context, d *drives.Drive) error {
-	for d.HasUnread() && tick.Sleep(ctx, max(w.cfg.GCGrace, time.Second)) == nil {
+	pause := func(grace time.Duration) time.Duration { return max(grace, time.Second) }
+	for d.HasUnread() && w.cfg.GCGrace.Sleep(ctx, pause) == nil {
 		if d.Workers().Healer.Check() != (repair.Check{}) || d.Fenced() != nil || w.cfg.Gate.KnownHold(nil) != nil {
 			continue
 		}

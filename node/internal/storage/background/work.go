@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/erasure"
@@ -30,7 +31,7 @@ import (
 )
 
 // Config holds the dependencies and settings of a Work. The settings are DataDir and the fields after it. They are
-// copied from node.Config, which documents them.
+// documented in node.Config.
 type Config struct {
 	Self     layout.NodeID
 	Registry *metadata.Raft
@@ -51,10 +52,11 @@ type Config struct {
 	Logger   *slog.Logger
 
 	DataDir                      string
-	GCGrace, GCInterval          time.Duration
-	OrphanInterval, HealInterval time.Duration
-	ScrubPeriod                  time.Duration
-	HealBandwidth, PayloadMemory int
+	GCGrace, GCInterval          tunable.Duration
+	OrphanInterval, HealInterval tunable.Duration
+	ScrubPeriod                  tunable.Duration
+	HealBandwidth                tunable.Value[int64]
+	PayloadMemory                int
 }
 
 // Work holds the background workers that serve the whole node. It also implements drives.WorkerFactory, and so
@@ -77,13 +79,13 @@ func New(cfg Config) *Work {
 	w.lostParts = w.openLostParts()
 	w.Garbage = repair.NewCollector(repair.CollectorConfig{
 		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w},
-		Leads: func() bool { return w.cfg.Registry.Leads() && w.cfg.Gate.KnownHold(nil) == nil },
-		Grace: w.cfg.GCGrace, Interval: w.cfg.GCInterval, CommitsAtOnce: 8, Logger: w.cfg.Logger,
+		Leads:     func() bool { return w.cfg.Registry.Leads() && w.cfg.Gate.KnownHold(nil) == nil },
+		LiveGrace: w.cfg.GCGrace, LiveInterval: w.cfg.GCInterval, CommitsAtOnce: 8, Logger: w.cfg.Logger,
 		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.StoreID{}, reason) },
 	})
 	w.walker = repair.NewWalker(repair.WalkerConfig{
 		Records: w.cfg.Registry, Garbage: w.cfg.Registry, View: w.cfg.View.Current, Now: w.cfg.Registry.Now,
-		Owner: object.Owner, Interval: w.cfg.HealInterval, Logger: w.cfg.Logger,
+		Owner: object.Owner, LiveInterval: w.cfg.HealInterval, Logger: w.cfg.Logger,
 		CatchUp: func(ctx context.Context) error {
 			_, err := w.cfg.Registry.Topology(ctx)
 			return err

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/view"
@@ -31,7 +31,7 @@ type Config struct {
 	Drives   *drives.Set
 	Logger   *slog.Logger
 
-	HealInterval time.Duration
+	HealInterval tunable.Duration
 }
 
 // Counter keeps the latest census of one node. It is safe for concurrent use.
@@ -99,7 +99,7 @@ func (ct *Counter) Run(ctx context.Context) error {
 	var ended time.Time // when the last census ended
 	var took time.Duration
 	backlog := backlogCounter{cfg: ct.cfg}
-	return tick.Every(ctx, min(censusInterval, ct.cfg.HealInterval), func() error {
+	return tunable.Every(ctx, tunable.Fraction(ct.cfg.HealInterval, 1, censusInterval), func() error {
 		if ct.renewCensus() {
 			backlog.at = time.Now()
 			return nil
@@ -108,7 +108,7 @@ func (ct *Counter) Run(ctx context.Context) error {
 		if ct.watched.Load() || ct.dataMoves() {
 			pause = watchedShare * took
 		}
-		if time.Since(ended) < min(pause, ct.cfg.HealInterval/2) {
+		if time.Since(ended) < min(pause, ct.cfg.HealInterval.Get()/2) {
 			return nil
 		}
 		ct.watched.Store(false)

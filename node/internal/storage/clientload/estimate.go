@@ -32,7 +32,7 @@ func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, node
 // limit. A per-node limit in policy overrides this node's own setting. If policy also has a limit for the whole
 // cluster, the result is at most an equal share of that limit.
 func (mo *Monitor) healLimit(policy metadata.RepairPolicy, nodes int) float64 {
-	return cmp.Or(float64(policy.BandwidthOr(int64(mo.cfg.HealBandwidth), nodes)), math.Inf(1))
+	return cmp.Or(float64(policy.BandwidthOr(mo.cfg.HealBandwidth.Get(), nodes)), math.Inf(1))
 }
 
 // Seconds estimates how long the nodes together need to read and write the given number of bytes as background

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 )
@@ -78,11 +79,11 @@ func TestEstimatesIncludeTheLoad(t *testing.T) {
 		estimate := func(highPriority bool) int64 {
 			return n.Seconds(t.Context(), metadata.RepairPolicy{Hurries: highPriority}, 300*126e6, 3, 3)
 		}
-		n.cfg.HealBandwidth = 63e6
+		n.cfg.HealBandwidth = tunable.Fixed[int64](63e6)
 		if limited := estimate(false); limited != 200 {
 			t.Errorf("%d s at half the speed of a drive, want 200", limited)
 		}
-		n.cfg.HealBandwidth = 0
+		n.cfg.HealBandwidth = tunable.Fixed[int64](0)
 		idle := estimate(false)
 		defer n.cfg.Own.Track(t.Context())()
 		time.Sleep(time.Hour)

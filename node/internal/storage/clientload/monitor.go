@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/peer"
@@ -37,8 +38,8 @@ type Config struct {
 	Calls    *calls.Client
 	View     func() *layout.View
 
-	HealBandwidth int            // this node's configured limit for healing, in bytes per second; 0 if there is no limit
-	LinkSpeed     func() float64 // returns the speed of this node's network interface in bytes per second, or 0 if it is unknown
+	HealBandwidth tunable.Value[int64] // this node's configured limit for healing, in bytes per second; 0 if there is no limit
+	LinkSpeed     func() float64       // returns the speed of this node's network interface in bytes per second, or 0 if it is unknown
 }
 
 // Monitor measures the client load of the whole cluster. It is safe for concurrent use.

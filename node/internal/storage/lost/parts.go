@@ -15,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
@@ -44,7 +45,7 @@ type Config struct {
 	Registry *metadata.Raft
 	Engine   *erasure.Engine
 	Holders  *holders.Lookup
-	Interval time.Duration             // between two attempts to read a lost part
+	Interval tunable.Duration          // between two attempts to read a lost part
 	Heal     func(repair.Suspect) bool // gets the chunks of a part that is readable again
 	Corrupt  func(repair.Suspect) bool // gets the chunks that a check finds corrupt
 	Resolved func()                    // is called when lost parts have been restored, replaced or deleted

@@ -14,7 +14,9 @@ import (
 func (p *Parts) Run(ctx context.Context) error {
 	var retries sync.WaitGroup
 	retries.Go(func() {
-		for pause := min(p.cfg.Interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = p.cfg.Interval {
+		first := func(interval time.Duration) time.Duration { return min(interval, time.Minute) }
+		later := func(interval time.Duration) time.Duration { return interval }
+		for pause := first; p.cfg.Interval.Sleep(ctx, pause) == nil; pause = later {
 			p.retry(ctx)
 		}
 	})
@@ -88,7 +90,7 @@ func (p *Parts) retry(ctx context.Context) {
 				p.cfg.Heal(repair.Suspect{Upload: id.Upload, Number: id.Number, Chunk: part.Layout.Chunk(i)})
 			}
 		}
-		if tick.Sleep(ctx, min(restFactor*time.Since(began), p.cfg.Interval)) != nil {
+		if tick.Sleep(ctx, min(restFactor*time.Since(began), p.cfg.Interval.Get())) != nil {
 			return
 		}
 	}
