@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,6 +46,9 @@ func (r *Report) Totals() []Figure {
 		t.addLedger(r.Ledger)
 	}
 	t.addRequests(r.Total())
+	if name := r.mainOperation(); name != "" {
+		t.addLatency(r.Operations[name], " ("+name+")")
+	}
 	return t
 }
 
@@ -53,6 +57,7 @@ func (v *Verification) Totals() []Figure {
 	var t totals
 	t.addLedger(v)
 	t.addRequests(v.Requests)
+	t.addLatency(v.Requests, "")
 	return t
 }
 
@@ -68,7 +73,26 @@ func (t *totals) addLedger(v *Verification) {
 func (t *totals) addRequests(all Operation) {
 	t.addIf(all.ErrorCount() > 0, "Errors", "%s: %s", counted(all.ErrorCount(), "failed request"), strings.Join(all.errorsByCode(), ", "))
 	t.addIf(all.Count > 0, "Throughput", "%.1f MiB/s, %.1f operations/s", all.BytesPerSec/(1<<20), all.PerSecond)
-	t.addIf(all.Count > 0, "Latency", "p50 %.1f ms, p99 %.1f ms, max %.1f ms", all.P50, all.P99, all.Max)
+}
+
+func (t *totals) addLatency(o Operation, suffix string) {
+	t.addIf(o.Count > 0, "Latency", "p50 %.1f ms, p99 %.1f ms, max %.1f ms%s", o.P50, o.P99, o.Max, suffix)
+}
+
+// mainOperation returns the operation whose latency stands for the run: the upload of parts, or else the one with the
+// most bytes or requests. A mix would mostly show the many quick requests that carry no data.
+func (r *Report) mainOperation() (name string) {
+	if r.Operations["put_part"].Count > 0 {
+		return "put_part"
+	}
+	var most Operation
+	for _, next := range slices.Sorted(maps.Keys(r.Operations)) {
+		o := r.Operations[next]
+		if next != WholeUpload && cmp.Or(cmp.Compare(o.Bytes, most.Bytes), cmp.Compare(o.Count, most.Count)) > 0 {
+			name, most = next, o
+		}
+	}
+	return name
 }
 
 // Total combines all operations except WholeUpload, whose requests have their own rows.

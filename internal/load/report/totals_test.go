@@ -32,7 +32,7 @@ func TestTotalsCountEachRequestOnce(t *testing.T) {
 		{"Uploaded", "60.0 MiB in 10 parts"},
 		{"Downloaded", "20.0 MiB"},
 		{"Throughput", "8.0 MiB/s, 3.0 operations/s"},
-		{"Latency", "p50 2.0 ms, p99 20.0 ms, max 20.0 ms"},
+		{"Latency", "p50 20.0 ms, p99 20.0 ms, max 20.0 ms (put_part)"},
 	}
 	if got := steady(t, 10).Totals(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
