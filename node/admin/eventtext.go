@@ -79,7 +79,7 @@ func (n eventNames) sentence(e Event) string {
 	case metadata.EventFindingEnds:
 		return "Health no longer reports " + head
 	case metadata.EventSlotsMove:
-		return "Started to move " + n.readable(rest) + "; reason: " + head
+		return n.moveSentence(e.Reason)
 	case metadata.EventStoreMissing:
 		return "Drive " + node + ":" + head + " cannot be used: " + rest
 	case metadata.EventScheme:
@@ -98,6 +98,21 @@ func (n eventNames) sentence(e Event) string {
 		return "On " + node + ", " + e.Reason
 	}
 	return upperFirst(cmp.Or(e.Reason, e.Kind))
+}
+
+// moveSeries matches, for example, "rebalance, new drives: 1: 27 slots to DRIVE (27)".
+var moveSeries = regexp.MustCompile(`^(.*?)(?:, new drives: (\d+))?: (.*)$`)
+
+func (n eventNames) moveSentence(reason string) string {
+	match := moveSeries.FindStringSubmatch(reason)
+	if match == nil {
+		return upperFirst(n.readable(reason))
+	}
+	why, slots := match[1], match[3]
+	if drives, err := strconv.Atoi(match[2]); err == nil {
+		why += ", " + count(drives, "new drive")
+	}
+	return "Started to move " + n.readable(slots) + "; reason: " + why
 }
 
 var repairSentences = map[string]string{

@@ -21,6 +21,8 @@ func TestEventsAreSentences(t *testing.T) {
 		{&drive, "slots-wait", "out: no eligible drive for 1 slot with 2048 bytes", "Data cannot move off n3:/a (out): no eligible drive for 1 slot with 2.0 KiB."},
 		{&drive, "chunks-rebuilt", "missing or damaged: rebuilt 1 chunk; not written: added 2 chunks", "Drive n3:/a rebuilt 1 chunk (missing or damaged); added 2 chunks (not written)."},
 		{&drive, "heal-clear", "healing is no longer blocked", "On drive n3:/a, healing is no longer blocked."},
+		{nil, "slots-move", "rebalance, new drives: 1: 27 slots to OTHER", "Started to move 27 slots to n3:/b; reason: rebalance, 1 new drive."},
+		{nil, "slots-move", "rebalance: 1 slot to OTHER", "Started to move 1 slot to n3:/b; reason: rebalance."},
 		{nil, "finding-ends", "store_down", "Health no longer reports store_down."},
 		{nil, "repair-changed", "pause", "Healing was paused."},
 		{nil, "layout-changed", "set drive state store=DRIVE duty=out no_room=false WHO", "Marked drive n3:/a out WHO."},
