@@ -17,15 +17,18 @@ func newProvider(e *env) *cobra.Command {
 
 func newProviderPut(e *env) *cobra.Command {
 	var (
-		settings admin.ProviderSettings
-		jwksFile string
+		settings   admin.ProviderSettings
+		jwksFile   string
+		merge, yes bool
 	)
 	cmd := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Create or replace an OIDC provider",
 		Long: `Create an OpenID Connect (OIDC) provider, or replace all its settings. Omitted
-flags return to their defaults. Any change revokes the sessions of all roles
-that trust the provider. Run "partctl role put" next.
+flags return to their defaults, unless you add --merge. If that ends the console's
+sign-in or the access of applications, the command asks on a terminal, and warns
+elsewhere. Any change revokes the sessions of all roles that trust the provider.
+Run "partctl role put" next.
 
 Each node fetches the provider's signing keys when it first receives a token, and
 logs a warning if it cannot. The files of --issuer-ca-file, --issuer-token-file
@@ -34,11 +37,11 @@ and --client-secret-file must exist on every node.
 With --client-id, users can sign in to the console through the provider. Set
 console_url on the nodes, and register the redirect URI that this command prints.`,
 		Example: "  partctl provider put sso --issuer https://login.example.com/realms/staff --audience partstore\n" +
-			"  partctl provider put sso --issuer https://login.example.com/realms/staff --client-id partstore-console",
+			"  partctl provider put sso --issuer https://login.example.com/realms/staff --client-id partstore-console --merge",
 		Args: exactly("NAME"),
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
-		if settings.Issuer == "" || len(settings.Audiences) == 0 && settings.ClientID == "" {
+		if settings.Issuer == "" || len(settings.Audiences) == 0 && settings.ClientID == "" && !merge {
 			return fmt.Errorf("%w: --issuer is required, with --audience, --client-id or both", errUsage)
 		}
 		if err := refuseEmpty(cmd, "internal-url", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file"); err != nil {
@@ -50,14 +53,14 @@ console_url on the nodes, and register the redirect URI that this command prints
 			}
 		}
 		settings.Name = args[0]
-		result, err := c.PutProvider(ctx, settings)
+		old, err := presentProvider(ctx, c, settings.Name)
+		if err == nil && merge {
+			settings, err = mergeProvider(settings, old, cmd.Flags())
+		}
 		if err != nil {
 			return err
 		}
-		if settings.ClientID != "" && result.RedirectURI == "" {
-			fmt.Fprintln(cmd.ErrOrStderr(), "The console will not offer this provider until you set console_url on the nodes.")
-		}
-		return e.printPutResult("provider", result)
+		return e.putProvider(ctx, c, settings, old, yes)
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&settings.Issuer, "issuer", "", "issuer `URL`, exactly as in the iss claim of the tokens (required)")
@@ -72,6 +75,8 @@ console_url on the nodes, and register the redirect URI that this command prints
 	flags.StringVar(&settings.ClientID, "client-id", "", "client `ID` of the console at the provider; enables single sign-on")
 	flags.StringVar(&settings.ClientSecretFile, "client-secret-file", "", "`path` on the nodes of a file with the client secret; its name must end in client-secret")
 	flags.StringArrayVar(&settings.Scopes, "scope", nil, "`name` of a scope that the console requests besides openid, profile and email (repeatable)")
+	flags.BoolVar(&merge, "merge", false, "if the provider exists, keep its settings for the flags that you omit")
+	flags.BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	refuseRepeats(cmd, "issuer", "internal-url", "issuer-ca-file", "issuer-token-file", "jwks-url", "jwks", "client-id", "client-secret-file")
 	return cmd
 }

@@ -47,6 +47,7 @@ func TestConsoleAdministrators(t *testing.T) {
 	if out := m.follow("guides/console.md#sign-in-with-oidc"); !strings.Contains(out, "https://console.example.com/oidc/callback/sso") {
 		t.Errorf("partctl does not print the guide's redirect URI:\n%s", out)
 	}
+	m.run("partctl provider put sso --merge --issuer https://login.example.com/realms/staff --audience partstore") // as for workloads
 	m.until("curl -sS " + console + `/api/config | grep '"name":"sso"'`)
 }
 
