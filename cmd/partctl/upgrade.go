@@ -20,9 +20,9 @@ func newUpgrade(e *env) *cobra.Command {
 the last node is upgraded, the cluster automatically moves to the new version and
 enables its features. Older releases then refuse to open its data directories.
 
-To keep a downgrade possible, run "partctl upgrade --hold" after you upgrade the
-first node (older releases may not support it). No node raises its minimum
-version until you run "partctl upgrade --release".`,
+To keep a downgrade possible, run "partctl upgrade --hold" before you upgrade
+any node. No node then raises its minimum version until you run "partctl upgrade
+--release". A hold cannot lower a version that has already risen.`,
 		Example: `  partctl upgrade status
   partctl upgrade --hold
   partctl upgrade --release`,
@@ -55,8 +55,38 @@ func (e *env) holdUpgrade(hold bool, text string) func(*cobra.Command, []string)
 		if err := c.HoldUpgrade(ctx, hold); err != nil {
 			return err
 		}
-		return e.printDone("upgrade", text)
+		if !hold {
+			return e.printDone("upgrade", text)
+		}
+		u, err := c.Upgrade(ctx)
+		if err != nil {
+			return fmt.Errorf(`the hold is set, but its version is unknown; run "partctl upgrade status": %w`, err)
+		}
+		result := heldVersion{done{"upgrade", true}, u.Version, lateHoldWarning(u)}
+		return e.print(result, func(w io.Writer) {
+			if result.Warning != "" {
+				fmt.Fprintln(w, result.Warning)
+			}
+			fmt.Fprintln(w, text)
+		})
 	})
+}
+
+// heldVersion is the result of "upgrade --hold".
+type heldVersion struct {
+	done
+	Version metadata.Version `json:"version"`
+	Warning string           `json:"warning,omitempty"`
+}
+
+// lateHoldWarning returns "" if a node or this program supports a newer version, which the hold keeps back.
+// Otherwise the hold is late for the last upgrade, but in time for the next, so it is no error.
+func lateHoldWarning(u admin.Upgrade) string {
+	if u.Version < max(u.Newest, metadata.Known) {
+		return ""
+	}
+	return fmt.Sprintf("The cluster already has version %d, the newest that its nodes support.\n"+
+		"It is too late to downgrade to a release without version %[1]d. This hold protects only the next upgrade.", u.Version)
 }
 
 func newUpgradeStatus(e *env) *cobra.Command {
