@@ -51,6 +51,8 @@ type health struct {
 	Offline   []admin.OfflineNode `json:"offline,omitempty"`
 
 	LastBackup *admin.LastBackup `json:"last_backup,omitempty"`
+
+	UploadLimits []admin.UploadLimit `json:"upload_limits,omitempty"`
 }
 
 func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
@@ -61,7 +63,7 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 	if ifLost {
 		s.AssumeLost()
 	}
-	result := health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup}
+	result := health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup, s.UploadLimits}
 	if err := e.print(result, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}
@@ -75,6 +77,11 @@ func printHealth(w io.Writer, s admin.Status) {
 	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, s.FaultTolerance())
 	if s.LastBackup != nil {
 		fmt.Fprintf(w, "Last complete backup: %s\n", terminal.Line(s.LastBackup.Describe()))
+	}
+	for _, l := range s.UploadLimits {
+		if !l.Slow { // those are findings
+			fmt.Fprintf(w, "Uploads wait for %s\n", terminal.Line(l.Message))
+		}
 	}
 	causes := s.Diagnosis()
 	for _, line := range offlineLines(withoutCause(s.Offline, causes)) {

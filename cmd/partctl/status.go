@@ -27,6 +27,8 @@ Fault tolerance is how many more drives or nodes can fail at the same time
 without losing data. A placement group is at risk while one of its drives is
 offline.
 
+Under load, "uploads wait for" names the link, drive or queue that limits them.
+
 To learn how to fix what is wrong, use "partctl health".`,
 		Example: `  partctl status
   partctl status --watch
@@ -80,6 +82,7 @@ func printActivity(w io.Writer, s admin.Status) {
 	if s.Traffic != nil {
 		printField(w, "traffic", trafficLine(*s.Traffic, s.Nodes.Up))
 	}
+	printField(w, "uploads wait for", limitLines(s)...)
 	if s.Queue != nil {
 		printField(w, "queued requests", s.Queue.String())
 	}
@@ -95,6 +98,13 @@ func printActivity(w io.Writer, s admin.Status) {
 	default:
 		printField(w, "background work", "nothing is being rebuilt or moved")
 	}
+}
+
+func limitLines(s admin.Status) (lines []string) {
+	for _, l := range s.UploadLimits {
+		lines = append(lines, terminal.Line(l.Message))
+	}
+	return lines
 }
 
 func trafficLine(t admin.Traffic, nodesUp int) string {
@@ -118,9 +128,19 @@ func printHardware(w io.Writer, s admin.Status) {
 		return
 	}
 	printField(w, "scheme", s.Scheme.String())
+	if hasOneCopy(s) {
+		printField(w, "groups", fmt.Sprintf("%d: all without redundancy, %d unreadable", s.Groups.Total, s.Groups.Unreadable))
+		printField(w, "parts at risk", "all, because each is on only one drive")
+		return
+	}
 	printField(w, "groups", fmt.Sprintf("%d: %d healthy, %d degraded, %d without redundancy, %d unreadable", s.Groups.Total,
 		s.Groups.Whole, s.Groups.Degraded, s.Groups.WithoutMargin, s.Groups.Unreadable))
 	printField(w, "parts at risk", atRisk(s.Groups))
+}
+
+// hasOneCopy reports whether even a group that has all its drives has no redundancy.
+func hasOneCopy(s admin.Status) bool {
+	return s.Groups.Total > 0 && (s.Scheme.Parity == 0 || s.Stores.Total-s.Stores.Retired == 1)
 }
 
 func printRegistry(w io.Writer, s admin.Status) {

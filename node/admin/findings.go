@@ -72,6 +72,8 @@ const (
 	ReasonDriveHung       = "drive_hung"
 	ReasonDriveUnreadable = "drive_unreadable"
 	ReasonDriveSlow       = "drive_slow"
+	ReasonLinkSlow        = "link_slow"
+	ReasonVotePending     = "registry_vote_pending"
 	ReasonMaintenance     = "node_maintenance"
 
 	ReasonInconsistent    = "registry_inconsistent"
@@ -425,6 +427,16 @@ var findings = []finding{
 				"low disk space for the registry on: "+cmp.Or(names(s.Tight), s.Node.Name))
 		},
 		nodes: func(s *Status) []NodeRef { return s.Tight },
+	},
+	{
+		code: ReasonVotePending, health: HealthDegraded, severity: SeverityWarning,
+		means: "a node lost its vote when it resynced its registry, and the leader has not restored the number of voters yet",
+		risk:  "stopping another voter may cost the registry its quorum",
+		do:    "wait a few seconds, and stop no node meanwhile. If it lasts, check the network and the logs of the named nodes",
+		found: func(s *Status) string {
+			return when(len(s.PendingVoters) > 0, "not yet a registry voter after a resync: "+names(s.PendingVoters))
+		},
+		nodes: func(s *Status) []NodeRef { return s.PendingVoters },
 	},
 	{
 		code: ReasonVote, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
@@ -795,6 +807,16 @@ var findings = []finding{
 		cure: func(s *Status) [][]string {
 			return commands("partctl", "scheme", "set", s.Setting.String(), "--dry-run")
 		},
+	},
+	{
+		code: ReasonLinkSlow, health: HealthOK, severity: SeverityWarning,
+		means: "in the last 30 seconds, [uploads waited](../guides/troubleshooting.md#uploads-are-slow) for a node's network link " +
+			"that is much slower than the others",
+		risk: "uploads that need the node are slow, and others leave its chunks to healing",
+		do: "check the speed and errors of the node's interface (`ethtool`, `ip -s link`), its cable and switch port, " +
+			"and whether other traffic fills the link",
+		found: func(s *Status) string { return when(s.slowLinks().Slow, "uploads wait for "+s.slowLinks().Message) },
+		nodes: func(s *Status) []NodeRef { return s.slowLinks().Nodes },
 	},
 	{
 		code: ReasonSlow, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,

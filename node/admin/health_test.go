@@ -130,6 +130,7 @@ func TestHealthIsTheWorstFinding(t *testing.T) {
 			s.Voters, s.Tight, s.TightVoters = make([]NodeRef, 5), make([]NodeRef, 3), 3
 		}, HealthUnavailable, []string{ReasonRoom}},
 		{"a lost node that votes", func(s *Status) { s.Absentees = []NodeRef{{Name: "n"}} }, HealthDegraded, []string{ReasonVote}},
+		{"a resynced node", func(s *Status) { s.PendingVoters = []NodeRef{{Name: "n"}} }, HealthDegraded, []string{ReasonVotePending}},
 		{"a slow machine", func(s *Status) { s.Slow = []NodeRef{{Name: "n"}} }, HealthOK, []string{ReasonSlow}},
 		{"slots that nobody has room for", func(s *Status) { s.Stores.Waiting = 1 }, HealthDegraded, []string{ReasonWaiting}},
 		{"a fenced store", func(s *Status) { s.Stores.Fenced = 1 }, HealthDegraded, []string{ReasonStoreFenced}},

@@ -45,6 +45,8 @@ type Status struct {
 
 	// Queue is the sum over the nodes that report theirs. It is absent in the responses of earlier releases.
 	Queue *Queue `json:"queue,omitempty"`
+	// UploadLimits are the links, drives and queues that uploads wait for.
+	UploadLimits []UploadLimit `json:"upload_limits,omitempty"`
 
 	// IndexBuild is set while the registry's index is being built.
 	IndexBuild *IndexBuild `json:"registry_index_build,omitempty"`
@@ -55,6 +57,8 @@ type Status struct {
 
 	// Damaged are the nodes that discarded a damaged registry and have not resynced yet.
 	Damaged []NodeRef `json:"damaged,omitempty"`
+	// PendingVoters must still get a vote, because a resync has left the registry with too few voters.
+	PendingVoters []NodeRef `json:"pending_voters,omitempty"`
 
 	// Recovery is set while the registry serves nothing until an operator recovers it.
 	Recovery *Recovery `json:"recovery,omitempty"`

@@ -94,4 +94,15 @@ func TestNodeListNamesASlowPeer(t *testing.T) {
 		c.Must(c.Client(1).PutObject(t.Context(), bucket, "key", bytes.NewReader(body), int64(len(body))))
 		return slices.ContainsFunc(nodeNamed(c, 2, 1).SlowPeers, func(p admin.NodeRef) bool { return p.ID == slow })
 	})
+	for _, asked := range others(4) {
+		c.Eventually("health names the link of node 3", func() bool {
+			s, err := c.Status(asked)
+			c.Must(err)
+			named := slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonLinkSlow && r.Nodes[0].ID == slow })
+			if !named {
+				c.Must(c.Client(1).PutObject(t.Context(), bucket, "key", bytes.NewReader(body), int64(len(body))))
+			}
+			return named
+		})
+	}
 }

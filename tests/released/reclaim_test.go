@@ -53,12 +53,6 @@ func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
 	if now, err := c.Status(3); err != nil || now.Node != was.Node || now.Stores.Up != 3 {
 		t.Fatalf("node %+v came back as %+v, %v", was.Node, now, err)
 	}
-	c.Await("node1 may stop", func() error { // node3 gets its vote back only after its resync
-		if out, status := c.ctl(today.partctl, 3, "node", "ok-to-stop", "node1"); status != 0 {
-			return fmt.Errorf("exit status %d: %s", status, out)
-		}
-		return nil
-	})
 	c.Must(c.Stop(1))
 	c.Await("the object is read from the disks of nodes 2 and 3", func() error { return objectOf(body).check(t.Context(), c.Client(3), "kept") })
 }

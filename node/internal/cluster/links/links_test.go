@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
 // One step of a chunk takes longer than every timeout, and one stream stands still for longer too.
@@ -158,6 +159,26 @@ func TestReadUsesASlowLinkThatItNeeds(t *testing.T) {
 		n.links[1].Silent.Store(true)
 		if sent := n.read(l, 0, l.Size); sent[0] < 16 {
 			t.Errorf("the peers sent %v blocks", sent)
+		}
+	})
+}
+
+// With 2+1, both peers get their chunks at the same rate.
+func TestUsageShowsWhichPeerAWriteWaitsFor(t *testing.T) {
+	simulate(t, 2, 1, func(n *network) {
+		n.links[1].Rate.Store(1 << 20)
+		_, err := n.write(0, 16<<20)
+		n.must(err)
+		waited := map[layout.NodeID]time.Duration{}
+		for _, u := range links.RecentUsage(n.lookup.Links) {
+			waited[u.Peer] = u.LinkWait
+		}
+		if waited[nodeID(0)] > time.Second || waited[nodeID(1)] < 6*time.Second {
+			t.Errorf("waits for 8 MiB at 1 MiB/s: %v", waited)
+		}
+		time.Sleep(31 * time.Second)
+		if left := links.RecentUsage(n.lookup.Links); len(left) > 0 {
+			t.Errorf("still reported: %+v", left)
 		}
 	})
 }

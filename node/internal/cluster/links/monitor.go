@@ -63,6 +63,7 @@ type peer struct {
 	rates    [2]rate
 	window   window
 	probe    probe
+	usage    usageLog
 
 	busy      []layout.StoreID // see NoteBusy
 	busyUntil time.Time
@@ -115,6 +116,7 @@ func (m *Monitor) sample(now time.Time) {
 	}
 	for _, p := range m.peers {
 		p.adjustWindow(now)
+		p.usage.endSample(p.rates[Send].bytes, now, elapsed)
 	}
 	m.updateRates(Send, now, elapsed)
 	m.updateRates(Receive, now, elapsed)

@@ -15,6 +15,7 @@ type socketState struct {
 	packetSize         int64
 	unsent, unacked    int64 // bytes
 	receiverFull       bool  // the peer is not reading
+	windowSmall        bool  // the peer has buffer space for only a few packets
 	recovering         bool  // packets that this node sent are lost
 	resent, outOfOrder uint32
 	rtt, minRTT        time.Duration

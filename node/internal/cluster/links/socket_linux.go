@@ -38,6 +38,7 @@ func readSocket(raw syscall.RawConn, d Direction) (socketState, bool) {
 		bytes: int64(info.Bytes_acked), packets: info.Delivered, packetSize: int64(info.Snd_mss),
 		unsent: int64(info.Notsent_bytes), unacked: int64(info.Unacked) * int64(info.Snd_mss),
 		receiverFull: info.Unacked == 0 && info.Notsent_bytes > 0 && info.Snd_wnd < info.Snd_mss,
+		windowSmall:  info.Snd_wnd < 3*info.Snd_mss,
 		recovering:   info.Lost > 0, outOfOrder: info.Rcv_ooopack, resent: info.Total_retrans,
 		rtt: time.Duration(info.Rtt) * time.Microsecond, minRTT: time.Duration(info.Min_rtt) * time.Microsecond,
 	}

@@ -115,6 +115,7 @@ func (s *Stream) sample(now time.Time) {
 	s.moved = 0
 	s.noteDelivery(s.delivered)
 	r, blocked := &s.peer.rates[s.direction], s.queued || s.waiting && s.forData || s.socket.unsent > 0
+	s.peer.usage.state = max(s.peer.usage.state, s.sendState(now))
 	r.bytes += bytes
 	r.blocked = r.blocked || blocked && now.Sub(s.began) > slowStartTrips*s.peer.rtt
 	r.busy = r.busy || blocked || s.socket.unacked > 0 || s.direction == Receive && bytes > 0

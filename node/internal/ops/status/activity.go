@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/ops/bottleneck"
 	"github.com/partstore/partstore/node/internal/ops/progress"
 	"github.com/partstore/partstore/node/internal/storage/census"
 )
@@ -17,6 +18,8 @@ import (
 type activity struct {
 	Traffic admin.Traffic  `json:"traffic,omitzero"`
 	Backlog *census.Report `json:"backlog,omitempty"`
+
+	Waits bottleneck.Report `json:"waits,omitzero"`
 }
 
 func (cl *Cluster) ownActivity() activity {
@@ -29,7 +32,8 @@ func (cl *Cluster) ownActivity() activity {
 		BytesIn:  float64(recent.BytesIn) / seconds,
 		BytesOut: float64(recent.BytesOut) / seconds,
 	}
-	return activity{Traffic: admin.Traffic{Load: load, Failed: recent.Failed, Nodes: 1}, Backlog: cl.open.Census.Report()}
+	traffic := admin.Traffic{Load: load, Failed: recent.Failed, Nodes: 1}
+	return activity{Traffic: traffic, Backlog: cl.open.Census.Report(), Waits: cl.ownWaits()}
 }
 
 func (cl *Cluster) activityOf(node layout.NodeID) activity {

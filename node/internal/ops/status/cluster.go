@@ -32,6 +32,7 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 // the same topology that it passes, or the result could contradict itself. For example, it could show all
 // placement groups as healthy, and also a lost drive that a group still needs.
 func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes []admin.Node, pending pendingWork) admin.Status {
+	pendingVoters := cl.pendingVoters(nodes) // first, so that a node that is promoted meanwhile is among the voters
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
 	needed.Groups = plan.NeededGroups(topology)
@@ -42,6 +43,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	if own := cl.open.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
 	}
+	s.PendingVoters = pendingVoters
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
 	s.AwaitingData = pending.awaitingData(topology)
@@ -138,6 +140,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace.Get())
 	stuck := cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
+	s.UploadLimits = cl.uploadLimits(nodes, s.Traffic)
 	s.Freeing = cl.open.Background.Freeing(nodes)
 	s.Stores.CountSpaceOnce(nodes)
 	if pending.caughtUp {
@@ -154,6 +157,21 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s
+}
+
+// pendingVoters returns the nodes that must still get a vote after a resync. Those that cannot vote have other findings.
+func (cl *Cluster) pendingVoters(nodes []admin.Node) (refs []admin.NodeRef) {
+	var online []layout.NodeID
+	for _, n := range nodes {
+		if n.Alive && n.Damage == "" && n.Fault == "" && n.OtherHistory == "" && n.Outdated == "" {
+			online = append(online, n.ID)
+		}
+	}
+	pending, _ := cl.open.Registry.PendingVoters(online) // an unreadable registry has its own finding
+	for _, id := range pending {
+		refs = append(refs, cl.open.View.Ref(id))
+	}
+	return refs
 }
 
 // countNode adds a node to the counts and lists of the nodes that are up, down or retired.

@@ -17,10 +17,13 @@ func (rp *Reporter) queues() map[string]func() shares.QueueStats {
 // queueStatus returns the combined statistics of this node's queues.
 func (rp *Reporter) queueStatus() (q admin.Queue) {
 	for _, stats := range rp.queues() {
-		s := stats()
-		q.Add(admin.Queue{Waiting: s.Waiting, LongestSeconds: s.Longest.Seconds(), Refused: s.Refused})
+		q.Add(describeQueue(stats()))
 	}
 	return q
+}
+
+func describeQueue(s shares.QueueStats) admin.Queue {
+	return admin.Queue{Waiting: s.Waiting, LongestSeconds: s.Longest.Seconds(), Refused: s.Refused}
 }
 
 // addQueues adds the metrics of each queue, with the queue's key as the "for" label.
