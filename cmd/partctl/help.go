@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,9 @@ func printRootHelp(w io.Writer, root *cobra.Command) {
 	summary, details, _ := strings.Cut(root.Long, "\n\n")
 	fmt.Fprintf(w, "%s\n\nUsage:\n  partctl COMMAND [flags]\n\n%s:\n", summary, everyday)
 	names := map[string][]string{}
-	for _, cmd := range root.Commands() {
+	status := named(root, "status") // the command to start with
+	others := slices.DeleteFunc(slices.Clone(root.Commands()), func(cmd *cobra.Command) bool { return cmd == status })
+	for _, cmd := range slices.Insert(others, 0, status) {
 		if cmd.GroupID == everyday {
 			fmt.Fprintf(w, "  %-9s %s\n", cmd.Name(), cmd.Short)
 		}

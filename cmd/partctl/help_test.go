@@ -39,6 +39,9 @@ func TestHelpGroupsCommandsByTask(t *testing.T) {
 		}
 	}
 	_, help, _ := partctl(t, newFakeCluster(), "--help")
+	if !strings.Contains(help, everyday+":\n  status ") {
+		t.Errorf("status is not the first command:\n%s", help)
+	}
 	first, advanced, _ := strings.Cut(help, "\nAdvanced commands:\n")
 	advanced, _, _ = strings.Cut(advanced, "\n\n")
 	for _, cmd := range commandTree().Commands() {
@@ -47,7 +50,7 @@ func TestHelpGroupsCommandsByTask(t *testing.T) {
 			t.Errorf("%s is not in its section of the help:\n%s", cmd.Name(), help)
 		}
 	}
-	for name, want := range map[string]bool{"health": true, "status": false, "overview": false, "doctor": false, "node": true, "member": false, "cluster": false} {
+	for name, want := range map[string]bool{"health": true, "status": true, "overview": false, "doctor": false, "node": true, "member": false, "cluster": false} {
 		if got := strings.Contains(first, "\n  "+name+" "); got != want {
 			t.Errorf("%s is an everyday command: %t, want %t", name, got, want)
 		}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 const (
@@ -125,11 +126,23 @@ func minioKMSKey(cmd *cobra.Command, getenv func(string) string) (string, error)
 	return key, nil
 }
 
+func (s volumeServer) loadCertificate() (tls.Certificate, error) {
+	cert, err := textfile.Read(s.certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(s.keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair([]byte(cert), []byte(key))
+}
+
 // openListener also returns the URL at which clients reach the listener.
 func (s volumeServer) openListener(ctx context.Context) (net.Listener, string, error) {
 	var config *tls.Config
 	if s.certFile != "" {
-		certificate, err := tls.LoadX509KeyPair(s.certFile, s.keyFile)
+		certificate, err := s.loadCertificate()
 		if err != nil {
 			return nil, "", fmt.Errorf("cannot load --tls-cert and --tls-key: %w", err)
 		}

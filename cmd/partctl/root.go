@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -40,7 +41,7 @@ Exit status:
   4  unavailable or refused: no leader, unreachable node, wrong token, or too
      little redundancy or free space`
 
-const rootExamples = `  partctl health
+const rootExamples = `  partctl status
   partctl bucket create photos --versioning
   partctl key create --bucket photos
   partctl backup create /mnt/backup/node1
@@ -73,6 +74,9 @@ func runWithInput(ctx context.Context, args []string, in io.Reader, out, stderr 
 	cliflag.Extend(root, getenv("HOME"))
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
+	if errors.Is(err, errUsage) {
+		err = secretarg.Hide(err, args)
+	}
 	if err != nil && !errors.Is(err, errDegraded) {
 		e.printError(e.withAddressHint(withTrustHint(err)))
 	}
@@ -98,7 +102,7 @@ func newRoot(e *env) *cobra.Command {
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
 			return command(cmd, words) // the flag belongs to a command that does not exist
 		}
-		return fmt.Errorf("%w: %w; see %q", errUsage, err, cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(err), cmd.CommandPath()+" --help")
 	})
 	flags := root.PersistentFlags()
 	flags.StringVar(&e.address, "admin", "", "`URL` of a node's admin API, or a comma-separated list to try in order (env: "+addressEnv+") (default "+defaultAddress+")")
@@ -107,12 +111,12 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVar(&e.pinFile, "pinned-cert", "", "`path` of a PEM file with the only certificate to accept, under any host name (env: "+pinEnv+")")
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	flags.BoolVar(&e.wide, "wide", false, "show all columns of tables; without it, they fit 100 columns on a terminal")
-	section(root, everyday, newHealth(e), newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e),
-		newConfig(e), newUpgrade(e))
+	section(root, everyday, newStatus(e), newHealth(e),
+		newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newConfig(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))
 	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))
-	section(root, "Monitor", newStatus(e), newOverview(e), newSpace(e), newEvents(e), newWait(e))
+	section(root, "Monitor", newOverview(e), newSpace(e), newEvents(e), newWait(e))
 	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newSupport(e))
 	section(root, "Protect data and free space", newScheme(e), newRepair(e), newScrub(e), newGC(e))
 	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e), newCluster(e))
@@ -153,15 +157,19 @@ func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 // command refuses what is none of a group's commands; those are looked up before.
 func command(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%w: %s has no command %q; see %q%s", errUsage, cmd.CommandPath(), args[0], cmd.CommandPath()+" --help", suggest(cmd, args))
+		return fmt.Errorf("%w: %s has no command %s; see %q%s",
+			errUsage, cmd.CommandPath(), secretarg.Quote(args[0]), cmd.CommandPath()+" --help", suggest(cmd, args))
 	}
 	return nil
 }
 
+// wrongArguments does not repeat the arguments, because other tools take a secret as an extra one.
 func wrongArguments(cmd *cobra.Command, want string, got []string) error {
 	given := "none"
-	if len(got) > 0 {
-		given = fmt.Sprintf("%q", got)
+	if slices.Contains(got, "") {
+		given = "an empty argument"
+	} else if len(got) > 0 {
+		given = countOf(len(got), "argument")
 	}
 	return fmt.Errorf("%w: expected %s, but got %s; see %q", errUsage, want, given, cmd.CommandPath()+" --help")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -97,7 +98,7 @@ func (s secretFiles) replace(name, value, suffix string) error {
 // restoredComposeTokens returns the token files by name, or none if the backup is not that of a Compose cluster.
 func restoredComposeTokens(dataDir string) (map[string]string, error) {
 	path := filepath.Join(dataDir, datadir.TokensName)
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if errors.Is(err, fs.ErrNotExist) {
 		return map[string]string{}, nil
 	} else if err != nil {

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 // unreadableFile is a configuration file that gives no settings at all. It is reported alone,
@@ -26,7 +27,7 @@ func fromFile(path string) (source, error) {
 	if path == "" {
 		return src, nil
 	}
-	b, err := os.ReadFile(path)
+	b, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if err != nil {
 		return src, unreadableFile{err}
 	}

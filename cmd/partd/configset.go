@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/units"
@@ -116,7 +117,7 @@ func parseAssignments(args []string, stdin io.Reader, home string) (edits []edit
 		name, text, _ := strings.Cut(arg, "=")
 		s, known := settingNamed(meantKey(name))
 		if !known {
-			return nil, fmt.Errorf(`unknown setting %.100q ("partd serve --help" lists the settings)`, name)
+			return nil, fmt.Errorf(`unknown setting %s ("partd serve --help" lists the settings)`, secretarg.Quote(name))
 		}
 		if slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(e.replaces, s.key) }) {
 			return nil, fmt.Errorf("%s is given twice", s.key)

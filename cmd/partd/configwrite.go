@@ -10,10 +10,12 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 // maxSettingsFile limits the file that "partd config set" edits, and a value on standard input.
-const maxSettingsFile = 4 << 20
+const maxSettingsFile = textfile.MaxMiB << 20
 
 // updateFile replaces the content of the file that path leads to with what change makes of it.
 // Readers see the old or the new content, also after a crash. Concurrent calls take turns.

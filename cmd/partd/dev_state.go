@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -36,7 +36,7 @@ func openDevState(dir string, opts devOptions) (devState, error) {
 		return devState{}, fmt.Errorf("%w: scheme %s needs at least %d nodes, not %d", errUsage, scheme, scheme.Total(), opts.nodes)
 	}
 	path := filepath.Join(dir, devStateFile)
-	b, err := os.ReadFile(path)
+	b, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if errors.Is(err, fs.ErrNotExist) {
 		return createDevState(path, opts.nodes, scheme)
 	}

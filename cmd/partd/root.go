@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -56,7 +57,7 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	case err == nil:
 		return exitDone
 	case errors.Is(err, errUsage):
-		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
+		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", secretarg.Hide(err, args))
 		return exitUsage
 	case errors.Is(err, admin.ErrMargin):
 		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
@@ -85,7 +86,7 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 	root.SetOut(terminal.NewWriter(std.out))
 	root.SetErr(std.err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return fmt.Errorf("%w: %w; see %q", errUsage, err, cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(err), cmd.CommandPath()+" --help")
 	})
 	root.AddCommand(
 		newServe(environ),
@@ -112,7 +113,7 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%w: unexpected %q; see %q", errUsage, args[0], cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: unexpected %s; see %q", errUsage, secretarg.Quote(args[0]), cmd.CommandPath()+" --help")
 	}
 	return nil
 }

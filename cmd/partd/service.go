@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/nextboot"
 	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -78,7 +78,7 @@ func (s *service) words(property string) []string {
 
 // readEnvironmentFile returns the variables that are on one line each.
 func readEnvironmentFile(path string) (environ []string, _ error) {
-	b, err := os.ReadFile(path)
+	b, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the file may be optional
 		return nil, fmt.Errorf("cannot read the service's EnvironmentFile, which may override the settings file; run the command as root: %w", err)
 	}

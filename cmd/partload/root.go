@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/agent"
 	"github.com/partstore/partstore/internal/load/mix"
+	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 )
@@ -60,6 +61,9 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 	cliflag.Extend(cmd, getenv("HOME"))
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
+	if errors.Is(err, errUsage) {
+		err = secretarg.Hide(err, args)
+	}
 	if _, explained := errors.AsType[explainedError](err); err != nil && !explained {
 		fmt.Fprintln(terminal.NewWriter(stderr), "partload:", err)
 	}
@@ -92,7 +96,11 @@ func usage(err error) error {
 func arguments(n int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != n {
-			return fmt.Errorf("%w: %s; got the arguments %q", errUsage, cmd.UseLine(), args)
+			var quoted []string
+			for _, arg := range args {
+				quoted = append(quoted, secretarg.Quote(arg))
+			}
+			return fmt.Errorf("%w: %s; got the arguments %s", errUsage, cmd.UseLine(), quoted)
 		}
 		return nil
 	}
@@ -123,7 +131,7 @@ func newRoot(e env) *cobra.Command {
 	o.declare(cmd.Flags(), e)
 	cmd.SetOut(e.out)
 	cmd.SetErr(e.stderr)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(cliflag.WithoutSecret(err)) })
 	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e), newVersion())
 	cmd.SetVersionTemplate("{{.Version}}\n")
 	return cmd

@@ -4,7 +4,6 @@ package textfile
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"unicode/utf8"
 
@@ -15,8 +14,11 @@ import (
 // Read returns the one text that a file holds, without the white space around
 // it. A byte-order mark in front says how the text is encoded and is no part of
 // it. Bytes that are no text lose only the line ends behind them.
-func Read(path string) (string, error) {
-	b, err := os.ReadFile(path)
+func Read(path string) (string, error) { return ReadAtMost(path, MaxMiB) }
+
+// ReadAtMost is Read with another limit than MaxMiB.
+func ReadAtMost(path string, limitMiB int64) (string, error) {
+	b, err := ReadBytes(path, limitMiB)
 	if err != nil {
 		return "", err
 	}

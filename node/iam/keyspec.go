@@ -110,7 +110,7 @@ func (s *Service) BuildKey(spec KeySpec) (_ metadata.AccessKey, secret string, e
 	case k.User == "":
 		return metadata.AccessKey{}, "", invalid("a key needs a user or a bucket")
 	case k.ID == "":
-		k.ID, secret = "PS"+base32.StdEncoding.EncodeToString(randomBytes(12))[:18], base64.RawURLEncoding.EncodeToString(randomBytes(30))
+		k.ID, secret = "PS"+base32.StdEncoding.EncodeToString(randomBytes(12))[:18], newSecret()
 	case k.ID == s.RootKeyID:
 		return metadata.AccessKey{}, "", invalid("%s is the ID of the root key in this node's settings; choose another ID", k.ID)
 	}
@@ -124,4 +124,13 @@ func (s *Service) BuildKey(spec KeySpec) (_ metadata.AccessKey, secret string, e
 		return metadata.AccessKey{}, "", err
 	}
 	return k, secret, nil
+}
+
+// newSecret returns a secret access key. It never begins with a dash, which programs would take for a flag.
+func newSecret() string {
+	for {
+		if secret := base64.RawURLEncoding.EncodeToString(randomBytes(30)); secret[0] != '-' {
+			return secret
+		}
+	}
 }

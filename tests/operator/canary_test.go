@@ -38,7 +38,8 @@ func (s *site) useAndMisuseSecrets(t *testing.T) {
 		{"partctl status", "PARTSTORE_ADMIN_TOKEN=" + wrong, "wrong token"},
 		{"partctl key list", "PARTSTORE_ADMIN_TOKEN=" + s.secrets["read token"], s.user},
 		{"partctl key create usr-root", "PARTSTORE_ADMIN_TOKEN=" + s.secrets["read token"], "needs the role admin"},
-		{"partctl key disable -- " + s.secrets["secret of a user"], "", "not found"}, // a secret can begin with "-"
+		{"partctl key disable " + s.secrets["secret of a user"], "", "not found"},
+		{"partctl key disable -X" + s.secrets["secret of a user"], "", "unknown flag"},
 		{"partctl registry backup -", "", "photos"},
 		{check, "", "(hidden)"},
 		{check, "PARTSTORE_SEALING_KEYS=" + wrong, "invalid"},

@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -79,7 +80,7 @@ func Open(path string) (*Dir, error) {
 		return nil, err
 	}
 	d := &Dir{path: path, checked: map[string]error{}, corrupt: map[layout.ChunkID]bool{}}
-	b, err := os.ReadFile(d.file(markerName))
+	b, err := textfile.ReadBytes(d.file(markerName), textfile.MaxMiB)
 	if isUnusable(err) && d.hasBackups() {
 		d.markerUnread = !isDamage(err)
 		b, err = nil, nil

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"sync"
@@ -31,7 +30,7 @@ const maxWaiting = 4096
 // Serve runs the share of a load test that a team sends. It returns at the end of the input.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	s := &server{sender: sender{w: out}, phases: make(chan string, 2), gone: make(chan struct{}), waiting: make(chan chan message, maxWaiting)}
-	messages := json.NewDecoder(in)
+	messages := newDecoder(in)
 	var first message
 	if err := messages.Decode(&first); err != nil || first.Is != prepare || first.N != protocol || first.Config == nil {
 		return errors.New("an agent is started by --agent of a partload of the same release")
@@ -59,7 +58,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	return nil
 }
 
-func (s *server) listen(messages *json.Decoder, cancel func()) {
+func (s *server) listen(messages *decoder, cancel func()) {
 	defer close(s.phases)
 	defer close(s.gone)
 	defer cancel()

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -75,7 +74,7 @@ func (t *Team) start(command string, book ledger.Recorder, stderr io.Writer) err
 			out.Close()
 		})
 		defer watchdog.Stop()
-		err := m.listen(json.NewDecoder(out), book, watchdog)
+		err := m.listen(newDecoder(out), book, watchdog)
 		if silent.Load() {
 			err = fmt.Errorf("it did not respond for %s", maxSilence)
 		}
@@ -86,7 +85,7 @@ func (t *Team) start(command string, book ledger.Recorder, stderr io.Writer) err
 	return nil
 }
 
-func (m *member) listen(messages *json.Decoder, book ledger.Recorder, watchdog *time.Timer) error {
+func (m *member) listen(messages *decoder, book ledger.Recorder, watchdog *time.Timer) error {
 	for {
 		var said message
 		if err := messages.Decode(&said); err != nil {

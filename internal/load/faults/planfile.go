@@ -1,17 +1,18 @@
 package faults
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/units"
 )
 
@@ -20,12 +21,11 @@ const longest = 7 * 24 * time.Hour
 
 // ReadPlan reads a plan file. An error names the line.
 func ReadPlan(path string) (Plan, error) {
-	f, err := os.Open(path)
+	text, err := textfile.ReadBytes(path, textfile.MaxMiB)
 	if err != nil {
 		return Plan{}, err
 	}
-	defer f.Close()
-	p, err := parsePlan(f)
+	p, err := parsePlan(bytes.NewReader(text))
 	if err != nil {
 		return Plan{}, fmt.Errorf("plan %s: %w", path, err)
 	}

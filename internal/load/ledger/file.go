@@ -41,6 +41,9 @@ func Append(path string) (*File, error) {
 }
 
 func open(path string, mode int, lock func(fd uintptr) error) (*File, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode()&os.ModeNamedPipe != 0 { // opening it would wait for a writer
+		return nil, fmt.Errorf("%s is a pipe; a ledger must be a regular file", path)
+	}
 	file, err := os.OpenFile(path, mode, 0o644)
 	if err != nil {
 		return nil, err

@@ -11,12 +11,13 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/textfile"
 )
 
 // Mix is a workload file.
@@ -83,7 +84,7 @@ func Load(names string) (mixes []Mix, err error) {
 		}
 		file, err := Named(name)
 		if err != nil {
-			if file, err = os.ReadFile(name); err != nil {
+			if file, err = textfile.ReadBytes(name, textfile.MaxMiB); err != nil {
 				return nil, fmt.Errorf("%q is neither a built-in mix nor a readable file: %w", name, err)
 			}
 		}

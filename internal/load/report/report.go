@@ -88,9 +88,12 @@ type Objective struct {
 	Met      bool   `json:"met"`
 }
 
+// maxFileMiB limits the report that Read accepts.
+const maxFileMiB = 32
+
 // Read reads a report in JSON.
 func Read(path string) (*Report, error) {
-	text, err := textfile.Read(path)
+	text, err := textfile.ReadAtMost(path, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -70,7 +71,7 @@ func (s *session) readAliases() (*aliasFile, error) {
 	file := &aliasFile{}
 	for _, from := range []string{dir, cmp.Or(s.homeDir(), dir)} {
 		path := filepath.Join(from, aliasFileName)
-		data, err := os.ReadFile(path)
+		data, err := textfile.ReadBytes(path, textfile.MaxMiB)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || from != dir && errors.Is(err, fs.ErrPermission) {
 			continue
 		}

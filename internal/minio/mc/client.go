@@ -22,6 +22,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/partstore/partstore/internal/authorities"
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -134,7 +135,7 @@ func (s *session) trustedCAs() (*x509.CertPool, error) {
 		if isDir(path) {
 			continue
 		}
-		pem, err := os.ReadFile(path)
+		pem, err := textfile.ReadBytes(path, textfile.MaxMiB)
 		if err != nil || !roots.AppendCertsFromPEM(pem) {
 			s.warnf("%s is not a readable PEM certificate, and is ignored", path)
 		}

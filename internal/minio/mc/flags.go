@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"strings"
+
+	"github.com/partstore/partstore/internal/secretarg"
 )
 
 // flagSet has flags with several names, which are given in one string. One dash is as good as two.
@@ -66,7 +68,7 @@ func (f flagSet) parse(args []string) (operands []string, err error) {
 		name := strings.TrimLeft(spelled, "-")
 		switch {
 		case f.set.Lookup(name) == nil:
-			return nil, fmt.Errorf("unsupported flag %s", spelled)
+			return nil, fmt.Errorf("unsupported flag %s", secretarg.Flag(spelled))
 		case hasValue:
 		case !f.takesNext(arg):
 			value = "true"
@@ -77,7 +79,7 @@ func (f flagSet) parse(args []string) (operands []string, err error) {
 			value = args[i]
 		}
 		if err := f.set.Set(name, value); err != nil {
-			return nil, fmt.Errorf("invalid %s %q: %w", spelled, value, err)
+			return nil, secretarg.Hide(fmt.Errorf("invalid %s %q: %w", spelled, value, err), args)
 		}
 	}
 	return operands, nil

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/secretarg"
 )
 
 // CommandLine returns the arguments of partd for those of the process. If the program was started
@@ -85,13 +87,25 @@ func parseInterspersed(flags *flag.FlagSet, args []string) (words []string, err 
 	flags.SetOutput(io.Discard)
 	for {
 		if err := flags.Parse(args); err != nil {
-			return nil, errors.New(strings.Replace(err.Error(), "flag provided but not defined: ", "unsupported flag -", 1))
+			return nil, flagError(err, args)
 		}
 		if flags.NArg() == 0 {
 			return words, nil
 		}
 		words, args = append(words, flags.Arg(0)), flags.Args()[1:]
 	}
+}
+
+// flagError rewords an error of the parser, and leaves out what may be a secret.
+func flagError(err error, args []string) error {
+	spelled, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: ")
+	if !unknown {
+		return secretarg.Hide(err, args)
+	}
+	if !slices.Contains(args, spelled) { // the parser reports one dash, however many there were
+		spelled = "-" + spelled
+	}
+	return errors.New("unsupported flag " + secretarg.Flag(spelled))
 }
 
 // severalDrives matches a URL, or a pattern such as /data{1...4}.
