@@ -44,6 +44,10 @@ func TestFind(t *testing.T) {
 		"one busy node": {sent: sent{{full(1, 500), full(2, 500)}, {free(0, 50), free(2, 50)}}, want: "link false"},
 		"offline peer":  {sent: sent{{free(1, 50), full(7, 50)}}},
 		"busy peer":     {sent: sent{{free(1, 50), unread(2, 50)}}, want: "node false: the CPUs or drives of n2"},
+		"busy CPUs": {
+			sent:   sent{{full(1, 500)}},
+			change: func(n []Node) { n[0].Sent[0].LinkWait = 4 * time.Second },
+		},
 		"busy drive": {
 			sent:   sent{{free(1, 50), unread(2, 50)}},
 			change: func(n []Node) { n[0].SlowPeers, n[2].BusyDrives = []admin.NodeRef{n[2].Ref()}, []layout.StoreID{{2}} },

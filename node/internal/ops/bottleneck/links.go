@@ -31,8 +31,10 @@ type route struct {
 
 func (r route) waited() time.Duration { return r.LinkWait + r.PeerWait }
 func (r route) limits() bool          { return r.waited() >= minWait }
-func (r route) awaitsLink() bool      { return r.limits() && r.LinkWait > r.PeerWait }
-func (r route) awaitsPeer() bool      { return r.limits() && !r.awaitsLink() }
+func (r route) awaitsPeer() bool      { return r.limits() && r.PeerWait >= r.LinkWait }
+
+// awaitsLink requires waits for most of the time, because busy CPUs also delay some acknowledgements.
+func (r route) awaitsLink() bool { return r.limits() && r.LinkWait > r.Active/2 }
 
 // rate returns the bytes per second while data waited.
 func (r route) rate() float64 { return float64(r.WaitBytes) / r.waited().Seconds() }
@@ -80,7 +82,15 @@ func (all routes) rate() float64 {
 	return float64(bytes) / longest.Seconds()
 }
 
-func (all routes) rateText() string { return "about " + units.FormatBytes(int64(all.rate())) + "/s" }
+// bestRate returns the highest rate. Those of different senders cannot be added, because they may have taken turns.
+func (all routes) bestRate() (best float64) {
+	for _, r := range all {
+		best = max(best, r.rate())
+	}
+	return best
+}
+
+func rateText(rate float64) string { return "about " + units.FormatBytes(int64(rate)) + "/s" }
 
 func (all routes) senders() string {
 	var names []string
@@ -134,11 +144,11 @@ func linkLimits(nodes []Node) []admin.UploadLimit {
 		out := all.where(func(r route) bool { return r.from.ID == n.ID })
 		switch slowIn := in.where(all.isSlow); {
 		case len(slowIn) > 0:
-			slow.add(n, fmt.Sprintf("%s (receives %s from %s)", n.Name, slowIn.rateText(), slowIn.senders()))
+			slow.add(n, fmt.Sprintf("%s (receives %s from %s)", n.Name, rateText(slowIn.bestRate()), slowIn.senders()))
 		case all.sendsSlowly(&nodes[i]):
-			slow.add(n, fmt.Sprintf("%s (sends %s)", n.Name, out.rateText()))
+			slow.add(n, fmt.Sprintf("%s (sends %s)", n.Name, rateText(out.rate())))
 		case slices.ContainsFunc(out, route.awaitsLink):
-			full.add(n, fmt.Sprintf("%s sends %s", n.Name, out.rateText()))
+			full.add(n, fmt.Sprintf("%s sends %s", n.Name, rateText(out.rate())))
 		}
 		if in.mostly(route.awaitsPeer) && !n.hasDriveLimit() {
 			notReading.add(n, n.Name)
