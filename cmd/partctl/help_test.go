@@ -50,7 +50,9 @@ func TestHelpGroupsCommandsByTask(t *testing.T) {
 			t.Errorf("%s is not in its section of the help:\n%s", cmd.Name(), help)
 		}
 	}
-	for name, want := range map[string]bool{"health": true, "status": true, "overview": false, "doctor": false, "node": true, "member": false, "cluster": false} {
+	for name, want := range map[string]bool{
+		"health": true, "status": true, "overview": false, "doctor": false, "node": true, "member": false, "cluster": false,
+	} {
 		if got := strings.Contains(first, "\n  "+name+" "); got != want {
 			t.Errorf("%s is an everyday command: %t, want %t", name, got, want)
 		}

@@ -55,7 +55,7 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 // downgraded, even if the cluster version has not risen yet.
 func canDowngrade(u admin.Upgrade) error {
 	if bound := u.Bound(); len(bound) > 0 {
-		return fmt.Errorf("%w: the hold is too late: the cluster version is already being raised, and these nodes can no longer be downgraded: %s",
+		return fmt.Errorf("%w: too late: the cluster version is already being raised, and these nodes can no longer be downgraded: %s",
 			admin.ErrRefused, strings.Join(bound, ", "))
 	}
 	return nil
