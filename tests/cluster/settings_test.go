@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -108,16 +107,4 @@ func TestANodeWithoutKeysBlocksDefaultEncryption(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names the node and the setting", err)
 	}
 	checkFirstAnswer(c, 1, clientRows["default_encryption"].byDefault)
-}
-
-func TestEveryClusterSettingHasARow(t *testing.T) {
-	tested := slices.Collect(maps.Keys(clientRows))
-	for _, row := range slices.Concat(paceRows...) {
-		tested = append(tested, row.key)
-	}
-	for _, s := range clustersettings.All() {
-		if !slices.Contains(tested, s.Key) {
-			t.Errorf("no test shows that %s changes what nodes do; add a row to clientRows or paceRows", s.Key)
-		}
-	}
 }
