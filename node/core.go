@@ -256,7 +256,7 @@ func (c *core) createManagement() {
 	c.operator = operator.New(c.local, operator.OpenConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: c.pace.gcGrace,
-		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade,
+		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade, Restart: c.newRestarter(),
 		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait, ClusterConfig: c.clusterConfig,
 		BackupSender: &backupsend.Sender{
 			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,

@@ -81,6 +81,7 @@ type Node struct {
 
 	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool
+	process  process // set by AllowRestart
 
 	minioPaths atomic.Pointer[s3.MinIOPaths] // for the current settings
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/internal/ops/restart"
 	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/peer"
 )
@@ -49,7 +50,8 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting,
-		calls.DiscardUnread: starting, calls.SkipWait: starting, calls.Settings: starting,
+		calls.DiscardUnread: starting, calls.SkipWait: starting, calls.Settings: starting, calls.Restart: starting,
+		calls.RestartState: respond(func() restart.State { return restart.State{NotReady: "it is starting"} }),
 	}
 }
 
@@ -89,6 +91,8 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.KeptBackups:     calls.Handler(c.handleKeptBackups),
 		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
 		calls.SkipWait:        calls.Handler(c.rebuildWait.HandleSkip),
+		calls.Restart:         calls.Handler(c.operator.HandleRestart),
+		calls.RestartState:    calls.Handler(c.operator.HandleRestartState),
 		calls.Pace:            calls.Handler(c.driveManager.HandlePace),
 		calls.Transfer:        calls.Handler(c.operator.HandleTransfer),
 		calls.Doctor:          calls.Handler(c.operator.HandleDoctor),

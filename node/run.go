@@ -63,6 +63,7 @@ func (n *Node) startListening(w *workers) {
 	n.log.Info("starting Partstore", slices.Concat([]any{"version", version.String()}, n.servers.LogAttrs(),
 		[]any{"peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir})...)
 	w.spawn("peer listener", func(context.Context) error { return n.peerServer.Serve(n.servers.PeerListener()) })
+	n.startRestartWorker(w)
 	n.servers.Start(w.spawn)
 	if file := n.cfg.AdminTokenFile; file != nil {
 		w.spawn("admin token", func(ctx context.Context) error { return file.Watch(ctx, n.log) })

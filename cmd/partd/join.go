@@ -48,7 +48,7 @@ Start it with "partd serve" and the same settings from then on.`,
 	token := cmd.Flags().String(tokenFlag, "", "join `token` from \"partctl node invite\" (env: "+tokenEnv+")")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		*token = joinToken(environ, *token)
-		if s := serviceToJoin(cmd, environ); s != nil {
+		if s := serviceToJoin(cmd, environ); s != nil && !onlyChecks(environ) {
 			return s.join(cmd, environ, args[0], *token)
 		}
 		return joinInForeground(cmd, environ, args[0], *token)
@@ -85,6 +85,9 @@ func joinInForeground(cmd *cobra.Command, environ []string, address, token strin
 		cfg.switchedTo = userName()
 	}
 	if !datadir.HasCluster(cfg.node.DataDir) {
+		if onlyChecks(environ) {
+			return fmt.Errorf("data_dir: %s holds no node", cfg.node.DataDir)
+		}
 		if cfg.node, err = accept(cmd, cfg.node, address, token); err != nil {
 			return ignoreEnd(cmd.Context(), err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/installed"
 	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node"
@@ -23,7 +24,7 @@ const (
 )
 
 // foreignEnv are variables under our prefix that are no settings.
-var foreignEnv = []string{envPrefix + "ADMIN", envPrefix + "ADMIN_CA_FILE", tokenEnv}
+var foreignEnv = []string{envPrefix + "ADMIN", envPrefix + "ADMIN_CA_FILE", tokenEnv, installed.CheckEnv}
 
 // source is one place settings come from: what it is called, and the raw
 // values it gives by key.

@@ -58,6 +58,9 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 		return fmt.Errorf(`%s still holds MinIO's files, which only "partd server %[1]s" can serve. Run that until "partctl migrate free" `+
 			"has deleted them; see docs/guides/replace-minio.md", filepath.Dir(c.node.DataDir))
 	}
+	if onlyChecks(environ) {
+		return reportCheck(cmd.OutOrStdout(), c.node)
+	}
 	cfg := c.withLogger(cmd)
 	c.warnOfMinIOKeys(cfg.Logger, environ)
 	c.warnOfMinIOConsole(cfg.Logger, environ)
@@ -66,7 +69,7 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	greeter.consoleURL, greeter.flags, greeter.user = cfg.ConsoleURL, startFlags(cmd.Flags(), cfg), c.switchedTo
 	cfg.Greet = greeter.greet
 	warnOfRoot(cfg)
-	err := runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
+	err := runRestartable(cmd.Context(), cfg, environ, func(ctx context.Context) (*node.Node, error) { return node.Open(ctx, cfg) })
 	return explainOwnership(err, cfg)
 }
 

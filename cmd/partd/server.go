@@ -84,6 +84,9 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		c.node.MinIOKMSSecretKey = cmp.Or(c.node.MinIOKMSSecretKey, server.KMSKey) // also without a volume: its name is the default KMS key
 		err = useVolume(&c.node, server, environ)
 	}
+	if err == nil && onlyChecks(environ) {
+		return reportCheck(cmd.OutOrStdout(), c.node)
+	}
 	if err == nil {
 		err = server.Prepare()
 	}
@@ -105,7 +108,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	var watcher sync.WaitGroup
 	stop := func() {}
 	defer func() { stop(); watcher.Wait() }()
-	return runNode(cmd.Context(), environ, func(ctx context.Context) (*node.Node, error) {
+	return runRestartable(cmd.Context(), cfg, environ, func(ctx context.Context) (*node.Node, error) {
 		stop()
 		watcher.Wait()
 		n, err := openBesideOthers(ctx, cfg, native["admin_listen"] == "")

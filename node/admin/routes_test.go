@@ -21,6 +21,7 @@ func TestEveryRouteAsksForItsRole(t *testing.T) {
 	os.WriteFile(file, []byte("a metrics the-token-for-metrics\nb read the-token-for-read\nc admin the-token-for-admin\n"), 0o600)
 	api := NewHandler(Config{Service: starting{}, Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
 	revealing := []string{"/v1/object", "/v1/objects/lost", "/v1/object/versions", "/v1/bucket/restore/plan", "/v1/feed/failures", "/v1/migration", "/v1/migration/source", "/v1/migration/buckets", "/v1/migration/plan", "/v1/migration/volume", "/v1/registry/backup", "/v1/backup/repair/parts", "/v1/trace", "/v1/support"}
+	revealing = append(revealing, "/v1/restart/check")
 	for _, to := range routes {
 		pattern := to.pattern
 		method, path, _ := strings.Cut(pattern, " ")

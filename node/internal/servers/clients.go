@@ -69,6 +69,7 @@ type listenerKey struct{}
 // their total number of connections.
 func (s *Servers) serveAPI(api *apiListener, ln net.Listener, conns *shares.Pool) error {
 	api.Listener = front.NewAdjustableListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
+	s.delay.Wait()
 	return serveHTTP(s.client, api)
 }
 
@@ -88,6 +89,9 @@ func (s *Servers) prepareClientServer() {
 		BaseContext: func(ln net.Listener) context.Context { return context.WithValue(s.requests.ctx, listenerKey{}, ln) },
 		ConnContext: front.ConnContext,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if s.diverting.Load() {
+				w.Header().Set("Connection", "close")
+			}
 			listener := r.Context().Value(listenerKey{}).(*apiListener)
 			if listener == &s.s3 && !front.Unencrypted(r) && s.cfg.MinIOPaths().Serve(w, r) {
 				// This was a request to one of MinIO's health check paths. It does not count as client load (see

@@ -89,7 +89,7 @@ func (l *listeners) bind(cfg Config) (err error) {
 		{"peers", cfg.PeerListen, &l.peer},
 		{"admin API", cfg.AdminListen, &l.admin},
 	} {
-		if *b.to, err = net.Listen("tcp", b.listen); err != nil {
+		if *b.to, err = listenTCP(b.listen); err != nil {
 			return errors.Join(fmt.Errorf("listen for %s: %w", b.what, err), l.Close())
 		}
 	}
@@ -108,11 +108,11 @@ func bindOptional(to *net.Listener, what, setting, listen, defaultAddr string, l
 	switch listen {
 	case "off":
 	case "auto":
-		if *to, err = net.Listen("tcp", defaultAddr); err != nil {
+		if *to, err = listenTCP(defaultAddr); err != nil {
 			log.Warn("the "+what+" is disabled because its default port is in use; set "+setting+" to another port, or to off", "addr", defaultAddr, "err", err)
 		}
 	default:
-		if *to, err = net.Listen("tcp", listen); err != nil {
+		if *to, err = listenTCP(listen); err != nil {
 			return fmt.Errorf("listen for %s: %w", what, err)
 		}
 	}

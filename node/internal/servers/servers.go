@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,6 +57,9 @@ type Servers struct {
 	qingstor, s3, console, website apiListener
 	servingSince                   atomic.Pointer[time.Time] // nil until ServeClients
 	serving                        atomic.Bool               // true once ServeClients has installed all four handlers
+
+	delay     sync.WaitGroup // see DelayClients
+	diverting atomic.Bool    // see DivertClients
 
 	admin    *http.Server
 	adminAPI atomic.Pointer[http.Handler]

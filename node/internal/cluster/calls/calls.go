@@ -34,6 +34,8 @@ const (
 	BackupHolds   = "backup/holds"      // exchanges the holds of running backups
 	Describe      = "backup/describe"   // returns the node's identity, settings and secrets for a backup
 	Scrub         = "scrub"             // starts the scrub of a drive
+	Restart       = "restart"           // checks the installed program, restarts the node, or ends its turn
+	RestartState  = "restart/state"     // returns the node's state in a rolling restart
 	SkipWait      = "ready/skip-wait"   // lets the node report ready before its lost volumes are rebuilt
 	AddDrive      = "drive/add"         // adds a drive to the node
 	Unfence       = "drive/unfence"     // starts to lift the fence of a drive

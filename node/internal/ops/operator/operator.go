@@ -37,6 +37,7 @@ import (
 	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/ops/manage"
 	"github.com/partstore/partstore/node/internal/ops/plan"
+	"github.com/partstore/partstore/node/internal/ops/restart"
 	"github.com/partstore/partstore/node/internal/ops/status"
 	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/internal/storage/background"
@@ -156,6 +157,7 @@ type OpenConfig struct {
 	Planner *plan.Planner
 	Groups  *groups.Keeper
 	Upgrade *upgrade.Raiser
+	Restart *restart.Restarter
 }
 
 // Operator implements admin.Service for a node with an open registry. It is safe for concurrent use.
@@ -164,6 +166,7 @@ type Operator struct {
 	*manage.Operator
 	*plan.Planner
 	*upgrade.Raiser
+	*restart.Restarter
 
 	open    OpenConfig  // the dependencies that need an open registry; the others are in Local.cfg
 	leaving atomic.Bool // see Leaving
@@ -175,7 +178,7 @@ type Operator struct {
 func New(starting *Local, cfg OpenConfig) *Operator {
 	local := *starting
 	local.cfg.Metrics = cfg.Status.Metrics()
-	return &Operator{Local: &local, Operator: cfg.Manager, Planner: cfg.Planner, Raiser: cfg.Upgrade, open: cfg}
+	return &Operator{Local: &local, Operator: cfg.Manager, Planner: cfg.Planner, Raiser: cfg.Upgrade, Restarter: cfg.Restart, open: cfg}
 }
 
 // Leaving reports whether a ChangeMembers call on this node has removed or replaced this node.

@@ -60,6 +60,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.StartBackupEndpoint(), o.BackupSnapshotEndpoint(), o.BackupPartsEndpoint(), o.ReportBackupEndpoint(),
 		o.NeededPartsEndpoint(), o.BeginBackupRepairEndpoint(), o.StorePartsEndpoint(), o.PartOwnersEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
+		o.ShowRestartEndpoint(), o.CheckRestartEndpoint(), o.RestartNodeEndpoint(), o.FinishRestartEndpoint(),
 		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),
 		o.ShowNotificationEndpoint(), o.SetNotificationEndpoint(), o.RemoveNotificationEndpoint(),
 		o.ShowReplicationEndpoint(), o.SetReplicationEndpoint(), o.RemoveReplicationEndpoint(),

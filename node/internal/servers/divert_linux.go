@@ -1,0 +1,45 @@
+package servers
+
+import (
+	"errors"
+	"math"
+	"net"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// refuseConnects permanently makes a listener refuse new connections, by limiting it to an interface that does not exist.
+// Closing it instead would also reset the connections that wait to be accepted. It needs Linux 5.7, or root.
+func refuseConnects(ln net.Listener) error {
+	return control(ln, func(fd int) error {
+		return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BINDTOIFINDEX, math.MaxInt32)
+	})
+}
+
+// pauseListener makes a listener with a fixed port refuse connections, unless that would reset one that already waits.
+func pauseListener(ln net.Listener) error {
+	return control(ln, func(fd int) error {
+		if waiting, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0); err != nil || waiting > 0 {
+			return err
+		}
+		return unix.Shutdown(fd, unix.SHUT_RD)
+	})
+}
+
+func resumeListener(ln net.Listener) error {
+	return control(ln, func(fd int) error { return unix.Listen(fd, math.MaxInt32) }) // the kernel applies its own limit
+}
+
+func control(ln net.Listener, f func(fd int) error) error {
+	socket, ok := ln.(syscall.Conn)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	errControl := raw.Control(func(fd uintptr) { err = f(int(fd)) })
+	return errors.Join(ignoreClosed(errControl), err)
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/installed"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/node/internal/ops/restart"
+)
+
+// process is what a node needs to restart the process that runs it.
+type process struct {
+	program   *installed.Program
+	stop      func()
+	requested chan struct{} // closed when the node has its turn to restart
+}
+
+// AllowRestart lets "partctl cluster restart" restart the node. It is meant for partd, which calls it before Run. When the
+// node calls stop, the caller must cancel the context of Run, and execute the program once Run has returned.
+func (n *Node) AllowRestart(program *installed.Program, stop func()) {
+	n.process = process{program: program, stop: stop, requested: make(chan struct{})}
+}
+
+func (c *core) newRestarter() *restart.Restarter {
+	return &restart.Restarter{Config: restart.Config{
+		Registry: c.registry, Calls: c.calls, Planner: c.planner, Program: c.process.program, DrainTimeout: c.cfg.DrainTimeout,
+		Now: c.clock.Now, Ready: c.Ready, Begin: sync.OnceFunc(func() { close(c.process.requested) }),
+	}}
+}
+
+const (
+	// maxClientDelay is how long a restarted node keeps clients away if it does not become ready. They then get errors.
+	maxClientDelay = time.Minute
+	readyPoll      = 50 * time.Millisecond
+)
+
+// startRestartWorker must be called before the client ports are served.
+func (n *Node) startRestartWorker(w *workers) {
+	if n.process.program == nil {
+		return
+	}
+	var admit func() error
+	if n.process.program.RestartedWithin(maxClientDelay) {
+		admit = n.servers.DelayClients()
+	}
+	w.spawn("restart", func(ctx context.Context) error {
+		if admit != nil {
+			n.awaitReady(ctx)
+			if err := admit(); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-n.process.requested:
+			n.log.Info("restarting at an operator's request")
+			n.draining.Store(true)
+			n.servers.DivertClients(ctx)
+			n.process.stop()
+		}
+		return nil
+	})
+}
+
+func (n *Node) awaitReady(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxClientDelay)
+	defer cancel()
+	for n.Ready(ctx) != nil {
+		if tick.Sleep(ctx, readyPoll) != nil {
+			return
+		}
+	}
+}
