@@ -12,9 +12,9 @@ import (
 )
 
 func newCluster(e *env) *cobra.Command {
-	cmd := group("cluster", "Bootstrap a new cluster", newClusterBootstrap(e))
-	cmd.Long = `Bootstrap a new cluster from nodes that are waiting for one. You rarely need this,
-because a first node bootstraps automatically.
+	cmd := group("cluster", "Restart all nodes, or bootstrap a new cluster", newClusterRestart(e), newClusterBootstrap(e))
+	cmd.Long = `Restart or upgrade all nodes, or bootstrap a new cluster from nodes that are
+waiting for one. A first node bootstraps automatically.
 
 To add or remove nodes, use "partctl node". To check a cluster, use "partctl health".`
 	return cmd

@@ -75,6 +75,7 @@ func statusAs(t *testing.T, uid int, server *httptest.Server, method, path, toke
 
 func TestWithoutATokenOtherAccountsOnlyRead(t *testing.T) {
 	secret := []string{"/v1/object", "/v1/objects/lost", "/v1/object/versions", "/v1/bucket/restore/plan", "/v1/feed/failures", "/v1/migration", "/v1/migration/source", "/v1/migration/buckets", "/v1/migration/plan", "/v1/migration/volume", "/v1/registry/backup", "/v1/backup/repair/parts", "/v1/trace", "/v1/support"}
+	secret = append(secret, "/v1/restart/check")
 	for _, tc := range []struct {
 		name, listen, token    string
 		uid                    int

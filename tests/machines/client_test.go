@@ -3,9 +3,7 @@
 package machines
 
 import (
-	"bytes"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -13,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testproxy"
 )
 
 // client runs the package's partload on a host that stays on.
@@ -51,10 +50,7 @@ func (c *client) startLoad(nodes []*machine) (stop func()) {
 	c.ledgers = append(c.ledgers, ledger)
 	load := c.partload(nodes, "--api", "s3", "--workload", "testdata/mix.yaml", "--duration", "1h",
 		"--timeout", "10s", "--retries", "0", "--ledger", ledger)
-	load.Eventually("the client writes", func() bool {
-		entries, _ := os.ReadFile(ledger)
-		return bytes.Count(entries, []byte("\n")) > 60
-	})
+	testproxy.AwaitWrites(load, ledger)
 	return func() {
 		c.t.Helper()
 		if !load.Running() {

@@ -17,9 +17,10 @@ import (
 )
 
 var (
-	debian     = flag.String("debian", "", "a Debian tree with systemd; it is not changed")
-	newPackage = flag.String("new", "", "the package to test")
-	oldPackage = flag.String("old", "", "the package to upgrade from")
+	debian      = flag.String("debian", "", "a Debian tree with systemd; it is not changed")
+	newPackage  = flag.String("new", "", "the package to test")
+	nextPackage = flag.String("next", "", "the package to test, with a higher version")
+	oldPackage  = flag.String("old", "", "the package to upgrade from")
 )
 
 func TestMain(m *testing.M) {

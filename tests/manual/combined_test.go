@@ -58,13 +58,7 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	first.set("FILE", strings.TrimSpace(first.run("ls /mnt/backup/registry-*.backup")))
 
 	const upgrade = "guides/upgrade.md#do-a-rolling-upgrade"
-	first.await(upgrade, 1)
-	for _, m := range all { // step 2 would install the same binaries
-		m.set("NODE", m.nodeName())
-		m.await(upgrade, 3)
-		m.follow(upgrade, 4)
-	}
-	first.follow(upgrade, 6, 7)
+	first.follow(upgrade, 2, 3, 4) // step 1 would install the same binaries
 	first.run("echo later | aws s3 cp - s3://reports/later")
 
 	const restore = "reference/registry-backups.md#restore-the-registry"
@@ -91,12 +85,13 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	t.Parallel()
 	need(t, "aws")
 	const backups, upgrade = "guides/back-up-and-restore.md", "guides/upgrade.md#do-a-rolling-upgrade"
+	const byHand = "guides/upgrade.md#restart-each-node-yourself"
 	all := machines(t, 3)
 	first := all[0]
 	first.startLastRelease()
 	first.follow("guides/install.md#start-the-service")
 	first.storeReport()
-	first.follow(upgrade, 1, 4)
+	first.follow(byHand, 1, 3)
 
 	first.run("mkdir /mnt/backup")
 	first.follow(backups + "#back-up")
@@ -109,7 +104,8 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	first.run("systemctl stop partstore")
 	first.startLastRelease() // the restore has not closed the way to a downgrade
 	first.wantReport()
-	first.follow(upgrade, 4, 6, 7)
+	first.follow(byHand, 3)
+	first.follow(upgrade, 3, 4)
 	first.follow(backups + "#back-up")
 
 	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"

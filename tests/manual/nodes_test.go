@@ -17,17 +17,17 @@ func TestOperateACluster(t *testing.T) {
 	first, added := all[0], all[3]
 	first.uploadSamples()
 
-	const upgrade = "guides/upgrade.md#do-a-rolling-upgrade"
+	const upgrade = "guides/upgrade.md#restart-each-node-yourself"
 	first.await(upgrade, 1)
 	if out := first.follow("guides/upgrade.md#finish-an-upgrade-that-is-stuck"); !regexp.MustCompile(`(?m) yes *$`).MatchString(out) {
 		t.Errorf("the version is not held:\n%s", out)
 	}
-	for _, m := range all[:2] { // step 2 would install the same binaries
+	for _, m := range all[:2] {
 		m.set("NODE", m.nodeName())
-		m.await(upgrade, 3)
-		m.follow(upgrade, 4)
+		m.await(upgrade, 2)
+		m.follow(upgrade, 3)
 	}
-	first.follow(upgrade, 6, 7)
+	first.follow("guides/upgrade.md#do-a-rolling-upgrade", 3, 4)
 
 	const add = "guides/nodes.md#add-a-node"
 	first.set("ADDRESS", "10.0.0.1")

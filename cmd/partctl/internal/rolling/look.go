@@ -1,0 +1,125 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// cluster is the result of one look.
+type cluster struct {
+	nodes    []node // by name, but the leader last
+	through  layout.Incarnation
+	held     bool
+	findings []string // that must end before a node stops
+	oldAPI   bool     // the contacted node has no routes for restarts
+}
+
+type node struct {
+	admin.RestartState
+	release              string
+	alive, inMaintenance bool
+}
+
+// look reads the health last, so that it is not older than the news that a node is back.
+func (r *run) look(ctx context.Context) (c cluster, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	progress, err := admin.ShowRestart.Call(ctx, r.client, admin.None{})
+	if c.oldAPI = admin.IsNoRoute(err); err != nil && !c.oldAPI {
+		return c, err
+	}
+	upgrade, err := r.client.Upgrade(ctx)
+	if err != nil {
+		return c, err
+	}
+	list, err := r.client.Nodes(ctx)
+	if err != nil {
+		return c, err
+	}
+	status, err := r.client.Status(ctx)
+	if err != nil {
+		return c, err
+	}
+	if c.oldAPI {
+		progress = progressFromVersions(upgrade, status.Node.ID)
+	}
+	c.nodes = describe(list.Nodes, progress)
+	c.through, c.held, c.findings = progress.Through, upgrade.Held(), status.UntilRestartable()
+	return c, nil
+}
+
+func progressFromVersions(u admin.Upgrade, contacted layout.NodeID) (p admin.RestartProgress) {
+	for _, m := range u.Members {
+		state := admin.RestartState{NodeRef: m.NodeRef, Manual: m.Knows < metadata.Version11 || m.ID == contacted}
+		if m.Knows == 0 {
+			state.NotReady = notResponding
+		}
+		p.Nodes = append(p.Nodes, state)
+	}
+	return p
+}
+
+const notResponding = "it does not respond"
+
+func describe(listed []admin.Node, p admin.RestartProgress) []node {
+	slices.SortFunc(listed, func(a, b admin.Node) int { return strings.Compare(a.Name, b.Name) })
+	var followers, leaders []node
+	for _, l := range slices.DeleteFunc(listed, func(l admin.Node) bool { return l.Retired() && l.MaintenanceUntil.IsZero() }) {
+		n := node{release: l.Version, alive: l.Alive, inMaintenance: !l.MaintenanceUntil.IsZero()}
+		n.NodeRef, n.NotReady = l.Ref(), "it has not joined yet"
+		if i := slices.IndexFunc(p.Nodes, func(s admin.RestartState) bool { return s.ID == l.ID }); i >= 0 {
+			n.RestartState = p.Nodes[i]
+		}
+		if l.Version == "" {
+			n.NotReady = cmp.Or(n.NotReady, notResponding)
+		}
+		if l.Role == admin.RoleLeader {
+			leaders = append(leaders, n)
+		} else {
+			followers = append(followers, n)
+		}
+	}
+	return append(followers, leaders...)
+}
+
+// waits describes what must end before a node stops.
+func (c cluster) waits() (waits []string) {
+	for _, n := range c.nodes {
+		if n.NotReady != "" {
+			waits = append(waits, fmt.Sprintf("node %s (%s)", n.name(), n.NotReady))
+		} else if n.inOtherMaintenance() {
+			waits = append(waits, "the maintenance of node "+n.name())
+		}
+	}
+	if len(waits) > 0 { // the findings would only repeat that
+		return waits
+	}
+	return c.findings
+}
+
+func (c cluster) releases() (all []string) {
+	for _, n := range c.nodes {
+		all = append(all, n.release)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (n node) name() string { return terminal.Word(n.Name) }
+
+func (n node) inOtherMaintenance() bool { return n.inMaintenance && !n.HasTurn }
+
+func (n node) restartedSince(before node) bool {
+	if before.Manual {
+		return !n.Manual
+	}
+	return n.Incarnation != before.Incarnation
+}

@@ -1,0 +1,149 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// step takes the next step, or describes what that waits for.
+func (r *run) step(ctx context.Context) (waits []string, _ error) {
+	c, err := r.look(ctx)
+	if errors.Is(err, admin.ErrUnauthorized) { // it was accepted before, and a starting node may not have its token yet
+		err = fmt.Errorf("%w: %w", admin.ErrNotReady, err)
+	}
+	if waits = c.waits(); err != nil || len(waits) > 0 {
+		r.unwell = time.Now()
+		return waits, err
+	}
+	if err := r.recordRestarts(c); err != nil || time.Since(r.unwell) < steadyTime {
+		return nil, err
+	}
+	waits, err = r.act(ctx, c)
+	if errors.Is(err, admin.ErrMargin) {
+		if r.unsafe++; r.unsafe < unsafeTries {
+			return nil, nil
+		}
+		return nil, fmt.Errorf("%w; %s", err, overrideAdvice)
+	}
+	return waits, err
+}
+
+// recordRestarts takes the nodes that are back off the list. The cluster must be well.
+func (r *run) recordRestarts(c cluster) error {
+	for _, n := range r.listPending(c) {
+		if !n.restartedSince(r.pending[n.ID]) {
+			continue
+		}
+		if want, known := r.programs[n.ID]; known && want.Release != n.release {
+			return fmt.Errorf("node %s came back with %s instead of %s; check what is installed there", n.name(), n.release, want.Release)
+		}
+		delete(r.pending, n.ID)
+		r.result.Restarted = append(r.result.Restarted, n.Name)
+		r.progressed, r.unwell, r.unsafe = time.Now(), time.Now(), 0
+		r.say("Node %s is back and healed, and runs %s.", n.name(), n.release)
+	}
+	return nil
+}
+
+// listPending returns the nodes that are left, in order, and updates the result.
+func (r *run) listPending(c cluster) (left []node) {
+	r.result.Left, r.result.Held = []string{}, c.held
+	for _, n := range c.nodes {
+		if _, pending := r.pending[n.ID]; pending {
+			left = append(left, n)
+			r.result.Left = append(r.result.Left, n.Name)
+		}
+	}
+	return left
+}
+
+// act makes one change to a cluster that is well.
+func (r *run) act(ctx context.Context, c cluster) (waits []string, _ error) {
+	left := r.listPending(c)
+	turn := slices.IndexFunc(c.nodes, func(n node) bool { return n.HasTurn })
+	switch {
+	case turn >= 0 && r.DryRun: // the checks would count that node as stopped
+		r.programs = map[layout.NodeID]admin.InstalledProgram{}
+		_, err := r.checkPrograms(ctx, c)
+		r.listPending(c)
+		return nil, err
+	case turn >= 0:
+		return nil, r.endTurn(ctx, c.nodes[turn])
+	case r.programs == nil:
+		return nil, r.prepare(ctx, c)
+	case len(left) == 0:
+		r.result.Done, r.result.Releases = true, c.releases()
+		return nil, nil
+	}
+	if before, waiting := r.pending[r.prompted]; waiting { // even if the order has changed, because the operator may be typing
+		return []string{"you to restart node " + before.name() + " with the new release"}, nil
+	}
+	if left[0].Manual {
+		return nil, r.prompt(ctx, left[0])
+	}
+	return nil, r.restart(ctx, left[0], len(c.nodes))
+}
+
+func (r *run) endTurn(ctx context.Context, n node) error {
+	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
+	defer cancel()
+	end := admin.FinishRestart
+	if n.Manual { // it did not come back, and was downgraded
+		end = admin.EndMaintenance
+	}
+	_, err := end.Call(ctx, r.client, n.ID)
+	return err
+}
+
+func (r *run) restart(ctx context.Context, n node, total int) error {
+	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
+	defer cancel()
+	_, err := admin.RestartNode.Call(ctx, r.client, admin.RestartRequest{
+		Node: n.ID, Incarnation: int64(n.Incarnation), Release: r.programs[n.ID].Release,
+		Through: int64(r.through), AllowDowntime: r.AllowDowntime,
+	})
+	if err == nil {
+		r.progressed = time.Now()
+		r.say("Restarting node %s (%d of %d).", n.name(), total-len(r.result.Left)+1, total)
+	}
+	return err
+}
+
+// prompt prints the manual step. That repeats the check, because the operator may take it much later.
+func (r *run) prompt(ctx context.Context, n node) error {
+	if err := r.checkStop(ctx, n); err != nil {
+		return err
+	}
+	command := "systemctl restart partstore"
+	if !r.AllowDowntime {
+		command = "partctl node ok-to-stop " + n.name() + " && " + command
+	}
+	r.say("Node %s runs %s, which cannot restart itself. Install the new release on it, and run there:\n  %s", n.name(), n.release, command)
+	r.say("Without systemd, stop partd and start it again, or recreate its container.")
+	r.prompted, r.progressed = n.ID, time.Now()
+	return nil
+}
+
+func (r *run) checkStop(ctx context.Context, n node) error {
+	if r.AllowDowntime {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
+	defer cancel()
+	verdict, err := r.client.JudgeStop(ctx, []layout.NodeID{n.ID})
+	if err != nil || len(verdict.Problems) == 0 {
+		return err
+	}
+	kind := admin.ErrMargin
+	if verdict.Unchecked {
+		kind = admin.ErrNotReady
+	}
+	return fmt.Errorf("%w: node %s: %s", kind, n.name(), strings.Join(verdict.Problems, "; "))
+}

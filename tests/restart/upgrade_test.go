@@ -1,0 +1,71 @@
+//go:build system
+
+package restart
+
+import (
+	"errors"
+	"os/exec"
+	"regexp"
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/metadata"
+)
+
+func TestUpgradeToANewerBuild(t *testing.T) {
+	t.Parallel()
+	newer := t.TempDir() + "/partd"
+	const stamp = "-ldflags=-s -X github.com/partstore/partstore/internal/version.stamp=v9.0.0"
+	if out, err := exec.Command("go", "build", stamp, "-o", newer, "../../cmd/partd").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c := start(t, testprocess.Config{Nodes: 3})
+	c.install(newer)
+	c.want(1, "cannot back up the registry", "cluster restart --backup-dir partd")
+	c.wantStops(0)
+	c.want(0, "partctl upgrade --release", "cluster restart")
+	c.wantPrepared()
+	for _, i := range c.wantOneRound() {
+		if len(c.logged(i, startMessage+".*v9.0.0")) != 1 {
+			t.Errorf("node%d does not run the newer build", i)
+		}
+	}
+	c.want(0, "", "upgrade --release")
+	c.want(0, "", "wait --for upgraded")
+}
+
+func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
+	t.Parallel()
+	release, err := released.LastBefore(int(metadata.Version11))
+	must(t, err)
+	old, err := release.Build("partd", nil)
+	if errors.Is(err, released.ErrNoHistory) {
+		t.Skip("SKIPPED:", err)
+	}
+	must(t, err)
+	c := start(t, testprocess.Config{Nodes: 3, Partd: old})
+	c.install(c.bin + "/partd")
+	step := regexp.MustCompile(`ok-to-stop node(\d) && systemctl restart partstore`)
+	follow := func(p *testprocess.Process, index int) {
+		p.Eventually("the manual step", func() bool { return len(step.FindAllString(p.Output(), -1)) > index })
+		node := int(step.FindAllStringSubmatch(p.Output(), -1)[index][1][0] - '0')
+		must(t, c.Stop(node))
+		must(t, c.Start(node))
+	}
+	p := c.partctl(1, "cluster restart --timeout 5s")
+	wantExit(t, p, 3, "you to restart node")
+	c.wantPrepared()
+	follow(p, 0)
+	c.want(0, "", "wait")
+	p = c.partctl(1, "cluster restart")
+	follow(p, 0)
+	follow(p, 1)
+	wantExit(t, p, 0, "partctl upgrade --release")
+	c.wantPrepared()
+	c.want(0, `"version": 10`, "upgrade status -o json")
+
+	c.install(old)
+	c.want(1, "is a release before 0.7", "cluster restart")
+	c.wantStops(0)
+}
