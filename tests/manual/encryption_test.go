@@ -28,6 +28,7 @@ func TestEncryption(t *testing.T) {
 	onEveryNode := func(step int) {
 		for _, restarted := range nodes {
 			restarted.follow(rotate, step)
+			restarted.run("systemctl restart partstore && partctl wait --for clean")
 			restarted.wantStatus(200, "PUT /private/new", second)
 			for _, n := range nodes {
 				n.wantStatus(200, "GET /private/new", second)
@@ -38,9 +39,14 @@ func TestEncryption(t *testing.T) {
 		t.Errorf("the invitation warns although the key is already on the data drives:\n%s", out)
 	}
 	onEveryNode(2)
-	onEveryNode(3)
-	m.follow(rotate, 4)
-	onEveryNode(5)
+	m.follow(rotate, 3)
+	onEveryNode(4)
+	m.follow(rotate, 5)
 	m.follow(rotate, 6)
+	for _, n := range nodes {
+		n.follow(rotate, 7)
+	}
+	m.follow(rotate, 8)
+	m.follow(rotate, 9)
 	m.run("partctl node invite | grep sealing_keys_file")
 }
