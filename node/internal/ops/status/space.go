@@ -16,6 +16,7 @@ func (cl *Cluster) addSpaceUsage(s *admin.Status, groups []layout.Group) {
 	u := sumBuckets(buckets)
 	if parts != nil {
 		addParts(&u, parts, groups)
+		raiseFreeing(&u, s.Freeing.Bytes)
 	} else {
 		u.Estimated = true
 		u.ParityBytes = u.Total() / int64(max(s.Scheme.Data, 1)) * int64(s.Scheme.Parity)
@@ -57,6 +58,21 @@ func addParts(u *admin.SpaceUsage, parts *layout.Occupancy, groups []layout.Grou
 	u.WritingBytes = max(data-u.Total(), 0)
 	u.ParityBytes = max(chunks-data, 0)
 	u.FreeingBytes = allChunks - chunks + parts.ReplacedBytes
+}
+
+// raiseFreeing corrects an estimate that is below the forecast. If objects share data, addParts takes deleted parts in the
+// unread rest of the garbage queue for the data and parity of those objects.
+func raiseFreeing(u *admin.SpaceUsage, forecast int64) {
+	if !u.Estimated || forecast <= u.FreeingBytes {
+		return
+	}
+	data := u.Total() - u.SharedBytes
+	chunks := data + u.ParityBytes
+	mistaken := min(forecast-u.FreeingBytes, chunks)
+	mistakenParity := int64(float64(mistaken) * float64(u.ParityBytes) / float64(max(chunks, 1)))
+	u.ParityBytes -= mistakenParity
+	u.SharedBytes += mistaken - mistakenParity
+	u.FreeingBytes = forecast
 }
 
 // sumTallies returns the size of the parts as clients sent them, and that of their chunks. It leaves out the parts that

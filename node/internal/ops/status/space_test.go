@@ -35,3 +35,12 @@ func TestPartsExplainTheSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestSharedDataDoesNotHideALongQueue(t *testing.T) {
+	stored := admin.Stored{Bytes: 1000} // ten copies of one object; 900 other bytes were deleted
+	got := admin.SpaceUsage{Stored: stored, SharedBytes: 10, ParityBytes: 495, FreeingBytes: 15, Estimated: true}
+	want := admin.SpaceUsage{Stored: stored, SharedBytes: 900, ParityBytes: 50, FreeingBytes: 1350, Estimated: true}
+	if raiseFreeing(&got, 1350); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
