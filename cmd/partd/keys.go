@@ -14,7 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -31,7 +34,8 @@ To set the variables in sh, bash or zsh, pass the output of --export to eval.
 --export-all also sets AWS_DEFAULT_REGION and AWS_ENDPOINT_URL. The endpoint comes
 from the settings, not from the running node: it is s3_url, or else the address of
 s3_listen on this machine. Old versions of the AWS CLI ignore it, and send their
-requests to AWS; see docs/guides/clients.md#aws-cli.`,
+requests to AWS; see docs/guides/clients.md#aws-cli. The region comes from the
+running node, or from the settings if the node cannot be asked.`,
 		Example: `  partd config keys
   eval "$(partd config keys --export)"
   eval "$(partd config keys --export-all --data-dir data)"
@@ -63,13 +67,46 @@ requests to AWS; see docs/guides/clients.md#aws-cli.`,
 			if err != nil {
 				return err
 			}
-			text += exportLine("AWS_DEFAULT_REGION", c.node.S3Region, toTerminal)
+			text += exportLine("AWS_DEFAULT_REGION", c.region(cmd.Context()), toTerminal)
 			text += exportLine("AWS_ENDPOINT_URL", endpoint, toTerminal)
 			text += "unset AWS_SESSION_TOKEN AWS_ENDPOINT_URL_S3\n" // those of another store would override the key and the endpoint
 		}
 		_, err = io.WriteString(cmd.OutOrStdout(), text)
 		return err
 	})
+}
+
+// region returns the cluster's region, unless the settings override it or the node cannot be asked. Requests can be signed
+// for any region, so the fallback works too.
+func (c serveConfig) region(ctx context.Context) string {
+	const key = "s3_region"
+	if source := c.node.SettingSources[key]; source != "" && source != clustersettings.SourceDefault {
+		return c.node.S3Region
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	client, err := c.adminClient()
+	if err != nil {
+		return c.node.S3Region
+	}
+	list, err := admin.ListSettings.Call(ctx, client, key)
+	if err != nil || len(list.Settings) != 1 {
+		return c.node.S3Region
+	}
+	return list.Settings[0].Value
+}
+
+// adminClient returns a client of the node, with the configured admin token, or else the one that the node has generated.
+func (c serveConfig) adminClient() (*admin.Client, error) {
+	base, err := localURL(c.node.AdminListen)
+	token := c.node.AdminToken
+	if err == nil && token == "" {
+		token, err = textfile.Read(filepath.Join(c.node.DataDir, datadir.TokenName))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return admin.NewClient(base, token)
 }
 
 // exportKeys returns the commands that set the variables of an access key in a POSIX shell.

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"strings"
 	"testing"
@@ -85,6 +88,21 @@ func TestShellsReadExportedKeys(t *testing.T) {
 					t.Errorf("%s reads %q as %q, %v; want the secret %q", shell, text, got, err, secret)
 				}
 			}
+		}
+	}
+}
+
+func TestConfigKeysExportsTheClustersRegion(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"settings":[{"key":"s3_region","value":"shared","source":"cluster"}]}`)
+	}))
+	defer server.Close()
+	environ := []string{"PARTSTORE_ACCESS_KEY_ID=ID", "PARTSTORE_SECRET_ACCESS_KEY=SECRET", "PARTSTORE_ADMIN_TOKEN=0123456789abcdef"}
+	for want, flag := range map[string]string{"shared": "--export", "own": "--s3-region=own"} {
+		_, out, stderr := partd(t, environ, "config", "keys", "--export-all", "--admin-listen", server.Listener.Addr().String(), flag)
+		if !strings.Contains(out, "REGION='"+want+"'") {
+			t.Errorf("got %q, %q; want the region %s", out, stderr, want)
 		}
 	}
 }

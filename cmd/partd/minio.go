@@ -68,7 +68,7 @@ func (c serveConfig) warnOfMinIOEncryption(log *slog.Logger, environ []string) {
 		case strings.TrimSuffix(name, "_FILE") == "MINIO_KMS_SECRET_KEY" && c.node.PrimarySealingKey == "":
 			log.Warn(name + " is ignored; " + advice)
 		case name == "MINIO_KMS_AUTO_ENCRYPTION" && value != "off" && !c.node.DefaultEncryption:
-			log.Warn(name + " is ignored; set " + envName("default_encryption") + " instead")
+			log.Warn(name + ` is ignored; run "partctl config set default_encryption true" instead, unless that is already set`)
 		}
 	}
 }

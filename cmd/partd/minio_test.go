@@ -83,7 +83,7 @@ func TestServeWarnsOfMinIOEncryption(t *testing.T) {
 	for warnings, cfg := range map[int]node.Config{2: {}, 0: {PrimarySealingKey: "b", DefaultEncryption: true}} {
 		var log strings.Builder
 		serveConfig{node: cfg}.warnOfMinIOEncryption(slog.New(slog.NewTextHandler(&log, nil)), environ)
-		if got := strings.Count(log.String(), "set PARTSTORE_"); got != warnings {
+		if got := strings.Count(log.String(), "set PARTSTORE_PRIMARY") + strings.Count(log.String(), "partctl config set"); got != warnings {
 			t.Errorf("log %q, want %d warnings", log.String(), warnings)
 		}
 	}

@@ -97,7 +97,7 @@ var table = []Setting{
 	},
 	{
 		Key: "max_upload_age", Kind: "duration", ChangesAnswers: true, CanDelete: true, zero: "never",
-		Help:  "abort incomplete multipart uploads older than this and delete their parts; checked hourly; default: never",
+		Help:  "abort incomplete multipart uploads older than this and delete their parts; checked at least hourly; default: never",
 		field: duration(func(v *Values) *time.Duration { return &v.MaxUploadAge }),
 	},
 	{
