@@ -38,21 +38,28 @@ func (c *core) serveClients() {
 	c.bucketLog.Attach(c.registry, c.objects)
 	fetcher := fetch.New(fetch.Config{Hosts: c.cfg.FetchHosts, Public: c.cfg.FetchPublic, Lifetime: c.servers.Lifetime()})
 	sessions, stsAPI := c.newSTS()
+	kept := &keptHandlers{verifier: oidc.NewVerifier(c.registry, c.iam.Now, c.log)}
 	c.settings.Follow(func(v *clustersettings.Values) {
 		if err := errors.Join(c.cfg.conflicts(v)...); err != nil {
 			c.log.Warn("a setting does not suit this node; see partctl config list", "err", err)
 		}
 		fetcher.SetQueueTimeout(v.QueueTimeout)
-		c.servers.ServeClients(c.newClientAPIs(v, fetcher, sessions, s3.WithCORS(v.CORSOrigins, stsAPI)))
+		c.servers.ServeClients(c.newClientAPIs(v, kept, fetcher, sessions, s3.WithCORS(v.CORSOrigins, stsAPI)))
 	})
 }
 
+// keptHandlers holds the latest handlers whose limits and caches must outlast a change of the settings.
+type keptHandlers struct {
+	qingStor, minioAdmin, console http.Handler
+	verifier                      *oidc.Verifier // of the console
+}
+
 func (c *core) newClientAPIs(
-	v *clustersettings.Values, fetcher *fetch.Fetcher, sessions *sts.Service, stsAPI http.Handler,
+	v *clustersettings.Values, kept *keptHandlers, fetcher *fetch.Fetcher, sessions *sts.Service, stsAPI http.Handler,
 ) servers.ClientAPIs {
 	objects := c.objects
 	replication := &replicate.Settings{Registry: c.registry, Targets: c.targets}
-	qingStorAPI := qingstor.NewHandler(qingstor.Config{
+	kept.qingStor = qingstor.Successor(kept.qingStor, qingstor.Config{
 		Notifications: c.notifications, Fetcher: fetcher, TrustedProxies: c.proxies,
 		Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam,
 		Replication:   replication,
@@ -72,10 +79,10 @@ func (c *core) newClientAPIs(
 	}
 	s3API := s3.NewHandler(s3Config)
 	return servers.ClientAPIs{
-		QingStor: qingStorAPI,
-		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(v, sessions, sts.Route(stsAPI, s3API))),
+		QingStor: kept.qingStor,
+		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(v, kept, sessions, sts.Route(stsAPI, s3API))),
 		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.WithClusterValues(v).websiteHosts()),
-		Console:  c.newConsole(v, sessions, s3API),
+		Console:  c.newConsole(v, kept, sessions, s3API),
 	}
 }
 
@@ -92,15 +99,16 @@ func (c *core) newSTS() (*sts.Service, http.Handler) {
 
 // withMinIOAdmin adds MinIO's admin API to the handler of the S3 port, if it is turned on. It takes precedence over
 // a bucket named "minio". Otherwise, whoever created that bucket would turn admin requests into uploads that succeed.
-func (c *core) withMinIOAdmin(v *clustersettings.Values, sessions *sts.Service, next http.Handler) http.Handler {
+func (c *core) withMinIOAdmin(v *clustersettings.Values, kept *keptHandlers, sessions *sts.Service, next http.Handler) http.Handler {
 	if !v.MinIOAdminAPI {
 		return next
 	}
 	paths := c.minioPaths.Load()
-	api := minioadmin.NewHandler(minioadmin.Config{
+	api := minioadmin.Successor(kept.minioAdmin, minioadmin.Config{
 		IAM: c.iam, Sessions: sessions, Registry: c.registry, SetQuota: c.manager.SetQuota, Look: c.status.Overview, Record: c.events.RecordChange,
 		Region: v.S3Region, Started: c.started, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
 	})
+	kept.minioAdmin = api
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if paths.IsAdmin(r) {
 			api.ServeHTTP(w, r)
@@ -112,9 +120,9 @@ func (c *core) withMinIOAdmin(v *clustersettings.Values, sessions *sts.Service, 
 
 // newConsole returns the handler of the web console. The console makes its S3 requests by calling the handler
 // s3API within this process, not over the network.
-func (c *core) newConsole(v *clustersettings.Values, sessions *sts.Service, s3API http.Handler) http.Handler {
+func (c *core) newConsole(v *clustersettings.Values, kept *keptHandlers, sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
-		Sessions: sessions, IAM: c.iam, OIDC: oidc.NewVerifier(c.registry, c.iam.Now, c.log),
+		Sessions: sessions, IAM: c.iam, OIDC: kept.verifier,
 		Admin: c.adminAPI, Memory: c.memory, Objects: c.objects, Usage: c.forClients(), WebsiteURL: c.websiteURL,
 		History: c.registry, Targets: c.registry.Targets, Deliveries: c.manager.Deliveries,
 		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servers.ServeAsLoad(s3API, w, r) }),
@@ -123,7 +131,8 @@ func (c *core) newConsole(v *clustersettings.Values, sessions *sts.Service, s3AP
 	}
 	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Config.Validate has already checked the URLs
 	cfg.S3Port = c.servers.Ports().S3
-	return console.NewHandler(cfg)
+	kept.console = console.Successor(kept.console, cfg)
+	return kept.console
 }
 
 // observe records a completed client request in the metrics, in the node's access log, and in the bucket's own

@@ -73,9 +73,9 @@ type handler struct {
 	basePath string // of URL
 	mux      *http.ServeMux
 	patterns []string // of the API, so that tests cover every route
-	signIns  limiter
+	signIns  *limiter
 
-	oidcSignIns limiter // separate, so that an outage of a provider does not block access keys
+	oidcSignIns *limiter // separate, so that an outage of a provider does not block access keys
 }
 
 // NewHandler returns the console.
@@ -84,7 +84,7 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
 	}
-	h := &handler{Config: cfg, mux: http.NewServeMux()}
+	h := &handler{Config: cfg, mux: http.NewServeMux(), signIns: new(limiter), oidcSignIns: new(limiter)}
 	if u, err := url.Parse(cfg.URL); err == nil {
 		h.basePath = u.Path
 	}
@@ -107,6 +107,15 @@ func NewHandler(cfg Config) http.Handler {
 	h.addAdminRoutes()
 	h.addOIDCRoutes()
 	return h
+}
+
+// Successor is NewHandler for a change of the settings. The result shares the sign-in limits with previous, which may be nil.
+func Successor(previous http.Handler, cfg Config) http.Handler {
+	next := NewHandler(cfg).(*handler)
+	if old, ok := previous.(*handler); ok {
+		next.signIns, next.oidcSignIns = old.signIns, old.oidcSignIns
+	}
+	return next
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -112,6 +112,17 @@ func NewHandler(cfg Config) http.Handler {
 	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newPictureLimiter(cfg.Memory.Timeout())}
 }
 
+// Successor is NewHandler for a change of the settings. The result shares the limits on images with previous, which may be nil.
+func Successor(previous http.Handler, cfg Config) http.Handler {
+	next := NewHandler(cfg).(*handler)
+	if old, ok := previous.(*handler); ok {
+		next.pictures = old.pictures
+		next.pictures.work.SetTimeout(next.Memory.Timeout())
+		next.pictures.sent.SetTimeout(next.Memory.Timeout())
+	}
+	return next
+}
+
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := h.newCall(w, r)
 	header := w.Header()

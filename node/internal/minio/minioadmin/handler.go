@@ -76,6 +76,15 @@ func NewHandler(cfg Config) http.Handler {
 	}
 }
 
+// Successor is NewHandler for a change of the settings. The result shares the limit on Argon2id with previous, which may be nil.
+func Successor(previous http.Handler, cfg Config) http.Handler {
+	next := NewHandler(cfg).(*handler)
+	if old, ok := previous.(*handler); ok {
+		next.turn = old.turn
+	}
+	return next
+}
+
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := &call{handler: h, w: front.NewAnswer(w, r), r: r, id: rand.Text(), reader: front.NewBody(r, math.MaxInt64)}
 	x := dialect.Exchange{ID: c.id, Request: r, Answer: c.w, Body: c.reader, Observer: h.Observer, Logger: h.Logger}

@@ -1,0 +1,11 @@
+package minioadmin
+
+import "testing"
+
+func TestASuccessorKeepsTheLimits(t *testing.T) {
+	old := Successor(nil, Config{}).(*handler)
+	next := Successor(old, Config{Region: "new"}).(*handler)
+	if next.turn != old.turn || next.Region != "new" {
+		t.Error("the successor has new limits or old settings")
+	}
+}
