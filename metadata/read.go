@@ -19,6 +19,9 @@ import (
 type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
+	if err := failureOf(ctx); err != nil {
+		return nil, err
+	}
 	r.wakeUp(ctx)
 	if r.Knows(Version7) {
 		clocked := txn.Envelope(ctx, cmd, r.cfg.Now())

@@ -18,6 +18,9 @@ var errNoQuorum = errors.New("no majority of voters confirmed the term")
 // pairs) then include every change that any node acknowledged before the call. Without a sync, a missing row does
 // not prove that something does not exist. See DESIGN.md, "The path of a read".
 func (r *Raft) sync(ctx context.Context) error {
+	if err := failureOf(ctx); err != nil {
+		return err
+	}
 	began := time.Now()
 	defer r.observe("read", began)
 	for {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/console"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/qingstor"
@@ -127,11 +128,11 @@ func (s *Servers) ServeAsLoad(h http.Handler, w http.ResponseWriter, r *http.Req
 	}
 	defer s.requests.end(r.Context())
 	defer s.cfg.Load.Track(r.Context())()
-	if !s.ServingSince().IsZero() && s.cfg.CatchUp(r.Context()) != nil {
-		// The request has had its wait for the registry. If that returned now, the request would use it with old settings.
-		expired, cancel := context.WithTimeout(r.Context(), 0)
-		defer cancel()
-		r = r.WithContext(expired)
+	if !s.ServingSince().IsZero() {
+		if err := s.cfg.CatchUp(r.Context()); err != nil {
+			// The request has had its wait for the registry. If that returned now, the request would use it with old settings.
+			r = r.WithContext(metadata.WithFailure(r.Context(), err))
+		}
 	}
 	h.ServeHTTP(w, r)
 }

@@ -20,7 +20,7 @@ type Follower struct {
 	live     *clustersettings.Live
 	log      *slog.Logger
 
-	caughtUp atomic.Bool // Sync has succeeded since the node started
+	seen atomic.Pointer[uint64] // a version of the topology whose values are in effect
 
 	mu      sync.Mutex
 	applied metadata.ClusterSettings
@@ -59,14 +59,14 @@ func (f *Follower) Sync(ctx context.Context) error {
 		return err
 	}
 	f.apply(stored)
-	f.caughtUp.Store(true)
 	return nil
 }
 
-// CatchUp calls Sync, unless that has already succeeded since the node started.
+// CatchUp puts values into effect that are at most metadata.RightsAge old. It asks the leader only if the node's copy may
+// be older. A request's permission check would then have to ask, and now need not.
 func (f *Follower) CatchUp(ctx context.Context) error {
-	if f.caughtUp.Load() {
-		return nil
+	if f.registry.IsRecent() {
+		return f.applyLocal()
 	}
 	return f.Sync(ctx)
 }
@@ -84,9 +84,14 @@ func (f *Follower) Await(ctx context.Context) error {
 }
 
 func (f *Follower) applyLocal() error {
+	_, version := f.registry.LocalTopology()
+	if seen := f.seen.Load(); seen != nil && *seen == version {
+		return nil
+	}
 	stored, err := f.registry.LocalClusterSettings()
 	if err == nil {
 		f.apply(stored)
+		f.seen.Store(new(version))
 	}
 	return err
 }
