@@ -2,13 +2,17 @@ package node
 
 import (
 	"context"
+	"log/slog"
+	"maps"
+	"slices"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 )
 
 func (c *core) newClusterConfig() *clusterconfig.Service {
 	return clusterconfig.New(clusterconfig.Config{
-		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone,
+		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
 	})
 }
@@ -16,8 +20,19 @@ func (c *core) newClusterConfig() *clusterconfig.Service {
 // catchUpSettings implements servers.Config.CatchUp. A node that serves clients has a core.
 func (n *Node) catchUpSettings(ctx context.Context) error { return n.core.Load().follower.CatchUp(ctx) }
 
-// promoteSettings implements membership.Config.BeforeJoin. The token that a new cluster prints comes from no invite.
+// promoteSettings implements membership.Config.BeforeJoin. Neither seeds nor the token that a new cluster prints need an invite.
 func (n *Node) promoteSettings(ctx context.Context) error {
-	_, err := n.core.Load().clusterConfig.Promote(ctx, "join token, from a new node")
+	c := n.core.Load()
+	if !c.member.IsAlone() || len(n.settings.Explicit()) == 0 {
+		return nil
+	}
+	c.upgrade.AwaitFirstRaise(ctx)
+	shared, err := c.clusterConfig.Promote(ctx, "join of a new node")
+	for _, key := range slices.Sorted(maps.Keys(shared.Skipped)) {
+		reason := "a joining node does not get this node's " + key + ": " + shared.Skipped[key]
+		if _, told := c.joinWarnings.LoadOrStore(reason, true); !told {
+			n.events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventSettings, Node: n.id, Reason: reason})
+		}
+	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -88,6 +89,7 @@ type core struct {
 	adminAPI   http.Handler
 
 	registryCheck registryCheck
+	joinWarnings  sync.Map // the events of promoteSettings, which one join calls several times
 }
 
 // newCore creates the components, but does not start them. The caller creates clusterClock, because it needs it

@@ -23,8 +23,9 @@ func (c *core) keptBackups(ctx context.Context, key string) ([]deletepreview.Nod
 
 // handleKeptBackups serves calls.KeptBackups. It lists no backups if this node overrides the setting with the given key.
 func (c *core) handleKeptBackups(_ context.Context, _ layout.NodeID, key string) (kept deletepreview.NodeBackups, err error) {
-	kept = deletepreview.NodeBackups{Node: c.cfg.Name, Keep: c.pace.backupKeep.Get()}
-	if c.backups != nil && c.settings.Explicit()[key] == "" {
+	own := c.settings.Explicit()
+	kept = deletepreview.NodeBackups{Node: c.cfg.Name, Keep: c.pace.backupKeep.Get(), OwnKeep: own["backup_keep"] != ""}
+	if c.backups != nil && own[key] == "" {
 		kept.Made, err = c.backups.Made()
 	}
 	return kept, err

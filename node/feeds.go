@@ -77,16 +77,28 @@ func (c *core) watchDefaultEncryption(ctx context.Context) error {
 // only if default_encryption is set. With that setting, all new objects are encrypted. Replication sends
 // encrypted objects only over HTTPS, so it cannot send any new object to such a target.
 func (c *core) warnOfPlainReplication(ctx context.Context) {
-	targets, err := c.registry.Targets(ctx)
+	consumers, err := c.plainReplication(ctx)
 	for err != nil && tick.Sleep(ctx, calls.StartRetry) == nil {
-		targets, err = c.registry.Targets(ctx)
+		consumers, err = c.plainReplication(ctx)
 	}
-	consumers, _ := c.registry.Consumers() // on an error, skip the warning; replication reports each failed object anyway
+	for _, consumer := range consumers {
+		c.log.Warn("new objects will not be replicated, because default_encryption (MINIO_KMS_AUTO_ENCRYPTION) encrypts them and "+
+			"the target does not use HTTPS; give the target an https URL", "bucket", consumer.Bucket, "target", consumer.Target)
+	}
+}
+
+// plainReplication lists the replication to http:// targets.
+func (c *core) plainReplication(ctx context.Context) (found []metadata.Consumer, _ error) {
+	targets, err := c.registry.Targets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	consumers, err := c.registry.Consumers()
 	for _, consumer := range consumers {
 		plain := func(t metadata.Target) bool { return t.Name == consumer.Target && strings.HasPrefix(t.URL, "http://") }
 		if consumer.Kind == metadata.ConsumerReplication && consumer.Deleted.IsZero() && slices.ContainsFunc(targets, plain) {
-			c.log.Warn("new objects will not be replicated, because default_encryption (MINIO_KMS_AUTO_ENCRYPTION) encrypts them and the target does not use HTTPS; "+
-				"give the target an https URL", "bucket", consumer.Bucket, "target", consumer.Target)
+			found = append(found, consumer)
 		}
 	}
+	return found, err
 }

@@ -64,6 +64,9 @@ func printSettingsChanged(w io.Writer, changed admin.SettingsChanged) {
 	for _, line := range changed.Deletes {
 		fmt.Fprintln(w, terminal.Line(line))
 	}
+	for _, line := range changed.Warnings {
+		fmt.Fprintln(w, "Warning:", terminal.Line(line))
+	}
 	if !changed.Done {
 		fmt.Fprintln(w, "Nothing was changed.")
 		return

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/node/policy"
@@ -53,6 +52,8 @@ type SettingsChanged struct {
 	SettingList
 	Done    bool     `json:"done"`              // false for a dry run
 	Deletes []string `json:"deletes,omitempty"` // what the change makes the cluster delete, as sentences
+
+	Warnings []string `json:"warnings,omitempty"` // what stops working, as sentences
 }
 
 // SharedSettings says what an invite did with the values that a sole node has in its flags, variables or file.
@@ -103,10 +104,16 @@ func (all SettingDifferences) steps() (steps []Remedy) {
 	return steps
 }
 
-// commands returns those that work from any machine.
+// commands returns those of each setting's first step, because a later step can be an alternative with the opposite
+// effect. It leaves out a restart that helps only after an edit by hand.
 func (all SettingDifferences) commands() (found [][]string) {
-	for _, step := range all.steps() {
-		found = append(found, step.Commands...)
+	for _, d := range all {
+		if len(d.Steps) == 0 {
+			continue
+		}
+		if first := d.Steps[0].Commands; len(first) > 0 && first[0][0] != "systemctl" {
+			found = append(found, first...)
+		}
 	}
-	return slices.DeleteFunc(found, func(command []string) bool { return command[0] != "partctl" })
+	return found
 }

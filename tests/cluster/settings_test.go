@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -107,4 +108,51 @@ func TestANodeWithoutKeysBlocksDefaultEncryption(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names the node and the setting", err)
 	}
 	checkFirstAnswer(c, 1, clientRows["default_encryption"].byDefault)
+}
+
+func TestAnUploadThatWaitsOutAPartitionUsesTheNewSettings(t *testing.T) {
+	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.RegistryTimeout = 2 * time.Second })
+	prepareClientRows(c)
+	awaitAnswer(c, "base_domains", "NoSuchBucket", 3)
+	c.Isolate(3)
+	c.Await("the values are set", func() error {
+		values := map[string]string{"base_domains": "s3.test", "default_encryption": "true"}
+		_, err := admin.ChangeSettings.Call(t.Context(), c.Admin(1), admin.SettingsChange{Set: values})
+		return err
+	})
+	if _, err := askEncryption(c, 3); err == nil || !strings.Contains(err.Error(), "503") {
+		t.Errorf("an upload to the isolated node: %v, want status 503", err)
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 10 { // one of these waits when the node returns
+			if got, _ := askByHostName(c, 3); strings.Contains(got, "NoSuchBucket") {
+				t.Errorf("the node has used its old domains: %s", got)
+			}
+		}
+	}()
+	defer func() { <-done }()
+	time.AfterFunc(200*time.Millisecond, func() { c.Heal(3) })
+	checkFirstAnswer(c, 3, clientRows["default_encryption"].changed)
+}
+
+func TestANodeThatJoinsBySeedsGetsTheSoleNodesSettings(t *testing.T) {
+	c := startWithBucket(t, 1, layout.Scheme{}, func(cfg *node.Config) {
+		if cfg.Name == "node1" {
+			cfg.DefaultEncryption, cfg.S3Region = true, "own"
+		}
+	})
+	_, err := admin.ChangeSettings.Call(t.Context(), c.Admin(1), admin.SettingsChange{Unset: []string{"s3_region"}})
+	c.Must(err)
+	_, err = c.Cluster.Add(t.Context())
+	c.Must(err)
+	checkFirstAnswer(c, 2, clientRows["default_encryption"].changed)
+	c.Await("an event names the skipped setting", func() error {
+		events, err := c.Admin(1).Events(t.Context(), 100)
+		if err == nil && !strings.Contains(fmt.Sprint(events), "does not get this node's s3_region") {
+			return fmt.Errorf("the events are %v", events)
+		}
+		return err
+	})
 }

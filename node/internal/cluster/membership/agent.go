@@ -25,7 +25,7 @@ type Config struct {
 
 	// Reopen shuts the node down with the given reason. The node is then opened again in the same process.
 	Reopen func(reason error)
-	// BeforeJoin is called on a member before it accepts a join token. After an error, the new node tries again.
+	// BeforeJoin is called on a member before it accepts a join token or a new node. After an error, the new node tries again.
 	BeforeJoin func(context.Context) error
 
 	Zone            string
@@ -127,6 +127,17 @@ func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest)
 // formationTimeout is the timeout for one formRequest.
 const formationTimeout = 3 * time.Second
 
+// admitNew accepts a node that has no cluster yet. Nodes that bootstrap a cluster together were each set up by themselves,
+// so none of them prepares for the others.
+func (a *Agent) admitNew(ctx context.Context) (formReply, error) {
+	if a.cfg.BootstrapExpect <= 1 {
+		if err := a.cfg.BeforeJoin(ctx); err != nil {
+			return formReply{}, err
+		}
+	}
+	return a.formation.admitNew(), nil
+}
+
 // HandleForm handles a bootstrap, join or other membership request from another node, whose ID is `from`. The
 // kinds of request are defined in protocol.go.
 func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequest) (formReply, error) {
@@ -161,7 +172,7 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 		if err := checkRelease(req.Knows, member.registry.Version()); err != nil {
 			return formReply{}, err
 		}
-		return a.formation.admitNew(), nil
+		return a.admitNew(ctx)
 	case a.formation.sentByOldNode(req):
 		return formReply{Removed: true}, nil
 	case req.Generation > 1 && a.sentByDuplicate(ctx, req):

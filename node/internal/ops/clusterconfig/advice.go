@@ -10,11 +10,11 @@ import (
 )
 
 // steps says how to give all nodes the same value. That is the cluster value if there is one. Otherwise it is one that
-// somebody has chosen, rather than the default.
+// somebody has chosen, rather than the default. No step turns encryption off.
 func (c comparison) steps(upgraded bool) (steps []admin.Remedy) {
-	if shared, isSet := c.cluster[c.setting.Key]; isSet {
+	if shared, isSet := c.cluster[c.setting.Key]; isSet && !c.endsEncryption(shared) {
 		steps = c.removeOverrides(shared)
-		if theirs := c.commonest(c.without(shared)); len(c.resisting(theirs)) == 0 {
+		if theirs := c.commonest(c.without(shared)); len(c.resisting(theirs)) == 0 && !c.endsEncryption(theirs) {
 			steps = append(steps, c.setForAll(fmt.Sprintf("or, only if %.200q is right, use it on all nodes", theirs), theirs))
 		}
 		return steps
@@ -23,10 +23,18 @@ func (c comparison) steps(upgraded bool) (steps []admin.Remedy) {
 	if upgraded {
 		return append([]admin.Remedy{c.setForAll("set "+c.setting.Key+" for all nodes", chosen)}, c.removeOverrides(chosen)...)
 	}
+	if c.setting.CanDelete { // a node's own value takes effect without a preview
+		text := "finish the upgrade, and then choose " + c.setting.Key + ` with "partctl config set", which asks before it deletes anything`
+		return []admin.Remedy{{Text: text, Commands: [][]string{{"partctl", "upgrade", "status"}}}}
+	}
 	for _, m := range c.without(chosen) {
 		steps = append(steps, m.setOwn(c.setting.Key, chosen))
 	}
 	return steps
+}
+
+func (c comparison) endsEncryption(value string) bool {
+	return c.setting.Key == encryptionKey && value == "false"
 }
 
 func (c comparison) setForAll(text, value string) admin.Remedy {

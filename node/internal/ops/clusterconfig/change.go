@@ -9,12 +9,15 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // maxAttempts limits how often a change starts again because another one came first.
 const maxAttempts = 32
+
+const encryptionKey = "default_encryption"
 
 var errNotUpgraded = fmt.Errorf("%w: cluster values need a finished upgrade, with 0.7 or later on every node and the version not held; "+
 	`see "partctl upgrade status". Until then, use "partd config set" on each node`, metadata.ErrNotYet)
@@ -85,6 +88,9 @@ func (s *Service) change(
 	if changed.Deletes, err = s.deletions(ctx, settings, nodes.members, d); err != nil {
 		return changed, err
 	}
+	if changed.Warnings, err = s.warnings(ctx, q); err != nil {
+		return changed, err
+	}
 	if !q.DryRun {
 		if len(changed.Deletes) > 0 && !q.Confirm {
 			return changed, fmt.Errorf("%w: %s Nothing was changed. To confirm, add --yes", admin.ErrRefused, strings.Join(changed.Deletes, " "))
@@ -94,9 +100,25 @@ func (s *Service) change(
 		}
 		changed.Done = true
 		nodes = s.askAll(ctx, Request{Revision: s.current().Revision})
+		if len(nodes.silent) > 0 {
+			_ = tick.Sleep(ctx, metadata.RightsAge) // for this long, such a node may start requests with the old values
+		}
 	}
 	changed.SettingList = nodes.describe(settings, d.next.Values)
 	return changed, nil
+}
+
+// warnings returns what stops working after a change.
+func (s *Service) warnings(ctx context.Context, q admin.SettingsChange) (all []string, _ error) {
+	if q.Set[encryptionKey] != "true" {
+		return nil, nil
+	}
+	consumers, err := s.cfg.PlainReplication(ctx)
+	for _, c := range consumers {
+		all = append(all, fmt.Sprintf("New objects in bucket %q will not be replicated to target %q, because encrypted objects "+
+			"are sent only over HTTPS. Give the target an https URL.", c.Bucket, c.Target))
+	}
+	return all, err
 }
 
 // revise calls edit with a draft of the next revision, and again if another change was stored first.

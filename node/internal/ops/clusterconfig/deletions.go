@@ -14,13 +14,17 @@ type transition struct{ from, to string }
 
 // deletions returns what a draft would make the cluster delete.
 func (s *Service) deletions(ctx context.Context, settings []clustersettings.Setting, members []Member, d *draft) ([]string, error) {
+	from, to, err := d.applyTo(*s.live.Get(), settings)
+	if err != nil {
+		return nil, err
+	}
 	var all []string
 	for _, setting := range settings {
 		if !setting.CanDelete {
 			continue
 		}
 		for _, t := range transitions(setting, members, d) {
-			text, err := s.preview(ctx, setting, t)
+			text, err := s.preview(ctx, setting, t, from, to)
 			if err != nil {
 				return nil, fmt.Errorf("find what %s would delete: %w", setting.Key, err)
 			}
@@ -44,9 +48,21 @@ func transitions(setting clustersettings.Setting, members []Member, d *draft) (a
 	return all
 }
 
-func (s *Service) preview(ctx context.Context, setting clustersettings.Setting, t transition) (string, error) {
-	from := *s.live.Get()
-	to := from
+// applyTo returns v with the cluster's old and new values of the settings, so that each preview sees the whole change.
+func (d *draft) applyTo(v clustersettings.Values, settings []clustersettings.Setting) (from, to clustersettings.Values, err error) {
+	from, to = v, v
+	var plain Profile
+	for _, s := range settings {
+		if s.CanDelete {
+			err = errors.Join(err, s.Parse(&from, plain.uses(s, d.base.Values).Value), s.Parse(&to, plain.uses(s, d.next.Values).Value))
+		}
+	}
+	return from, to, err
+}
+
+func (s *Service) preview(
+	ctx context.Context, setting clustersettings.Setting, t transition, from, to clustersettings.Values,
+) (string, error) {
 	if err := errors.Join(setting.Parse(&from, t.from), setting.Parse(&to, t.to)); err != nil {
 		return "", err
 	}

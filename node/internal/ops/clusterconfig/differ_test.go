@@ -1,6 +1,7 @@
 package clusterconfig
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // membersWith returns a node for each VALUE/SOURCE. A dash stands for a node without a value of its own.
@@ -30,6 +32,9 @@ func TestAdviceForNodesThatDiffer(t *testing.T) {
 		held                bool
 		steps               []string
 	}{
+		{key: "default_encryption", nodes: "- false/file", cluster: "true", steps: []string{"n2.*unset default_encryption"}},
+		{key: "default_encryption", nodes: "- true/file", cluster: "false", steps: []string{"partctl config set default_encryption true"}},
+		{key: "max_upload_age", nodes: "1h/file - -", held: true, steps: []string{"^finish the upgrade.*partctl upgrade status"}},
 		{key: "gc_interval", nodes: "1h/flag -"},
 		{key: "base_domains", nodes: "a.test,b.test/flag *.B.test,a.test/file"},
 		{key: "s3_region", nodes: "a/flag b/default -", cluster: "a"},
@@ -67,5 +72,32 @@ func TestAnUnsetIsPreviewedWithEachNodesDefault(t *testing.T) {
 	got := transitions(setting, membersWith(setting.Key, "24h/default 24h/default 1h/flag"), d)
 	if want := []transition{{"100h", "never"}, {"100h", "24h"}}; !slices.Equal(got, want) {
 		t.Errorf("the transitions are %v, want %v", got, want)
+	}
+}
+
+func TestEachPreviewSeesTheWholeChange(t *testing.T) {
+	settings, values, err := normalize(admin.SettingsChange{Set: map[string]string{"backup_keep": "5", "backup_interval": "8h"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &draft{next: metadata.ClusterSettings{Values: values}}
+	s := New(Config{
+		Follower: &Follower{live: clustersettings.New(clustersettings.Own{Values: clustersettings.Defaults()})},
+		Preview: func(_ context.Context, _ string, from, to *clustersettings.Values) (string, error) {
+			return fmt.Sprint(from.BackupKeep, from.BackupInterval.Hours(), to.BackupKeep, to.BackupInterval.Hours()), nil
+		},
+	})
+	if got, err := s.deletions(t.Context(), settings, nil, d); err != nil || !slices.Equal(got, []string{"14 24 5 8"}) {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestEncryptionWarnsOfPlainReplication(t *testing.T) {
+	s := New(Config{PlainReplication: func(context.Context) ([]metadata.Consumer, error) { return make([]metadata.Consumer, 1), nil }})
+	for value, want := range map[string]int{"true": 1, "false": 0} {
+		got, err := s.warnings(t.Context(), admin.SettingsChange{Set: map[string]string{"default_encryption": value}})
+		if err != nil || len(got) != want {
+			t.Errorf("%s: got %q, %v", value, got, err)
+		}
 	}
 }

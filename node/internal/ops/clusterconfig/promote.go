@@ -25,7 +25,8 @@ func (s *Service) Promote(ctx context.Context, author string) (shared admin.Shar
 	if errors.Is(err, errNotUpgraded) {
 		shared.Skipped = map[string]string{}
 		for key := range explicit {
-			shared.Skipped[key] = `the upgrade is not finished; see "partctl upgrade status", and then invite again`
+			shared.Skipped[key] = `the upgrade is not finished (see "partctl upgrade status"). Start each new node with the same value, ` +
+				`or finish the upgrade and use "partctl config set"`
 		}
 		return shared, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 )
@@ -26,6 +27,9 @@ type Config struct {
 
 	SettingsFile string
 	Installation admin.Installation
+
+	// PlainReplication lists the replication to targets without HTTPS.
+	PlainReplication func(context.Context) ([]metadata.Consumer, error)
 
 	// Preview says in sentences what the whole cluster would delete if the setting with this key changed. If it returns
 	// "", the change needs no confirmation. It is called only for settings that can delete.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/partstore/partstore/internal/clustersettings"
 )
 
 // NodeBackups describes the automatic registry backups of one node.
@@ -11,6 +13,8 @@ type NodeBackups struct {
 	Node string      `json:"node"`
 	Made []time.Time `json:"made"` // oldest first
 	Keep int         `json:"keep"`
+
+	OwnKeep bool `json:"own_keep,omitempty"` // the node overrides the cluster's backup_keep
 }
 
 func (p Previewer) fewerBackups(ctx context.Context, from, to int) string {
@@ -23,13 +27,16 @@ func (p Previewer) fewerBackups(ctx context.Context, from, to int) string {
 
 // shorterHistory describes the backups that are older than the history that the new interval keeps. A node's newest backup
 // does not count, because the next one supersedes it.
-func (p Previewer) shorterHistory(ctx context.Context, from, to time.Duration) string {
-	if to >= from {
+func (p Previewer) shorterHistory(ctx context.Context, from, to *clustersettings.Values) string {
+	if to.BackupInterval >= from.BackupInterval {
 		return ""
 	}
 	now := p.Now()
 	lost := p.lostBackups(ctx, "backup_interval", func(b NodeBackups) int {
-		covered := func(made time.Time) bool { return int(now.Sub(made)/to) < b.Keep }
+		if to.BackupKeep != from.BackupKeep && !b.OwnKeep {
+			b.Keep = to.BackupKeep
+		}
+		covered := func(made time.Time) bool { return int(now.Sub(made)/to.BackupInterval) < b.Keep }
 		if first := slices.IndexFunc(b.Made, covered); first >= 0 {
 			return first
 		}

@@ -60,7 +60,7 @@ func (p Previewer) effect(ctx context.Context, key string, from, to *clustersett
 	case "backup_keep":
 		return p.fewerBackups(ctx, from.BackupKeep, to.BackupKeep), nil
 	case "backup_interval":
-		return p.shorterHistory(ctx, from.BackupInterval, to.BackupInterval), nil
+		return p.shorterHistory(ctx, from, to), nil
 	}
 	return "", fmt.Errorf("%s has no preview", key)
 }

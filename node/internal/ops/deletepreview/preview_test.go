@@ -101,3 +101,10 @@ func TestAnOfflineNodeMayLoseBackups(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAShorterIntervalIsPreviewedWithTheNewCount(t *testing.T) {
+	from, to := clustersettings.Defaults(), clustersettings.Values{BackupKeep: 5, BackupInterval: 8 * time.Hour}
+	if got := previewer().shorterHistory(t.Context(), &from, &to); !strings.Contains(got, "1 of 3 on n1") {
+		t.Errorf("got %q", got)
+	}
+}
