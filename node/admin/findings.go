@@ -430,11 +430,11 @@ var findings = []finding{
 	},
 	{
 		code: ReasonVotePending, health: HealthDegraded, severity: SeverityWarning,
-		means: "a node lost its vote when it resynced its registry, and the leader has not restored the number of voters yet",
+		means: "the registry has too few voters, and the leader has not given the named nodes a vote yet",
 		risk:  "stopping another voter may cost the registry its quorum",
 		do:    "wait a few seconds, and stop no node meanwhile. If it lasts, check the network and the logs of the named nodes",
 		found: func(s *Status) string {
-			return when(len(s.PendingVoters) > 0, "not yet a registry voter after a resync: "+names(s.PendingVoters))
+			return when(len(s.PendingVoters) > 0, "not yet a registry voter: "+names(s.PendingVoters))
 		},
 		nodes: func(s *Status) []NodeRef { return s.PendingVoters },
 	},

@@ -159,7 +159,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	return s
 }
 
-// pendingVoters returns the nodes that must still get a vote after a resync. Those that cannot vote have other findings.
+// pendingVoters returns the nodes that must still get a vote. Those that cannot vote have other findings.
 func (cl *Cluster) pendingVoters(nodes []admin.Node) (refs []admin.NodeRef) {
 	var online []layout.NodeID
 	for _, n := range nodes {
