@@ -35,6 +35,7 @@ func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request c
 	if !links.IsLoopback(c.conn) {
 		stream := c.server.links.Begin(ctx, c.from, request.store, links.Send)
 		defer stream.End(false)
+		stream.ServeRead()
 		stream.Use(c.conn, links.Socket(c.conn))
 		send = func(b []byte) error {
 			if err := stream.Admit(ctx, int64(len(b))); err != nil {

@@ -34,6 +34,7 @@ type Stream struct {
 	queued    bool      // for the window
 	unwritten int64     // bytes that the window has admitted
 	socket    socketState
+	forRead   bool // see ServeRead
 	hasSocket bool // socket has been read
 }
 

@@ -45,6 +45,13 @@ const (
 	sendAwaitsLink
 )
 
+// ServeRead marks a stream that answers a peer's read. No upload waits for it, so its waits are left out of Usage.
+func (s *Stream) ServeRead() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forRead = true
+}
+
 // sendState needs Monitor.mu and s.mu.
 func (s *Stream) sendState(now time.Time) sendState {
 	k := s.socket
@@ -53,6 +60,8 @@ func (s *Stream) sendState(now time.Time) sendState {
 	switch {
 	case s.direction != Send:
 		return sendIdle
+	case s.forRead && waits:
+		return sendInFlight
 	case k.unsent > 0 && k.windowSmall:
 		return sendAwaitsPeer
 	case waits && now.Sub(s.began) > slowStartTrips*s.peer.rtt:

@@ -101,3 +101,14 @@ func TestWindowFollowsTheQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestServedReadsAreNoWaitsOfUploads(t *testing.T) {
+	for _, socket := range []socketState{{unsent: 1}, {unsent: 1, windowSmall: true}} {
+		s := &Stream{direction: Send, peer: new(peer), socket: socket}
+		write := s.sendState(time.Now())
+		s.ServeRead()
+		if read := s.sendState(time.Now()); write <= sendInFlight || read != sendInFlight {
+			t.Errorf("%+v: state %d for a write, and %d for a read", socket, write, read)
+		}
+	}
+}

@@ -37,13 +37,12 @@ const (
 )
 
 // Find returns the limits. Queues come last, because a full link or drive also fills them.
-// uploading says whether clients have recently sent data, since background work keeps drives busy too.
+// uploading says whether clients have recently sent data, since downloads and background work cause waits too.
 func Find(nodes []Node, uploading bool) []admin.UploadLimit {
-	limits := linkLimits(nodes)
-	if uploading || slices.ContainsFunc(nodes, func(n Node) bool { return n.Writes > 0 }) {
-		limits = append(limits, driveLimits(nodes)...)
+	if !uploading && !slices.ContainsFunc(nodes, func(n Node) bool { return n.Writes > 0 }) {
+		return nil
 	}
-	return append(limits, queueLimits(nodes)...)
+	return slices.Concat(linkLimits(nodes), driveLimits(nodes), queueLimits(nodes))
 }
 
 func driveLimits(nodes []Node) []admin.UploadLimit {

@@ -69,6 +69,9 @@ func TestFind(t *testing.T) {
 		if tc.change != nil {
 			tc.change(nodes)
 		}
+		if got := Find(nodes, false); len(got) > 0 {
+			t.Errorf("%s, without uploads: got %v", name, got)
+		}
 		var got []string
 		for _, l := range Find(nodes, true) {
 			got = append(got, fmt.Sprintf("%s %t: %s", l.Kind, l.Slow, l.Message))
