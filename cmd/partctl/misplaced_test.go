@@ -16,7 +16,18 @@ func TestUsageErrorsRepeatNoSecret(t *testing.T) {
 			t.Errorf("%s: exit status %d: %s%s", line, status, stdout, stderr)
 		}
 	}
-	if _, _, stderr := partctl(t, newFakeCluster(), "status", "--s3-wacth"); !strings.Contains(stderr, "--s3-wacth") {
+	if _, _, stderr := partctl(t, newFakeCluster(), "status", "--token-flie"); !strings.Contains(stderr, "--token-flie") {
 		t.Errorf("a misspelled flag is not named: %s", stderr)
+	}
+}
+
+func TestUsageErrorsRepeatNoPassphrase(t *testing.T) {
+	for _, secret := range []string{"correct-horse-battery", "password1", "minioadmin"} {
+		for _, line := range []string{"key disable --", "key ", "wait --timeout --"} {
+			status, stdout, stderr := partctl(t, newFakeCluster(), strings.Fields(line+secret)...)
+			if status == 0 || strings.Contains(stdout+stderr, secret) {
+				t.Errorf("%s: exit status %d: %s%s", line, status, stdout, stderr)
+			}
+		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
-	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -75,7 +74,7 @@ func runWithInput(ctx context.Context, args []string, in io.Reader, out, stderr 
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
 	if errors.Is(err, errUsage) {
-		err = secretarg.Hide(err, args)
+		err = cliflag.Names(root).Hide(err, args)
 	}
 	if err != nil && !errors.Is(err, errDegraded) {
 		e.printError(e.withAddressHint(withTrustHint(err)))
@@ -102,7 +101,7 @@ func newRoot(e *env) *cobra.Command {
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
 			return command(cmd, words) // the flag belongs to a command that does not exist
 		}
-		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(err), cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(cmd, err), cmd.CommandPath()+" --help")
 	})
 	flags := root.PersistentFlags()
 	flags.StringVar(&e.address, "admin", "", "`URL` of a node's admin API, or a comma-separated list to try in order (env: "+addressEnv+") (default "+defaultAddress+")")
@@ -157,8 +156,12 @@ func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 // command refuses what is none of a group's commands; those are looked up before.
 func command(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
+		known, advice := cliflag.Names(cmd.Root()), suggest(cmd, args)
+		if advice != "" {
+			known = append(known, args[0])
+		}
 		return fmt.Errorf("%w: %s has no command %s; see %q%s",
-			errUsage, cmd.CommandPath(), secretarg.Quote(args[0]), cmd.CommandPath()+" --help", suggest(cmd, args))
+			errUsage, cmd.CommandPath(), known.Quote(args[0]), cmd.CommandPath()+" --help", advice)
 	}
 	return nil
 }

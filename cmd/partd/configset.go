@@ -86,6 +86,13 @@ func settingNamed(name string) (setting, bool) {
 	return settings[i], true
 }
 
+func settingNames() (all secretarg.Names) {
+	for _, s := range settings {
+		all = append(all, s.names()...)
+	}
+	return all
+}
+
 // meantKey turns the name of a flag or an environment variable into the key of its setting.
 func meantKey(name string) string {
 	return strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(name, "-", "_")), strings.ToLower(envPrefix))
@@ -117,7 +124,7 @@ func parseAssignments(args []string, stdin io.Reader, home string) (edits []edit
 		name, text, _ := strings.Cut(arg, "=")
 		s, known := settingNamed(meantKey(name))
 		if !known {
-			return nil, fmt.Errorf(`unknown setting %s ("partd serve --help" lists the settings)`, secretarg.Quote(name))
+			return nil, fmt.Errorf(`unknown setting %s ("partd serve --help" lists the settings)`, settingNames().Quote(name))
 		}
 		if slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(e.replaces, s.key) }) {
 			return nil, fmt.Errorf("%s is given twice", s.key)

@@ -27,3 +27,22 @@ func TestLargeFilesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestUsageErrorsRepeatNoPassphrase(t *testing.T) {
+	for _, secret := range []string{"correct-horse-battery", "password1", "minioadmin"} {
+		for _, line := range []string{"config check ", "config set cluster_secret --", "server --", "mc admin user add a ann --"} {
+			status, stdout, stderr := partd(t, nil, strings.Fields(line+secret)...)
+			if status == 0 || strings.Contains(stdout+stderr, secret) {
+				t.Errorf("%s: exit status %d: %s%s", line, status, stdout, stderr)
+			}
+		}
+	}
+}
+
+func TestFlagsThatAreNoSecretsAreNamed(t *testing.T) {
+	for command, flag := range map[string]string{"serve": "--data-dri", "server": "--interface", "mc": "--older-than"} {
+		if _, _, stderr := partd(t, nil, command, flag); !strings.Contains(stderr, flag) {
+			t.Errorf("%s %s: %s", command, flag, stderr)
+		}
+	}
+}

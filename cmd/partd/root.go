@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
-	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node/admin"
@@ -49,7 +48,7 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	root := newRoot(std, environ)
 	cliflag.Extend(root, homeOf(environ))
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if status, ok := errors.AsType[childExitError](err); ok {
 		return int(status)
 	}
@@ -57,7 +56,10 @@ func run(ctx context.Context, args []string, std stdio, environ []string) int {
 	case err == nil:
 		return exitDone
 	case errors.Is(err, errUsage):
-		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", secretarg.Hide(err, args))
+		if !cmd.DisableFlagParsing { // otherwise only its own parser knows what to hide
+			err = cliflag.Names(root).Hide(err, args)
+		}
+		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
 		return exitUsage
 	case errors.Is(err, admin.ErrMargin):
 		fmt.Fprintln(terminal.NewWriter(std.err), "partd:", err)
@@ -86,7 +88,7 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 	root.SetOut(terminal.NewWriter(std.out))
 	root.SetErr(std.err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(err), cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: %w; see %q", errUsage, cliflag.WithoutSecret(cmd, err), cmd.CommandPath()+" --help")
 	})
 	root.AddCommand(
 		newServe(environ),
@@ -113,7 +115,7 @@ Exit status: 0 success, 1 error, 2 invalid command line, 4 refused as unsafe.`,
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("%w: unexpected %s; see %q", errUsage, secretarg.Quote(args[0]), cmd.CommandPath()+" --help")
+		return fmt.Errorf("%w: unexpected %s; see %q", errUsage, cliflag.Names(cmd.Root()).Quote(args[0]), cmd.CommandPath()+" --help")
 	}
 	return nil
 }

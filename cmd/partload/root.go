@@ -13,7 +13,6 @@ import (
 	"github.com/partstore/partstore/internal/load"
 	"github.com/partstore/partstore/internal/load/agent"
 	"github.com/partstore/partstore/internal/load/mix"
-	"github.com/partstore/partstore/internal/secretarg"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 )
@@ -62,7 +61,7 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(ctx)
 	if errors.Is(err, errUsage) {
-		err = secretarg.Hide(err, args)
+		err = cliflag.Names(cmd).Hide(err, args)
 	}
 	if _, explained := errors.AsType[explainedError](err); err != nil && !explained {
 		fmt.Fprintln(terminal.NewWriter(stderr), "partload:", err)
@@ -98,7 +97,7 @@ func arguments(n int) cobra.PositionalArgs {
 		if len(args) != n {
 			var quoted []string
 			for _, arg := range args {
-				quoted = append(quoted, secretarg.Quote(arg))
+				quoted = append(quoted, cliflag.Names(cmd.Root()).Quote(arg))
 			}
 			return fmt.Errorf("%w: %s; got the arguments %s", errUsage, cmd.UseLine(), quoted)
 		}
@@ -131,7 +130,7 @@ func newRoot(e env) *cobra.Command {
 	o.declare(cmd.Flags(), e)
 	cmd.SetOut(e.out)
 	cmd.SetErr(e.stderr)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(cliflag.WithoutSecret(err)) })
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage(cliflag.WithoutSecret(cmd, err)) })
 	cmd.AddCommand(newVerify(e), newClean(e), newCmp(e), newReport(e), newMix(e), newAgent(e), newVersion())
 	cmd.SetVersionTemplate("{{.Version}}\n")
 	return cmd

@@ -3,13 +3,14 @@ package cliflag
 import (
 	"errors"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/partstore/partstore/internal/secretarg"
 )
 
 // WithoutSecret rewords an error of the flag parser, which takes a secret that begins with a dash for an unknown flag.
-func WithoutSecret(err error) error {
+func WithoutSecret(cmd *cobra.Command, err error) error {
 	if _, ok := errors.AsType[*pflag.InvalidSyntaxError](err); ok {
 		return errors.New("bad flag syntax: " + secretarg.Hidden + ": " + secretarg.Advice)
 	}
@@ -21,8 +22,21 @@ func WithoutSecret(err error) error {
 	if letters := unknown.GetSpecifiedShortnames(); letters != "" {
 		spelled = "-" + letters
 	}
-	if secretarg.IsName(spelled) {
+	known := Names(cmd.Root())
+	if known.IsName(spelled) {
 		return err
 	}
-	return errors.New("unknown flag " + secretarg.Flag(spelled))
+	return errors.New("unknown flag " + known.Flag(spelled))
+}
+
+// Names returns the names and flags of cmd and of all commands below it.
+func Names(cmd *cobra.Command) secretarg.Names {
+	known := append(secretarg.Names{cmd.Name()}, cmd.Aliases...)
+	add := func(f *pflag.Flag) { known = append(known, f.Name) }
+	cmd.Flags().VisitAll(add)
+	cmd.PersistentFlags().VisitAll(add)
+	for _, sub := range cmd.Commands() {
+		known = append(known, Names(sub)...)
+	}
+	return known
 }

@@ -1,9 +1,11 @@
 // Package secretarg keeps misplaced secrets out of errors about a command line, which often end up in logs.
-// Nothing marks an argument as a secret, so an error repeats it only if it looks like a name.
+// Nothing marks an argument as a secret, so an error repeats it only if it is too short for one, or is close to a known name.
 package secretarg
 
 import (
+	"flag"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,7 +17,8 @@ const Hidden = "(hidden)"
 const Advice = `it may be a secret; long flags begin with two dashes, and other arguments that begin with a dash must follow "--"`
 
 const (
-	maxName = 32
+	maxName  = 32
+	maxTypos = 2
 	// minSecret is the length of the shortest secret access key.
 	minSecret = 8
 )
@@ -25,25 +28,60 @@ var (
 	negative = regexp.MustCompile(`^-[\d.]+[A-Za-z/%]{0,5}$`)
 )
 
-// IsName reports whether an argument looks like the name of a command or flag.
-func IsName(arg string) bool {
+// Names are the commands, flags or settings that a program knows, without leading dashes.
+type Names []string
+
+// IsName reports whether an argument is probably meant as a name.
+func (known Names) IsName(arg string) bool {
 	if strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "--") {
 		return len(arg) <= len("-x")
 	}
-	return len(arg) <= maxName && name.MatchString(arg)
+	if len(arg) > maxName || !name.MatchString(arg) {
+		return false
+	}
+	typed := strings.ReplaceAll(strings.ToLower(strings.TrimLeft(arg, "-")), "_", "-")
+	return len(arg) < minSecret || slices.ContainsFunc(known, func(meant string) bool { return resembles(typed, meant) })
+}
+
+// resembles accepts an abbreviation or a misspelling. An added digit is neither: it turns a word into a password.
+func resembles(typed, meant string) bool {
+	const digits = "0123456789"
+	if strings.ContainsAny(typed, digits) && !strings.ContainsAny(meant, digits) {
+		return false
+	}
+	meant = strings.ReplaceAll(meant, "_", "-")
+	return strings.HasPrefix(meant, typed) || withinEdits(typed, meant, maxTypos)
+}
+
+// withinEdits reports whether inserting, deleting or replacing at most n bytes turns a into b.
+func withinEdits(a, b string, n int) bool {
+	switch {
+	case a == "" || b == "":
+		return len(a)+len(b) <= n
+	case a[0] == b[0]:
+		return withinEdits(a[1:], b[1:], n)
+	}
+	return n > 0 && (withinEdits(a[1:], b, n-1) || withinEdits(a, b[1:], n-1) || withinEdits(a[1:], b[1:], n-1))
+}
+
+// FlagNames returns the names in a set, and others that are separated by white space.
+func FlagNames(set *flag.FlagSet, others string) Names {
+	known := strings.Fields(others)
+	set.VisitAll(func(f *flag.Flag) { known = append(known, f.Name) })
+	return known
 }
 
 // Quote returns an unexpected argument in quotes, or Hidden.
-func Quote(arg string) string {
-	if IsName(arg) {
+func (known Names) Quote(arg string) string {
+	if known.IsName(arg) {
 		return strconv.Quote(arg)
 	}
 	return Hidden
 }
 
 // Flag returns an unknown flag, which includes its dashes, or says why it is hidden.
-func Flag(spelled string) string {
-	if IsName(spelled) {
+func (known Names) Flag(spelled string) string {
+	if known.IsName(spelled) {
 		return spelled
 	}
 	return Hidden + ": " + Advice
@@ -51,13 +89,13 @@ func Flag(spelled string) string {
 
 // Hide returns err without the arguments that begin with a dash and may be secrets. A parser can take such an argument
 // for the value of the preceding flag, or for a short flag with its value.
-func Hide(err error, args []string) error {
+func (known Names) Hide(err error, args []string) error {
 	message := err.Error()
 	for _, arg := range args {
-		if flag, value, ok := strings.Cut(arg, "="); ok && IsName(flag) {
+		if spelled, value, ok := strings.Cut(arg, "="); ok && known.IsName(spelled) {
 			arg = value
 		}
-		if !strings.HasPrefix(arg, "-") || len(arg) < minSecret || IsName(arg) || negative.MatchString(arg) {
+		if !strings.HasPrefix(arg, "-") || len(arg) < minSecret || known.IsName(arg) || negative.MatchString(arg) {
 			continue
 		}
 		for _, form := range []string{strconv.Quote(arg), strconv.Quote(arg[len("-x"):]), arg} {

@@ -11,6 +11,13 @@ import (
 // flagSet has flags with several names, which are given in one string. One dash is as good as two.
 type flagSet struct{ set *flag.FlagSet }
 
+// commonFlags are flags of MinIO's mc, which an error names even if the command does not support them.
+const commonFlags = `attr bypass checksum continue disable-multipart dry-run enc-kms enc-s3 encrypt encrypt-key exclude ignore-existing
+	incomplete legal-hold limit-download limit-upload newer-than non-current older-than overwrite preserve recursive region remove
+	retention-duration retention-mode rewind storage-class summarize version-id versions`
+
+func (f flagSet) names() secretarg.Names { return secretarg.FlagNames(f.set, commonFlags) }
+
 func (f flagSet) boolVar(to *bool, names string) {
 	for name := range strings.FieldsSeq(names) {
 		f.set.BoolVar(to, name, *to, "")
@@ -68,7 +75,7 @@ func (f flagSet) parse(args []string) (operands []string, err error) {
 		name := strings.TrimLeft(spelled, "-")
 		switch {
 		case f.set.Lookup(name) == nil:
-			return nil, fmt.Errorf("unsupported flag %s", secretarg.Flag(spelled))
+			return nil, fmt.Errorf("unsupported flag %s", f.names().Flag(spelled))
 		case hasValue:
 		case !f.takesNext(arg):
 			value = "true"
@@ -79,7 +86,7 @@ func (f flagSet) parse(args []string) (operands []string, err error) {
 			value = args[i]
 		}
 		if err := f.set.Set(name, value); err != nil {
-			return nil, secretarg.Hide(fmt.Errorf("invalid %s %q: %w", spelled, value, err), args)
+			return nil, f.names().Hide(fmt.Errorf("invalid %s %q: %w", spelled, value, err), args)
 		}
 	}
 	return operands, nil

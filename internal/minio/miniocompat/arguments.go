@@ -39,6 +39,9 @@ const (
 		log-dir log-size log-prefix crossdomain-xml`
 )
 
+// unsupportedFlags are flags of MinIO that an error may name.
+const unsupportedFlags = "config interface"
+
 // ParseArguments reads a command line of the form [minio] server DIR.
 func ParseArguments(args []string) (a Arguments, err error) {
 	a.line = strings.Join(args, " ")
@@ -75,7 +78,7 @@ func ParseArguments(args []string) (a Arguments, err error) {
 	case len(words) == 0:
 		a.Help = !a.Version
 	case words[0] != "server":
-		return a, fmt.Errorf(`unsupported MinIO command %q: only "server" is available`, words[0])
+		return a, fmt.Errorf(`unsupported MinIO command %s: only "server" is available`, secretarg.Names{"server"}.Quote(words[0]))
 	default:
 		a.dirs = words[1:]
 	}
@@ -87,7 +90,7 @@ func parseInterspersed(flags *flag.FlagSet, args []string) (words []string, err 
 	flags.SetOutput(io.Discard)
 	for {
 		if err := flags.Parse(args); err != nil {
-			return nil, flagError(err, args)
+			return nil, flagError(err, args, secretarg.FlagNames(flags, unsupportedFlags))
 		}
 		if flags.NArg() == 0 {
 			return words, nil
@@ -97,15 +100,15 @@ func parseInterspersed(flags *flag.FlagSet, args []string) (words []string, err 
 }
 
 // flagError rewords an error of the parser, and leaves out what may be a secret.
-func flagError(err error, args []string) error {
+func flagError(err error, args []string, known secretarg.Names) error {
 	spelled, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: ")
 	if !unknown {
-		return secretarg.Hide(err, args)
+		return known.Hide(err, args)
 	}
 	if !slices.Contains(args, spelled) { // the parser reports one dash, however many there were
 		spelled = "-" + spelled
 	}
-	return errors.New("unsupported flag " + secretarg.Flag(spelled))
+	return errors.New("unsupported flag " + known.Flag(spelled))
 }
 
 // severalDrives matches a URL, or a pattern such as /data{1...4}.
