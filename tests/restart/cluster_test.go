@@ -119,13 +119,13 @@ func (c *cluster) wantOneRound() (order []int) {
 	return order
 }
 
-// wantPrepared checks for the hold, and for one valid backup.
-func (c *cluster) wantPrepared() {
+// wantPrepared checks for the hold, and for a valid backup from each run.
+func (c *cluster) wantPrepared(runs int) {
 	c.T.Helper()
 	c.want(0, `"holds": true`, "upgrade status -o json")
 	backups, _ := filepath.Glob(c.dir + "/*.backup")
-	if len(backups) != 1 {
+	if len(backups) != runs {
 		c.T.Fatalf("backups: %q", backups)
 	}
-	c.want(0, "", "registry verify "+backups[0])
+	c.want(0, "", "registry verify "+backups[runs-1])
 }

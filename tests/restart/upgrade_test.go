@@ -25,7 +25,7 @@ func TestUpgradeToANewerBuild(t *testing.T) {
 	c.want(1, "cannot back up the registry", "cluster restart --backup-dir partd")
 	c.wantStops(0)
 	c.want(0, "partctl upgrade --release", "cluster restart")
-	c.wantPrepared()
+	c.wantPrepared(1)
 	for _, i := range c.wantOneRound() {
 		if len(c.logged(i, startMessage+".*v9.0.0")) != 1 {
 			t.Errorf("node%d does not run the newer build", i)
@@ -55,14 +55,14 @@ func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
 	}
 	p := c.partctl(1, "cluster restart --timeout 5s")
 	wantExit(t, p, 3, "you to restart node")
-	c.wantPrepared()
+	c.wantPrepared(1)
 	follow(p, 0)
 	c.want(0, "", "wait")
 	p = c.partctl(1, "cluster restart")
 	follow(p, 0)
 	follow(p, 1)
 	wantExit(t, p, 0, "partctl upgrade --release")
-	c.wantPrepared()
+	c.wantPrepared(2)
 	c.want(0, `"version": 10`, "upgrade status -o json")
 
 	c.install(old)

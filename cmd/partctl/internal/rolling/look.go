@@ -20,12 +20,16 @@ type cluster struct {
 	held     bool
 	findings []string // that must end before a node stops
 	oldAPI   bool     // the contacted node has no routes for restarts
+
+	holdUnknown bool // a node that may hold the version did not respond
+	uncounted   bool // the findings may overlook chunks that a node has missed
 }
 
 type node struct {
 	admin.RestartState
 	release              string
 	alive, inMaintenance bool
+	heal                 admin.Heal
 }
 
 // look reads the health last, so that it is not older than the news that a node is back.
@@ -53,6 +57,7 @@ func (r *run) look(ctx context.Context) (c cluster, _ error) {
 	}
 	c.nodes = describe(list.Nodes, progress)
 	c.through, c.held, c.findings = progress.Through, upgrade.Held(), status.UntilRestartable()
+	c.holdUnknown, c.uncounted = upgrade.Common() == 0, status.PartsUncounted
 	return c, nil
 }
 
@@ -78,6 +83,9 @@ func describe(listed []admin.Node, p admin.RestartProgress) []node {
 		if i := slices.IndexFunc(p.Nodes, func(s admin.RestartState) bool { return s.ID == l.ID }); i >= 0 {
 			n.RestartState = p.Nodes[i]
 		}
+		if l.Heal != nil {
+			n.heal = *l.Heal
+		}
 		if l.Version == "" {
 			n.NotReady = cmp.Or(n.NotReady, notResponding)
 		}
@@ -93,10 +101,13 @@ func describe(listed []admin.Node, p admin.RestartProgress) []node {
 // waits describes what must end before a node stops.
 func (c cluster) waits() (waits []string) {
 	for _, n := range c.nodes {
-		if n.NotReady != "" {
+		switch {
+		case n.NotReady != "":
 			waits = append(waits, fmt.Sprintf("node %s (%s)", n.name(), n.NotReady))
-		} else if n.inOtherMaintenance() {
+		case n.inOtherMaintenance():
 			waits = append(waits, "the maintenance of node "+n.name())
+		case n.HasTurn && n.heal.Left > 0 && n.heal.LostParts == 0: // health can be ok meanwhile; lost parts never heal
+			waits = append(waits, "the healing of node "+n.name())
 		}
 	}
 	if len(waits) > 0 { // the findings would only repeat that

@@ -93,8 +93,7 @@ func (r *run) prepare(ctx context.Context, c cluster) error {
 		}
 	}
 	upgrades := slices.ContainsFunc(c.nodes, func(n node) bool { return n.Manual || programs[n.ID].Differs })
-	begun := c.held && len(c.releases()) > 1
-	if upgrades && !begun && !r.DryRun {
+	if upgrades && !r.DryRun {
 		if err := r.backUpAndHold(ctx); err != nil {
 			return err
 		}
@@ -118,6 +117,7 @@ func (r *run) checkPrograms(ctx context.Context, c cluster) (map[layout.NodeID]a
 		}
 		programs[n.ID] = program
 		if program.Changed {
+			r.result.Restarted = slices.DeleteFunc(r.result.Restarted, func(name string) bool { return name == n.Name })
 			r.pending[n.ID] = n
 		}
 	}
@@ -136,4 +136,16 @@ func (r *run) backUpAndHold(ctx context.Context) (err error) {
 	}
 	r.say("Holding the cluster version, so that you can downgrade.")
 	return nil
+}
+
+// checkHold refuses to change the release of n once the hold of backUpAndHold has ended.
+func (r *run) checkHold(c cluster, n node) error {
+	switch upgrades := n.Manual || r.programs[n.ID].Differs; {
+	case !upgrades || c.held:
+		return nil
+	case c.holdUnknown:
+		return fmt.Errorf("%w: not all nodes have said whether the cluster version is held", admin.ErrNotReady)
+	}
+	return fmt.Errorf("the cluster version was released before node %s changed its release; run the command again to hold it and continue",
+		n.name())
 }

@@ -43,6 +43,8 @@ const (
 	steadyTime = 3 * time.Second
 	// unsafeTries is how often a stop must be judged unsafe. Nodes learn at different times that another one is back.
 	unsafeTries = 10
+	// maxRepeats is how often a run returns to nodes that turn out to have an outdated program or settings.
+	maxRepeats = 2
 	// lookTimeout limits the requests that only read the state, and actionTimeout those that also check a node.
 	lookTimeout   = 20 * time.Second
 	actionTimeout = 2 * time.Minute
@@ -61,6 +63,7 @@ type run struct {
 	progressed time.Time // when Timeout began
 	unwell     time.Time // when the cluster last was
 	unsafe     int       // verdicts on the next node
+	repeats    int       // see maxRepeats
 }
 
 // Restart restarts the nodes. After a timeout, it returns no error, and sets Result.WaitsFor.

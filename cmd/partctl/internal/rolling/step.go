@@ -22,6 +22,9 @@ func (r *run) step(ctx context.Context) (waits []string, _ error) {
 		r.unwell = time.Now()
 		return waits, err
 	}
+	if c.uncounted { // it does not make the cluster unwell, because a busy one may never count several times in a row
+		return []string{"a count of the chunks that need healing"}, nil
+	}
 	if err := r.recordRestarts(c); err != nil || time.Since(r.unwell) < steadyTime {
 		return nil, err
 	}
@@ -42,12 +45,20 @@ func (r *run) recordRestarts(c cluster) error {
 			continue
 		}
 		if want, known := r.programs[n.ID]; known && want.Release != n.release {
+			if !n.HasTurn && n.release == r.pending[n.ID].release { // it has only reopened
+				r.pending[n.ID] = n
+				continue
+			}
 			return fmt.Errorf("node %s came back with %s instead of %s; check what is installed there", n.name(), n.release, want.Release)
 		}
 		delete(r.pending, n.ID)
 		r.result.Restarted = append(r.result.Restarted, n.Name)
 		r.progressed, r.unwell, r.unsafe = time.Now(), time.Now(), 0
-		r.say("Node %s is back and healed, and runs %s.", n.name(), n.release)
+		if n.heal.Left > 0 {
+			r.say(`Node %s is back, and runs %s. It could not heal some chunks; see "partctl health".`, n.name(), n.release)
+		} else {
+			r.say("Node %s is back and healed, and runs %s.", n.name(), n.release)
+		}
 	}
 	return nil
 }
@@ -79,8 +90,10 @@ func (r *run) act(ctx context.Context, c cluster) (waits []string, _ error) {
 	case r.programs == nil:
 		return nil, r.prepare(ctx, c)
 	case len(left) == 0:
-		r.result.Done, r.result.Releases = true, c.releases()
-		return nil, nil
+		return nil, r.finish(ctx, c)
+	}
+	if err := r.checkHold(c, left[0]); err != nil {
+		return nil, err
 	}
 	if before, waiting := r.pending[r.prompted]; waiting { // even if the order has changed, because the operator may be typing
 		return []string{"you to restart node " + before.name() + " with the new release"}, nil
@@ -89,6 +102,24 @@ func (r *run) act(ctx context.Context, c cluster) (waits []string, _ error) {
 		return nil, r.prompt(ctx, left[0])
 	}
 	return nil, r.restart(ctx, left[0], len(c.nodes))
+}
+
+// finish checks the programs again, because a node that reopens within its process looks restarted, but keeps its settings.
+func (r *run) finish(ctx context.Context, c cluster) error {
+	_, err := r.checkPrograms(ctx, c)
+	left := r.listPending(c)
+	if len(left) == 0 {
+		r.result.Done, r.result.Releases = err == nil, c.releases()
+		return err
+	}
+	if r.repeats++; r.repeats > maxRepeats {
+		return fmt.Errorf("the program or settings of node %s keep changing; when that has ended, run the command again", left[0].name())
+	}
+	for _, n := range left {
+		r.say("Node %s does not run its current program or settings yet.", n.name())
+	}
+	r.programs = nil // another release needs its preparations
+	return err
 }
 
 func (r *run) endTurn(ctx context.Context, n node) error {
