@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -26,8 +27,15 @@ func (n *Node) AllowRestart(program *installed.Program, stop func()) {
 func (c *core) newRestarter() *restart.Restarter {
 	return &restart.Restarter{Config: restart.Config{
 		Registry: c.registry, Calls: c.calls, Planner: c.planner, Program: c.process.program, DrainTimeout: c.cfg.DrainTimeout,
-		Now: c.clock.Now, Ready: c.Ready, Begin: sync.OnceFunc(func() { close(c.process.requested) }),
+		Listening: c.listening,
+		Now:       c.clock.Now, Ready: c.Ready, Begin: sync.OnceFunc(func() { close(c.process.requested) }),
 	}}
+}
+
+func (n *Node) listening() []string {
+	a := n.Addrs()
+	gossip := fmt.Sprintf(":%d", n.gossip.Port()) // a.Gossip has the host of another listener
+	return []string{a.Client, a.Peer, gossip, a.Admin, a.S3, a.Console, a.Website}
 }
 
 const (

@@ -59,7 +59,7 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 			"has deleted them; see docs/guides/replace-minio.md", filepath.Dir(c.node.DataDir))
 	}
 	if onlyChecks(environ) {
-		return reportCheck(cmd.OutOrStdout(), c.node)
+		return reportCheck(cmd.OutOrStdout(), c.node, environ)
 	}
 	cfg := c.withLogger(cmd)
 	c.warnOfMinIOKeys(cfg.Logger, environ)

@@ -85,7 +85,10 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 		err = useVolume(&c.node, server, environ)
 	}
 	if err == nil && onlyChecks(environ) {
-		return reportCheck(cmd.OutOrStdout(), c.node)
+		if native["admin_listen"] == "" { // see openBesideOthers
+			c.node.AdminListen = miniocompat.FreePort
+		}
+		return reportCheck(cmd.OutOrStdout(), c.node, environ)
 	}
 	if err == nil {
 		err = server.Prepare()

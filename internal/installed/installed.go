@@ -25,6 +25,8 @@ const (
 	// CheckEnv makes partd check its settings and print a Report, instead of running a node. Releases before 0.7 refuse
 	// unknown variables with this prefix, so they do not start a node either.
 	CheckEnv = "PARTSTORE_RESTART_CHECK"
+	// ListeningEnv accompanies CheckEnv. It lists the addresses that the running node has bound, separated by spaces.
+	ListeningEnv = "PARTD_LISTENING"
 	// restarted tells the program that Exec started it.
 	restarted = "PARTD_RESTARTED=1"
 
@@ -96,13 +98,13 @@ func (p *Program) RestartedWithin(d time.Duration) bool {
 }
 
 // Check asks the program whether it would start. It runs as the current user, as it would after Exec.
-func (p *Program) Check(ctx context.Context) (report Report, _ error) {
+func (p *Program) Check(ctx context.Context, listening []string) (report Report, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
 	var stdout, stderr head
 	cmd := exec.CommandContext(ctx, p.path)
 	cmd.Args = p.args
-	cmd.Env = append(slices.Clip(p.environ), CheckEnv+"=1")
+	cmd.Env = append(slices.Clip(p.environ), CheckEnv+"=1", ListeningEnv+"="+strings.Join(listening, " "))
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	cmd.WaitDelay = time.Second
 	switch err := cmd.Run(); {

@@ -26,6 +26,7 @@ type Config struct {
 	Calls        *calls.Client
 	Planner      admin.StopService
 	Program      *installed.Program // nil if the node has no process of its own
+	Listening    func() []string    // the addresses that the node has bound
 	DrainTimeout time.Duration
 	Now          func() time.Time
 	Ready        func(context.Context) error
@@ -48,15 +49,15 @@ const (
 	turnMark = 707_707 * time.Microsecond
 )
 
-func hasTurn(m metadata.Member) bool {
-	return time.Duration(m.MaintenanceUntil.Nanosecond()) == turnMark
+func hasTurn(m metadata.Member, now time.Time) bool {
+	return m.InMaintenance(now) && time.Duration(m.MaintenanceUntil.Nanosecond()) == turnMark
 }
 
 func (r *Restarter) check(ctx context.Context) (program admin.InstalledProgram, _ error) {
 	if r.Program == nil {
 		return program, fmt.Errorf(`%w: it runs inside another program, such as "partd dev"; restart that instead`, admin.ErrRefused)
 	}
-	report, err := r.Program.Check(ctx)
+	report, err := r.Program.Check(ctx, r.Listening())
 	if err != nil {
 		return program, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
@@ -123,7 +124,7 @@ func (r *Restarter) takeTurn(ctx context.Context) error {
 
 func (r *Restarter) endTurn(ctx context.Context) error {
 	self, err := r.member(ctx, r.Calls.Self)
-	if err != nil || !hasTurn(self) {
+	if err != nil || !hasTurn(self, r.Now()) {
 		return err
 	}
 	return r.Registry.SetMaintenance(ctx, metadata.Maintenance{Node: self.ID, Now: r.Now()})

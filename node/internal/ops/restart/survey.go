@@ -55,7 +55,7 @@ func (r *Restarter) survey(ctx context.Context, through int64) (p admin.RestartP
 	fanout.Each(t.Members, func(i int, m metadata.Member) { states[i], errs[i] = ask.AskOne(ctx, r.Calls, m.ID, through) })
 	for i, m := range t.Members {
 		node := admin.RestartState{
-			NodeRef: admin.NodeRef{ID: m.ID, Name: m.Name}, Incarnation: m.Incarnation, HasTurn: hasTurn(m),
+			NodeRef: admin.NodeRef{ID: m.ID, Name: m.Name}, Incarnation: m.Incarnation, HasTurn: hasTurn(m, r.Now()),
 			Manual: calls.IsUnsupported(errs[i]), NotReady: states[i].NotReady,
 		}
 		if errs[i] != nil && !node.Manual {
