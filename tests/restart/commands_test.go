@@ -48,7 +48,7 @@ func TestNodesStartedAsMinIOAndWithJoin(t *testing.T) {
 	partctl("cluster restart --override allow-downtime --timeout 1m")
 	token := regexp.MustCompile(`--token \S+`).FindString(partctl("node invite"))
 	second := spawn("./partd join "+peer+" --data-dir second "+token, settings("second", address(), address())...)
-	second.Eventually("the node has joined", func() bool { return strings.Contains(partctl("member list"), "second") })
+	second.Eventually("the node has joined", func() bool { return strings.Contains(partctl("drive list"), "second") })
 	partctl("wait --for clean")
 	partctl("cluster restart --override allow-downtime --timeout 1m")
 	if strings.Contains(first.Output(), "cannot refuse new connections") {
