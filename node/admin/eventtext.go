@@ -100,7 +100,7 @@ func (n eventNames) sentence(e Event) string {
 	return upperFirst(cmp.Or(e.Reason, e.Kind))
 }
 
-// moveSeries matches, for example, "rebalance, new drives: 1: 27 slots to DRIVE (27)".
+// moveSeries matches, for example, "rebalance, 1 new drive: 27 slots to DRIVE (27)". Releases before 0.7 wrote "new drives: 1".
 var moveSeries = regexp.MustCompile(`^(.*?)(?:, new drives: (\d+))?: (.*)$`)
 
 func (n eventNames) moveSentence(reason string) string {

@@ -131,8 +131,10 @@ func (c *Controller) announceSeries(t metadata.Topology, reason string, steps fu
 		}
 	}
 	fresh := len(empty)
-	if fresh > 0 {
-		reason += fmt.Sprintf(", new drives: %d", fresh)
+	if fresh == 1 {
+		reason += ", 1 new drive"
+	} else if fresh > 1 {
+		reason += fmt.Sprintf(", %d new drives", fresh)
 	}
 	source := ""
 	if len(from) > 0 {

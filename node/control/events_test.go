@@ -66,7 +66,7 @@ func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 			}
 			f.wantEvent(t, store(4), append(f.takenOver(f.moves), fmt.Sprintf("%s: %d slots to ", state, had))...)
 			decide(metadata.DutyIn)
-			f.wantEvent(t, layout.StoreID{}, append(f.takenOver(f.moves), fmt.Sprintf("rebalance, new drives: 1: %d slots from ", len(f.moves)))...)
+			f.wantEvent(t, layout.StoreID{}, append(f.takenOver(f.moves), fmt.Sprintf("rebalance, 1 new drive: %d slots from ", len(f.moves)))...)
 			had = f.held(4)
 		}
 	})
