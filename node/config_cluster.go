@@ -79,7 +79,7 @@ func (c Config) conflicts(values *clustersettings.Values) []error {
 // checkOwnValues checks the machine's settings against the cluster settings whose values are known before the registry
 // opens: those that c overrides, and all of them on a node that bootstraps a cluster alone.
 func (c Config) checkOwnValues() error {
-	isNew := len(c.Seeds) == 0 && !datadir.HasCluster(c.DataDir)
+	isNew := (len(c.Seeds) == 0 || c.BootstrapExpect == 1) && !datadir.HasCluster(c.DataDir)
 	overrides := c.overrides()
 	var errs []error
 	if isNew || overrides["website_domains"] != "" {
