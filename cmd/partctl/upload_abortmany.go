@@ -93,7 +93,8 @@ func (a *abortedUploads) print(w io.Writer) {
 			countOf(a.Active, "upload"), size(a.ActiveBytes))
 	}
 	if a.Aborted && a.Bytes > 0 {
-		fmt.Fprintln(w, `The space is freed after gc_grace. To free it now, run "partctl gc run --override skip-grace".`)
+		fmt.Fprintln(w, `The space is freed after gc_grace, unless "partctl gc status" shows a pause or a hold.`)
+		fmt.Fprintln(w, `To skip gc_grace, run "partctl gc run --override skip-grace".`)
 	}
 }
 

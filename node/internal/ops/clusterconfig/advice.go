@@ -15,11 +15,14 @@ func (c comparison) steps(upgraded bool) (steps []admin.Remedy) {
 	if shared, isSet := c.cluster[c.setting.Key]; isSet && !c.endsEncryption(shared) {
 		steps = c.removeOverrides(shared)
 		if theirs := c.commonest(c.without(shared)); len(c.resisting(theirs)) == 0 && !c.endsEncryption(theirs) {
-			steps = append(steps, c.setForAll(fmt.Sprintf("or, only if %.200q is right, use it on all nodes", theirs), theirs))
+			steps = append(steps, c.orSetForAll(theirs))
 		}
 		return steps
 	}
 	chosen := c.commonest(c.without(defaultOf(c.setting)))
+	if upgraded && c.setting.CanDelete && len(c.resisting(defaultOf(c.setting))) > 0 && len(c.resisting(chosen)) == 0 {
+		return append(c.removeOverrides(defaultOf(c.setting)), c.orSetForAll(chosen)) // the value may be a forgotten one
+	}
 	if upgraded {
 		return append([]admin.Remedy{c.setForAll("set "+c.setting.Key+" for all nodes", chosen)}, c.removeOverrides(chosen)...)
 	}
@@ -43,6 +46,10 @@ func (c comparison) setForAll(text, value string) admin.Remedy {
 	}
 	command := append([]string{"partctl", "config"}, setWords(c.setting.Key, value)...)
 	return admin.Remedy{Text: text, Commands: [][]string{command}}
+}
+
+func (c comparison) orSetForAll(value string) admin.Remedy {
+	return c.setForAll(fmt.Sprintf("or, only if %.200q is right, use it on all nodes", value), value)
 }
 
 // setWords returns the arguments of a config command, in a form in which the value cannot be taken for a flag.

@@ -35,6 +35,7 @@ func TestAdviceForNodesThatDiffer(t *testing.T) {
 		{key: "default_encryption", nodes: "- false/file", cluster: "true", steps: []string{"n2.*unset default_encryption"}},
 		{key: "default_encryption", nodes: "- true/file", cluster: "false", steps: []string{"partctl config set default_encryption true"}},
 		{key: "max_upload_age", nodes: "1h/file - -", held: true, steps: []string{"^finish the upgrade.*partctl upgrade status"}},
+		{key: "max_upload_age", nodes: "1h/file - -", steps: []string{"n1.*unset max_upload_age", "^or.*set max_upload_age 1h"}},
 		{key: "gc_interval", nodes: "1h/flag -"},
 		{key: "base_domains", nodes: "a.test,b.test/flag *.B.test,a.test/file"},
 		{key: "s3_region", nodes: "a/flag b/default -", cluster: "a"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -37,6 +38,21 @@ func (s *Service) Promote(ctx context.Context, author string) (shared admin.Shar
 		s.log.Info("this node's settings are now cluster values", "settings", slices.Sorted(maps.Keys(shared.Promoted)))
 	}
 	return shared, nil
+}
+
+// AddOwnDefaults adds to shared.Skipped the defaults of "partd server" that are in effect. They are not explicit, so they
+// are not promoted, and "partd join" does not have them.
+func (s *Service) AddOwnDefaults(shared *admin.SharedSettings) {
+	settings := clustersettings.All()
+	for i, e := range s.live.List() {
+		if e.Source != clustersettings.SourceDefault || e.Value == defaultOf(settings[i]) {
+			continue
+		}
+		if shared.Skipped == nil {
+			shared.Skipped = map[string]string{}
+		}
+		shared.Skipped[e.Key] = "only this node has that default; to share it, run: partctl config set " + e.Key + " " + terminal.Word(e.Value)
+	}
 }
 
 func (d *draft) promote(explicit map[string]string) admin.SharedSettings {

@@ -73,8 +73,9 @@ func (p Previewer) garbage(from, to time.Duration) (string, error) {
 	if err != nil || survey.Waiting.Chunks == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("about %s of deleted and overwritten data, including parity, would be freed sooner, %s of it now. "+
-		"Running downloads of that data would fail", units.FormatBytes(survey.Waiting.Bytes), units.FormatBytes(survey.Due.Bytes)), nil
+	return fmt.Sprintf("about %s of deleted and overwritten data, including parity, would be freed sooner, %s of it "+
+		"at the next garbage collection. Running downloads of that data would fail",
+		units.FormatBytes(survey.Waiting.Bytes), units.FormatBytes(survey.Due.Bytes)), nil
 }
 
 // maxExamples limits how many items a preview names.

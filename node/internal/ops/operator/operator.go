@@ -192,6 +192,7 @@ func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.In
 		return invitation, err
 	}
 	shared, err := o.open.ClusterConfig.Promote(ctx, admin.ActorOf(ctx).String())
+	o.open.ClusterConfig.AddOwnDefaults(&shared)
 	if len(shared.Promoted)+len(shared.Skipped) > 0 {
 		invitation.Settings = &shared
 	}
