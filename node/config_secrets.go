@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -140,9 +141,14 @@ func (c Config) configuredKeys(saved datadir.Secrets) string {
 // together, because nodes that disagree on them cannot communicate.
 func (c Config) SamePeerSecurity(next Config) bool {
 	next.DataDir = c.DataDir
-	was, _, _ := c.withSecrets() // if the saved secrets are unreadable, only the settings are compared
-	now, _, _ := next.withSecrets()
-	return was.WithDefaults().peerTLS() == now.WithDefaults().peerTLS() && was.ClusterSecret == now.ClusterSecret
+	return c.PeerSecurity() == next.PeerSecurity()
+}
+
+// PeerSecurity returns a digest of what SamePeerSecurity compares. Different releases compare their digests before a
+// restart, so its form must not change.
+func (c Config) PeerSecurity() string {
+	c, _, _ = c.withSecrets() // if the saved secrets are unreadable, only the settings are compared
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "peer security %t %s", c.WithDefaults().peerTLS(), c.ClusterSecret)))
 }
 
 // missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. Call it

@@ -27,8 +27,8 @@ func (n *Node) AllowRestart(program *installed.Program, stop func()) {
 func (c *core) newRestarter() *restart.Restarter {
 	return &restart.Restarter{Config: restart.Config{
 		Registry: c.registry, Calls: c.calls, Planner: c.planner, Program: c.process.program, DrainTimeout: c.cfg.DrainTimeout,
-		Listening: c.listening,
-		Now:       c.clock.Now, Ready: c.Ready, Begin: sync.OnceFunc(func() { close(c.process.requested) }),
+		Listening: c.listening, PeerSecurity: c.cfg.PeerSecurity,
+		Now: c.clock.Now, Ready: c.Ready, Begin: sync.OnceFunc(func() { close(c.process.requested) }),
 	}}
 }
 

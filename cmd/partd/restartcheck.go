@@ -36,7 +36,8 @@ func reportCheck(out io.Writer, cfg node.Config, environ []string) error {
 	if err := errors.Join(err, id.CheckVersion(), checkDrivesKept(cfg, id), checkPorts(cfg.WithDefaults(), held)); err != nil {
 		return err
 	}
-	return json.NewEncoder(out).Encode(installed.Report{Release: version.String(), Knows: int(metadata.Known), Node: id.Node})
+	report := installed.Report{Release: version.String(), Knows: int(metadata.Known), Node: id.Node, PeerSecurity: cfg.PeerSecurity()}
+	return json.NewEncoder(out).Encode(report)
 }
 
 // checkDrivesKept refuses settings that leave out a drive in use, because its data would be rebuilt elsewhere.

@@ -40,6 +40,8 @@ type Report struct {
 	Release string        `json:"release"`
 	Knows   int           `json:"knows"` // the newest cluster version that it supports
 	Node    layout.NodeID `json:"node"`  // the node that it would run
+
+	PeerSecurity string `json:"peer_security"` // see node.Config.PeerSecurity
 }
 
 // Program is the installed program, with the command line of this process.

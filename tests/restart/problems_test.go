@@ -85,6 +85,7 @@ func TestProblemsAreFoundBeforeAnyNodeStops(t *testing.T) {
 	c.want(2, "unknown override", "cluster restart --override all")
 	for settings, want := range map[string]string{
 		"gc_grase: 1h":          "gc_grase",
+		"peer_tls: on":          "could not rejoin",
 		"election_timeout: 1ms": "election_timeout",
 		"client_tls_cert: " + file + "\nclient_tls_key: " + file: "certificate",
 	} {

@@ -93,7 +93,9 @@ func (r *run) prepare(ctx context.Context, c cluster) error {
 		}
 	}
 	upgrades := slices.ContainsFunc(c.nodes, func(n node) bool { return n.Manual || programs[n.ID].Differs })
-	if upgrades && !r.DryRun {
+	if upgrades && r.DryRun {
+		r.say("Would first back up the registry, and hold the cluster version.")
+	} else if upgrades {
 		if err := r.backUpAndHold(ctx); err != nil {
 			return err
 		}

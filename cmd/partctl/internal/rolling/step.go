@@ -18,6 +18,9 @@ func (r *run) step(ctx context.Context) (waits []string, _ error) {
 	if errors.Is(err, admin.ErrUnauthorized) { // it was accepted before, and a starting node may not have its token yet
 		err = fmt.Errorf("%w: %w", admin.ErrNotReady, err)
 	}
+	if err == nil && r.DryRun { // at the first look, a node that had just failed may still have counted as alive
+		err = r.refusal(c)
+	}
 	if waits = c.waits(); err != nil || len(waits) > 0 {
 		r.unwell = time.Now()
 		return waits, err

@@ -27,6 +27,7 @@ type Config struct {
 	Planner      admin.StopService
 	Program      *installed.Program // nil if the node has no process of its own
 	Listening    func() []string    // the addresses that the node has bound
+	PeerSecurity func() string      // see installed.Report
 	DrainTimeout time.Duration
 	Now          func() time.Time
 	Ready        func(context.Context) error
@@ -63,6 +64,10 @@ func (r *Restarter) check(ctx context.Context) (program admin.InstalledProgram, 
 	}
 	if report.Node != r.Calls.Self {
 		return program, fmt.Errorf("%w: data_dir no longer names this node's directory; correct the setting", admin.ErrRefused)
+	}
+	if t, _ := r.Registry.LocalTopology(); len(t.Members) > 1 && report.PeerSecurity != r.PeerSecurity() {
+		return program, fmt.Errorf("%w: peer_tls or cluster_secret has changed, so the node could not rejoin; "+
+			"undo that, or stop all nodes and then start them", admin.ErrRefused)
 	}
 	differs := report.Release != version.String() || report.Knows != int(metadata.Known)
 	return admin.InstalledProgram{Release: report.Release, Differs: differs, Changed: differs || r.Program.Changed()}, nil
