@@ -127,3 +127,11 @@ func TestASignalOverridesARestart(t *testing.T) {
 	p.Eventually("the node restarts", func() bool { return len(c.logged(1, stopMessage)) > 0 })
 	must(t, c.Stop(1))
 }
+
+func TestADecommissionedNodeThatRunsIsLeftOut(t *testing.T) {
+	t.Parallel()
+	c := start(t, testprocess.Config{Nodes: 4})
+	c.want(0, "", "node drain node4 --wait 2m")
+	c.want(0, "", "node decommission node4 --yes")
+	c.want(0, "(3 of 3)", "cluster restart --timeout 1m")
+}

@@ -74,10 +74,16 @@ func progressFromVersions(u admin.Upgrade, contacted layout.NodeID) (p admin.Res
 
 const notResponding = "it does not respond"
 
+// isRemoved includes a decommissioned node that still runs. That has no role in the registry, and never becomes ready.
+func isRemoved(n admin.Node) bool {
+	n.Alive = n.Alive && n.Role != admin.RoleUnknown
+	return n.Retired() && n.MaintenanceUntil.IsZero()
+}
+
 func describe(listed []admin.Node, p admin.RestartProgress) []node {
 	slices.SortFunc(listed, func(a, b admin.Node) int { return strings.Compare(a.Name, b.Name) })
 	var followers, leaders []node
-	for _, l := range slices.DeleteFunc(listed, func(l admin.Node) bool { return l.Retired() && l.MaintenanceUntil.IsZero() }) {
+	for _, l := range slices.DeleteFunc(listed, isRemoved) {
 		n := node{release: l.Version, alive: l.Alive, inMaintenance: !l.MaintenanceUntil.IsZero()}
 		n.NodeRef, n.NotReady = l.Ref(), "it has not joined yet"
 		if i := slices.IndexFunc(p.Nodes, func(s admin.RestartState) bool { return s.ID == l.ID }); i >= 0 {

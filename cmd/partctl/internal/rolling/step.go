@@ -16,7 +16,7 @@ import (
 func (r *run) step(ctx context.Context) (waits []string, _ error) {
 	c, err := r.look(ctx)
 	if errors.Is(err, admin.ErrUnauthorized) { // it was accepted before, and a starting node may not have its token yet
-		err = fmt.Errorf("%w: %w", admin.ErrNotReady, err)
+		err = fmt.Errorf("%w: %w; if you have changed admin_token, press Ctrl-C and continue with the new one", admin.ErrNotReady, err)
 	}
 	if err == nil && r.DryRun { // at the first look, a node that had just failed may still have counted as alive
 		err = r.refusal(c)
