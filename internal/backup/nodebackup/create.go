@@ -27,6 +27,8 @@ type CreateOptions struct {
 	Progress Progress
 	// Timeout is how long a node of a cluster may be silent, or a part unavailable. Default 30s.
 	Timeout time.Duration
+	// Every is the interval of a scheduled backup, or 0.
+	Every time.Duration
 }
 
 // Created describes a new backup.
