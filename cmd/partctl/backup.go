@@ -42,10 +42,10 @@ node keeps that node's parity.
 Repeat the command with the same DIR to copy only what is new. Each run reads the
 whole backup to verify it, and copies damaged data again. If it is interrupted,
 earlier backups stay usable, and the next run continues the copy. The cluster
-frees no space while the command runs.
+frees no space while the command makes progress.
 
-The command fails before it copies if the drive of DIR is not mounted, or if the
-backup would fill a file system that the node uses.
+The command fails before it copies if the drive of DIR is not mounted or is too
+small for a first backup, or if the backup would fill a file system of the node.
 
 The exit status is 3 if the backup was written but lacks something, such as an
 object that the cluster cannot read. An offline node is only a warning.`,
@@ -55,9 +55,14 @@ object that the cluster cannot read. An offline node is only a warning.`,
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, fmt.Sprintf("keep this `number` of backups in DIR from now on, and delete older ones (default: as before, at first %d)", nodebackup.DefaultKeep))
 	cmd.Flags().BoolVar(&o.Quick, "quick", false, "verify only the data that this run copies")
+	cmd.Flags().DurationVar(&o.StallTimeout, "stall-timeout", nodebackup.DefaultStallTimeout, "fail after this long without progress")
+	cmd.Flags().BoolVar(&o.SkipSpaceCheck, "skip-space-check", false, "try a first backup that is larger than the free space of DIR")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		if cmd.Flags().Changed("keep") && (o.Keep < 1 || o.Keep > nodebackup.MaxKeep) {
 			return fmt.Errorf("%w: --keep must be between 1 and %d", errUsage, nodebackup.MaxKeep)
+		}
+		if o.StallTimeout < time.Second {
+			return fmt.Errorf("%w: --stall-timeout must be at least 1s", errUsage)
 		}
 		progress := e.newStages()
 		o.Progress = progress.show

@@ -74,7 +74,7 @@ func isUnusable(err error) bool { return isDamage(err) || errors.Is(err, syscall
 func (d *Dir) checkFile(ctx context.Context, path string, check func(io.Reader) error) error {
 	err, known := d.checked[path]
 	if !known {
-		if err = withFile(ctx, path, check); errors.Is(err, metadata.ErrDamaged) {
+		if err = d.withFile(ctx, path, check); errors.Is(err, metadata.ErrDamaged) {
 			err = fmt.Errorf("%s: %w", path, err)
 		}
 		d.checked[path] = err
@@ -138,7 +138,7 @@ func (b *creation) duplicate(ctx context.Context, f twinFile) error {
 	}
 	damaged := b.damagedTwins(ctx, f)
 	err = writeFile(to, func(w io.Writer) error {
-		return withFile(ctx, from, func(r io.Reader) error {
+		return b.withFile(ctx, from, func(r io.Reader) error {
 			_, err := io.Copy(b.to.Limit(w), r)
 			return err
 		})

@@ -35,10 +35,7 @@ func (b *creation) copyData(ctx context.Context) (err error) {
 	if reason != "" {
 		b.warn("the cluster could not read a part: %s", reason)
 	}
-	if !m.OfCluster() && damage.MissingChunks+damage.LostParts > 0 { // it matters only then whether the hold lasted
-		return b.source.renew(ctx)
-	}
-	return nil
+	return b.checkHold(ctx, damage)
 }
 
 func (b batch) anyFailure() (reason string) {
@@ -120,7 +117,7 @@ func (b *creation) readBack(ctx context.Context, copied batch) error {
 
 // fetch stores the wanted chunks that the node can read, and returns them.
 func (b *creation) fetch(ctx context.Context, wanted batch, received func(bytes int)) (copied batch, err error) {
-	q := admin.BackupChunksRequest{Hold: b.source.Hold}
+	q := admin.BackupChunksRequest{Hold: b.source.currentHold(ctx)}
 	for id := range wanted {
 		q.Chunks = append(q.Chunks, id.String())
 	}

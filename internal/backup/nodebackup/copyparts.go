@@ -107,7 +107,7 @@ func (b *creation) copyStream(ctx context.Context, parts []*chunk) error {
 
 // fetchParts makes one request, and returns for how many of the first parts it got the data or a failure.
 func (b *creation) fetchParts(ctx context.Context, parts []*chunk, timeout time.Duration) (answered int, _ error) {
-	q := admin.BackupPartsRequest{Hold: b.source.Hold}
+	q := admin.BackupPartsRequest{Hold: b.source.currentHold(ctx)}
 	for _, c := range parts {
 		q.Parts = append(q.Parts, *c.part)
 	}
@@ -122,6 +122,7 @@ func (b *creation) fetchParts(ctx context.Context, parts []*chunk, timeout time.
 				return err
 			}
 			answered++
+			b.watch.advance()
 		}
 		_, _ = io.CopyN(io.Discard, body, backuppart.BufferSize) // reaching the end lets the connection be reused
 		return nil

@@ -27,6 +27,10 @@ type CreateOptions struct {
 	Progress Progress
 	// Timeout is how long a node of a cluster may be silent, or a part unavailable. Default 30s.
 	Timeout time.Duration
+	// StallTimeout is how long the backup may make no progress before it fails. Default DefaultStallTimeout.
+	StallTimeout time.Duration
+	// SkipSpaceCheck tries a first backup that is larger than the free space, because the file system may compress it.
+	SkipSpaceCheck bool
 	// Every is the interval of a scheduled backup, or 0.
 	Every time.Duration
 }
@@ -62,11 +66,20 @@ type creation struct {
 
 // Create backs up the cluster of c into the directory at path.
 func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) (_ Created, err error) {
-	from := &source{client: c, timeout: cmp.Or(o.Timeout, defaultTimeout)}
+	from := &source{client: c, timeout: cmp.Or(o.Timeout, defaultTimeout), watch: newWatchdog(vfs.OS{})}
 	if err := from.start(ctx); err != nil {
 		return Created{}, err
 	}
 	defer from.keepHold(ctx)()
+	return from.watch.run(ctx, cmp.Or(o.StallTimeout, DefaultStallTimeout), func(ctx context.Context) (Created, error) {
+		watched := o
+		watched.Progress = from.watch.observe(ctx, o.Progress)
+		return writeBackup(ctx, from, path, watched)
+	})
+}
+
+// writeBackup does everything that touches the directory, and so may hang.
+func writeBackup(ctx context.Context, from *source, path string, o CreateOptions) (_ Created, err error) {
 	to, err := from.checkDestination(path)
 	if err != nil {
 		return Created{}, err
@@ -76,6 +89,7 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 		return Created{}, err
 	}
 	d.to = to
+	d.watch = from.watch
 	defer func() { err = errors.Join(err, d.Close()) }()
 	if err := d.lockForWriting(); err != nil {
 		return Created{}, err
@@ -161,7 +175,7 @@ func (b *creation) prepare(ctx context.Context) error {
 	if err := b.withSpace(ctx, func() error { return b.updateFormat(saved) }); err != nil {
 		return err
 	}
-	if err := b.withSpace(ctx, func() error { return b.checkSharedSpace(ctx) }); err != nil {
+	if err := b.withSpace(ctx, func() error { return b.checkSpace(ctx) }); err != nil {
 		return err
 	}
 	for _, f := range b.registryTwins(ctx, b.manifest) {

@@ -65,6 +65,7 @@ type Dir struct {
 	markerLost   bool             // it is damaged, so the number of backups to keep is not known
 	markerUnread bool             // it is lost only because a read failed
 	to           Destination      // zero except in Create
+	watch        *watchdog        // nil except in Create
 	checked      map[string]error // the results of checkFile
 
 	corruptMu sync.Mutex
@@ -234,7 +235,7 @@ func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg := chunkstore.DiskConfig{Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments}
+	cfg := chunkstore.DiskConfig{FS: d.storeFS(), Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments}
 	if storeName == partsName {
 		cfg.Budget = streamBudget{}
 	}
@@ -297,6 +298,7 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 	case !slices.Contains(numbers, number):
 		return nil, fmt.Errorf(`%s has no backup %d; "partctl backup list" shows its backups`, d.path, number)
 	}
+	d.watch.advance()
 	f := d.manifestFile(number)
 	m, err := readManifest(f.path, number)
 	if errors.Is(err, ErrDamaged) {

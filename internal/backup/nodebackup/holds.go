@@ -1,10 +1,12 @@
 package nodebackup
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,6 +47,7 @@ type Holds struct {
 type holdState struct {
 	expires time.Time
 	ended   bool // it is remembered so that a node that missed the end does not bring it back
+	machine string
 }
 
 // Lease is the hold of a cluster, as nodes tell each other of it.
@@ -52,6 +55,8 @@ type Lease struct {
 	Name  string        `json:"name"`
 	Left  time.Duration `json:"left"`
 	Ended bool          `json:"ended,omitempty"`
+	// Machine says where the backup runs. Release 0.6 omits it.
+	Machine string `json:"machine,omitempty"`
 }
 
 // Begin starts the hold of a single node and returns its name.
@@ -80,8 +85,29 @@ func (h *Holds) Renew(name string) error {
 	case !found && h.running() >= maxHolds:
 		return errManyHolds
 	}
-	h.holds[name] = holdState{expires: time.Now().Add(HoldTime)}
+	h.holds[name] = holdState{expires: time.Now().Add(HoldTime), machine: h.holds[name].machine}
 	return nil
+}
+
+// SetMachine records where the backup with a hold runs.
+func (h *Holds) SetMachine(name, machine string) {
+	defer h.lock()()
+	if state, found := h.holds[name]; found {
+		state.machine = machine
+		h.holds[name] = state
+	}
+}
+
+// Machines returns where backups are known to run, sorted.
+func (h *Holds) Machines() (machines []string) {
+	defer h.lock()()
+	for _, state := range h.holds {
+		if !state.ended && state.machine != "" {
+			machines = append(machines, state.machine)
+		}
+	}
+	slices.Sort(machines)
+	return slices.Compact(machines)
 }
 
 // End ends a hold, if it is in effect.
@@ -98,7 +124,7 @@ func (h *Holds) Leases() (leases []Lease) {
 	defer h.lock()()
 	for name, state := range h.holds {
 		if IsClusterHold(name) {
-			leases = append(leases, Lease{name, time.Until(state.expires), state.ended})
+			leases = append(leases, Lease{name, time.Until(state.expires), state.ended, state.machine})
 		}
 	}
 	return leases
@@ -108,8 +134,8 @@ func (h *Holds) Leases() (leases []Lease) {
 func (h *Holds) Adopt(leases []Lease, asOf time.Time) (changed bool) {
 	defer h.lock()()
 	for _, l := range leases {
-		theirs := holdState{asOf.Add(min(l.Left, HoldTime)), l.Ended}
 		ours, found := h.holds[l.Name]
+		theirs := holdState{asOf.Add(min(l.Left, HoldTime)), l.Ended, cmp.Or(l.Machine, ours.machine)}
 		if ours.ended || !IsClusterHold(l.Name) || !found && len(h.holds) >= maxLeases {
 			continue
 		}

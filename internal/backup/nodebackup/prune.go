@@ -104,6 +104,7 @@ func (b *creation) remove(numbers []int) error {
 		if err := os.Remove(b.numbered(n, manifestSuffix)); err != nil {
 			return err
 		}
+		b.watch.advance()
 		b.result.Deleted = append(b.result.Deleted, n)
 	}
 	return nil
@@ -131,6 +132,7 @@ func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error 
 	}
 	b.Progress(Status{Stage: "Deleting what no backup needs"})
 	for _, path := range b.unneededFiles(kept) {
+		b.watch.advance()
 		delete(b.checked, path)
 		if err := os.Remove(path); err != nil {
 			return err

@@ -33,14 +33,14 @@ func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
 }
 
 // withFile passes an open file to use. Reads fail once ctx has ended.
-func withFile(ctx context.Context, path string, use func(io.Reader) error) error {
+func (d *Dir) withFile(ctx context.Context, path string, use func(io.Reader) error) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { _ = f.Close() })()
-	file := &fileReader{file: f}
+	file := &fileReader{file: f, watch: d.watch}
 	if err := use(file); err != nil && ctx.Err() == nil {
 		return cmp.Or(file.failure, err)
 	}
@@ -50,11 +50,13 @@ func withFile(ctx context.Context, path string, use func(io.Reader) error) error
 // fileReader remembers a failed read, which a decoder may report as damage.
 type fileReader struct {
 	file    *os.File
+	watch   *watchdog
 	failure error
 }
 
 func (r *fileReader) Read(p []byte) (int, error) {
 	n, err := r.file.Read(p)
+	r.watch.advance()
 	if ioerr.Inconclusive(err) {
 		r.failure = err
 	}
@@ -70,7 +72,7 @@ func (d *Dir) withIntactCopy(ctx context.Context, f twinFile, use func(io.Reader
 	if err != nil {
 		return err
 	}
-	return withFile(ctx, path, use)
+	return d.withFile(ctx, path, use)
 }
 
 // readRegistry passes the registry of a backup to read, as "partctl registry backup" wrote it.

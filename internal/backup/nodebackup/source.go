@@ -29,6 +29,8 @@ type source struct {
 	client  *admin.Client
 	timeout time.Duration
 	old     bool // it runs release 0.5 or earlier
+	watch   *watchdog
+	renewal renewal
 }
 
 func isTransient(err error) bool {
@@ -38,6 +40,7 @@ func isTransient(err error) bool {
 
 // backOff waits before the next attempt.
 func (s *source) backOff(ctx context.Context, failures int) error {
+	s.watch.advance() // every wait for the node has a limit of its own
 	return tick.Sleep(ctx, tick.Backoff{First: s.timeout / 128, Max: s.timeout / 4}.Pause(failures))
 }
 
@@ -58,6 +61,7 @@ func (s *source) repeat(ctx context.Context, limit time.Duration, test func(erro
 func (s *source) start(ctx context.Context) error {
 	responded := func(err error) bool { return isTransient(err) && errors.As(err, new(*admin.Error)) }
 	err := s.repeat(ctx, 2*s.timeout, responded, func(ctx context.Context) (err error) {
+		s.renewal.asked = time.Now()
 		s.BackupStart, err = admin.StartBackup.Call(ctx, s.client, admin.None{})
 		return err
 	})
@@ -69,32 +73,6 @@ func (s *source) start(ctx context.Context) error {
 		return fmt.Errorf("%w. To back up a cluster, upgrade its nodes to release 0.6 or later", err)
 	}
 	return err
-}
-
-func (s *source) renew(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	_, err := admin.RenewBackup.Call(ctx, s.client, s.Hold)
-	return err
-}
-
-// keepHold renews the hold until end is called. Requests for chunks report a hold that has expired.
-func (s *source) keepHold(ctx context.Context) (end func()) {
-	renewing, stop := context.WithCancel(ctx)
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for tick.Sleep(renewing, max(time.Second, time.Duration(s.HoldSeconds)*time.Second/8)) == nil {
-			_ = s.renew(renewing)
-		}
-	}()
-	return func() {
-		stop()
-		<-stopped
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
-		defer cancel()
-		_, _ = admin.EndBackup.Call(ending, s.client, s.Hold) // or else it expires
-	}
 }
 
 // resume returns nil if a download that has failed with err should be repeated now. Only the hold of a cluster
@@ -118,7 +96,11 @@ func (s *source) resume(ctx context.Context, err error, failures int) error {
 // snapshot writes the registry to w. A node sends nothing while it prepares the inventory of a large registry, so
 // each attempt waits twice as long as the one before.
 func (s *source) snapshot(ctx context.Context, w io.Writer, failures int) error {
-	q := admin.BackupSnapshotRequest{Hold: s.Hold, Reads: int(metadata.Known)}
+	q := admin.BackupSnapshotRequest{Hold: s.currentHold(ctx), Reads: int(metadata.Known)}
+	longest := s.timeout << maxAttempts
+	s.watch.awaitNode(longest)
+	defer s.watch.awaitNode(0)
+	w = snapshotWriter{w, s.watch, longest}
 	switch {
 	case s.old:
 		return s.client.RegistryBackup(ctx, w)

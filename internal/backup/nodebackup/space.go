@@ -9,14 +9,17 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
 // freeDelay is how long a chunk store may take to notice that space was freed.
 const freeDelay = 200 * time.Millisecond
 
+var errTooSmall = errors.New("too little free space for the first backup")
+
 func isFull(err error) bool {
-	return errors.Is(err, chunkstore.ErrFull) || errors.Is(err, errNodeSpace) || vfs.IsFull(err)
+	return errors.Is(err, chunkstore.ErrFull) || errors.Is(err, errNodeSpace) || errors.Is(err, errTooSmall) || vfs.IsFull(err)
 }
 
 // reserve is the free space that chunks leave. On a drive of their own it is for the manifest and for
@@ -115,10 +118,10 @@ func (b *creation) shortage(ctx context.Context) (int64, error) {
 	return short + files, err
 }
 
-// checkSharedSpace refuses a backup that would fill a file system of the node. On any other, the
-// copy is tried, because the file system may compress it.
-func (b *creation) checkSharedSpace(ctx context.Context) error {
-	if b.to.SharedWith == "" {
+// checkSpace refuses a backup that would fill a file system of the node, and a first backup that does not fit. A later
+// one is tried, so that an estimate deletes no backup from a file system that compresses.
+func (b *creation) checkSpace(ctx context.Context) error {
+	if b.to.SharedWith == "" && (b.manifest.Number > 1 || b.SkipSpaceCheck) {
 		return nil
 	}
 	needed, err := b.missingBytes(ctx)
@@ -128,7 +131,11 @@ func (b *creation) checkSharedSpace(ctx context.Context) error {
 	if short, err := b.lacking(needed); err != nil || short <= 0 {
 		return err
 	}
-	return b.to.errShared()
+	if b.to.SharedWith != "" {
+		return b.to.errShared()
+	}
+	return fmt.Errorf("%s has %w, which needs about %s; free some space or use a larger drive. "+
+		"If its file system compresses data, add --skip-space-check", b.path, errTooSmall, units.FormatBytes(needed))
 }
 
 // withSpace runs step, and repeats it after each way to free space for as long as the drive is full.
@@ -176,7 +183,7 @@ func (b *creation) giveUp(ctx context.Context, err error) error {
 	}
 	if b.to.SharedWith != "" {
 		err = b.to.errShared()
-	} else {
+	} else if !errors.Is(err, errTooSmall) {
 		err = fmt.Errorf("%s is full, and needs space for the kept backups and the new data; %s: %w", b.path, advice, err)
 	}
 	if short > 0 {

@@ -33,3 +33,24 @@ func TestAClusterIsBackedUpToAFullDrive(t *testing.T) {
 		t.Errorf("the earlier backups have lost %q, and the directory has %d parts, want 22", lost, parts)
 	}
 }
+
+func TestAFirstBackupThatCannotFitCopiesNoData(t *testing.T) {
+	t.Parallel()
+	drive := t.TempDir()
+	if err := syscall.Mount("drive", drive, "tmpfs", 0, "size=8m"); err != nil {
+		t.Skip("SKIPPED: nothing can be mounted here:", err)
+	}
+	t.Cleanup(func() { syscall.Unmount(drive, syscall.MNT_DETACH) })
+	s := startSite(t, 1)
+	s.dir = filepath.Join(drive, "backup")
+	s.put(2<<20, 9<<20)
+	noData := s.intercept(map[string]func(*exchange){"chunks": func(*exchange) { t.Error("data was requested") }})
+	if _, err := s.try(noData, options{}); err == nil || !strings.Contains(err.Error(), "first backup, which needs about 11") {
+		t.Errorf("the backup ends with %v", err)
+	}
+	if _, err := s.try(s.Admin(1), options{SkipSpaceCheck: true}); err == nil || !strings.Contains(err.Error(), "is full") {
+		t.Errorf("without the check, the backup ends with %v", err)
+	}
+	s.remove("1")
+	s.backUp(s.Admin(1), options{})
+}

@@ -73,6 +73,7 @@ func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeB
 	}
 	b.HoldSeconds = int(nodebackup.HoldTime.Seconds())
 	b.Hold, err = o.cfg.Holds.Backups.Begin()
+	o.cfg.Holds.NoteMachine(ctx, b.Hold)
 	return b, err
 }
 

@@ -154,6 +154,7 @@ const (
 
 // announce sends the state of one hold to the nodes that need it.
 func (c *Cluster) announce(ctx context.Context, name string) reach {
+	c.NoteMachine(ctx, name)
 	for _, lease := range c.Backups.Leases() {
 		if lease.Name == name {
 			c.save()

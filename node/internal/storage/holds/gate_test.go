@@ -169,7 +169,7 @@ func TestOnlyAVeryLongBackupIsReported(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 		}
-		if got := b.Blocked(); !strings.Contains(got, "backup create") {
+		if got := b.Blocked(); !strings.Contains(got, `backup create" is running on the machine of node node`) {
 			t.Errorf("Blocked = %q", got)
 		}
 	})

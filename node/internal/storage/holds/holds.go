@@ -66,7 +66,7 @@ func (h *Holds) Reason() error {
 	case !h.PausedUntil().IsZero():
 		return errGCPaused
 	case h.Backups.Active():
-		return errBackingUp
+		return h.backingUp()
 	}
 	return nil
 }
