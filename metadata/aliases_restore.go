@@ -8,5 +8,6 @@ import "github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 type (
 	Awaiting        = maintenance.Awaiting
 	CompletedBackup = maintenance.CompletedBackup
+	BackupSchedule  = maintenance.BackupSchedule
 	RestoredPart    = maintenance.RestoredPart
 )

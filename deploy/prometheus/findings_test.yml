@@ -938,6 +938,42 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: backup_failed, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_failed",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: backup_failed, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_failed",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
+  - name: backup_overdue, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_overdue",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: backup_overdue, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_overdue",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: backup_old, warning, lasts
     interval: 1m
     input_series:

@@ -110,6 +110,9 @@ const (
 	ReasonFeedLag     = "feed_lag"
 	ReasonFeedFilling = "feed_filling"
 
+	ReasonBackupFailed  = "backup_failed"
+	ReasonBackupOverdue = "backup_overdue"
+
 	ReasonReplicaDiverged = "replica_diverged"
 
 	ReasonRestoreUnfinished = "restore_unfinished"
@@ -902,6 +905,20 @@ var findings = []finding{
 		do:    "[grant the key](../guides/kms.md#find-missing-grants), also in the provisioning document if that lists it. If they are not meant to use those objects, do nothing",
 		found: func(s *Status) string { return s.MissingGrants.message() },
 		cure:  func(s *Status) [][]string { return s.MissingGrants.commands() },
+	},
+	{
+		code: ReasonBackupFailed, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "a scheduled backup failed or is incomplete, or the command that follows it failed",
+		risk:  backupRisk,
+		do:    backupAdvice,
+		found: (*Status).backupFailed,
+	},
+	{
+		code: ReasonBackupOverdue, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "no backup has completed for 1.5 times the scheduled interval. The job does not start, fails, hangs or is still copying",
+		risk:  backupRisk,
+		do:    backupAdvice,
+		found: (*Status).backupOverdue,
 	},
 	{
 		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,

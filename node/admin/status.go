@@ -101,6 +101,8 @@ type Status struct {
 
 	// LastBackup is absent below cluster version 10, which records no backups.
 	LastBackup *LastBackup `json:"last_backup,omitempty"`
+	// BackupSchedule is absent unless backups are expected.
+	BackupSchedule *BackupSchedule `json:"backup_schedule,omitempty"`
 
 	SettingsDiffer SettingDifferences `json:"settings_differ,omitempty"`
 	// AwaitingData is set until a restore onto new drives has finished.

@@ -169,6 +169,9 @@ func samples() []txn.Command {
 			Request: testRequest(210), Node: testNodeID(1), At: time.Unix(1700000060, 0).UTC(), Reasons: []string{"why"},
 			Settings: topology.ClusterSettings{Revision: 1, Values: map[string]string{"b": "2", "a": "1"}, Unset: []string{"c"}},
 		},
+		&maintenance.ExpectBackups{Request: testRequest(215), Schedule: maintenance.BackupSchedule{
+			Every: time.Hour, Machine: "node1", Directory: "/backup", Since: time.Unix(1700000000, 0).UTC(), Failure: "full",
+		}},
 		&maintenance.RecordBackup{
 			Request: testRequest(201), Now: time.Unix(1700000060, 0).UTC(),
 			Backup: maintenance.CompletedBackup{Instant: time.Unix(1700000000, 0).UTC(), Directory: "/backup", Number: 300},
@@ -387,6 +390,7 @@ func FuzzRows(f *testing.F) {
 		func() func(*codec.Coder) { return new(objects.Object).Code },
 		func() func(*codec.Coder) { return new(objects.VersionRow).Code },
 		func() func(*codec.Coder) { return new(maintenance.CompletedBackup).Code },
+		func() func(*codec.Coder) { return new(maintenance.BackupSchedule).Code },
 		func() func(*codec.Coder) { return new(objects.Bucket).Code },
 		func() func(*codec.Coder) { return new(objects.UsageRow).Code },
 		func() func(*codec.Coder) { return new(objects.Part).Code },

@@ -471,6 +471,24 @@ groups:
           summary: "The named nodes have a token for Vault or OpenBao that they cannot replace. Either the token in vault_token_file reaches its maximum lifetime within 7 days, or a new login has failed."
           description: "Impact: when the token expires, downloads and uploads with the KMS keys in that server get 503. Fix: write a new periodic token to vault_token_file, or a new secret ID to vault_approle_secret_file, or correct the Kubernetes role. No restart is needed; see Keep the token valid."
           runbook: docs/reference/health-codes.md#vault_token_expires
+      - alert: PartstoreBackupFailed
+        expr: max by (job) (max_over_time(partstore_finding{code="backup_failed",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scheduled backup failed or is incomplete, or the command that follows it failed."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. The next complete backup ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          runbook: docs/reference/health-codes.md#backup_failed
+      - alert: PartstoreBackupOverdue
+        expr: max by (job) (max_over_time(partstore_finding{code="backup_overdue",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No backup has completed for 1.5 times the scheduled interval. The job does not start, fails, hangs or is still copying."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. The next complete backup ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          runbook: docs/reference/health-codes.md#backup_overdue
       - alert: PartstoreBackupOld
         expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
         for: 60m

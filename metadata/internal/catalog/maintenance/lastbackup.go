@@ -47,6 +47,9 @@ func (x *RecordBackup) Apply(m *objects.Machine) (txn.Result, error) {
 		if !txn.ValidDate(x.Backup.Instant) {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
+		if err := satisfySchedule(m, x.Now); err != nil {
+			return txn.Result{}, err
+		}
 		var last CompletedBackup
 		if _, err := m.Get(lastBackupKey(), last.Code); err != nil {
 			return txn.Result{}, err

@@ -169,6 +169,8 @@ const (
 	KindRecordBackup Kind = 201
 
 	KindReplaceClusterSettings Kind = 210
+
+	KindExpectBackups Kind = 215
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A

@@ -283,6 +283,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowClusterSettings: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(topology.ClusterSettings).Code)
 	},
+	txn.RowBackupSchedule: func(_ *rowCheck, _, value []byte) error {
+		return codec.Decode(value, new(maintenance.BackupSchedule).Code)
+	},
 	txn.RowLastBackup: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.CompletedBackup).Code)
 	},

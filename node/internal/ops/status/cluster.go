@@ -48,6 +48,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
 	s.AwaitingData = pending.awaitingData(topology)
 	s.LastBackup = cl.lastBackup()
+	s.BackupSchedule = cl.backupSchedule()
 	s.SettingsDiffer = cl.settingDifferences(nodes)
 	cl.confirmUnreadable(ctx, &s, view, nodes)
 	s.Digest, s.Audit, s.Room = cl.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
