@@ -19,7 +19,7 @@ import (
 
 func newBackup(e *env) *cobra.Command {
 	cmd := group("backup", "Back up and restore a cluster with all its data",
-		newBackupCreate(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e), newBackupRepair(e))
+		newBackupCreate(e), newBackupSchedule(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e), newBackupRepair(e))
 	cmd.Long = `Back up and restore a cluster or a single node with its objects, users, secrets
 and settings; see docs/guides/back-up-and-restore.md.`
 	return cmd
@@ -27,6 +27,7 @@ and settings; see docs/guides/back-up-and-restore.md.`
 
 func newBackupCreate(e *env) *cobra.Command {
 	var o nodebackup.CreateOptions
+	var created nodebackup.Created
 	cmd := &cobra.Command{
 		Use:   "create DIR",
 		Short: "Back up a running cluster or single node into a directory",
@@ -58,15 +59,10 @@ object that the cluster cannot read. An offline node is only a warning.`,
 	cmd.Flags().DurationVar(&o.StallTimeout, "stall-timeout", nodebackup.DefaultStallTimeout, "fail after this long without progress")
 	cmd.Flags().BoolVar(&o.SkipSpaceCheck, "skip-space-check", false, "try a first backup that is larger than the free space of DIR")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		if cmd.Flags().Changed("keep") && (o.Keep < 1 || o.Keep > nodebackup.MaxKeep) {
-			return fmt.Errorf("%w: --keep must be between 1 and %d", errUsage, nodebackup.MaxKeep)
-		}
-		if o.StallTimeout < time.Second {
-			return fmt.Errorf("%w: --stall-timeout must be at least 1s", errUsage)
-		}
 		progress := e.newStages()
 		o.Progress = progress.show
 		b, err := nodebackup.Create(ctx, c, args[0], o)
+		created = b
 		if progress.end(); err != nil && ctx.Err() != nil {
 			return errors.New("the backup was interrupted; earlier backups are intact, and the next run continues the copy")
 		} else if err != nil {
@@ -74,7 +70,7 @@ object that the cluster cannot read. An offline node is only a warning.`,
 		}
 		return degradedIf(!b.Complete() || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b, o.Quick) }))
 	})
-	return cmd
+	return e.unattended(cmd, &o, &created)
 }
 
 const backupIncomplete = "Backup %d is INCOMPLETE. Everything else in it can be restored.\n"

@@ -58,6 +58,7 @@ func TestSuspiciousSettingsAreRefusedOnlyForNewNodes(t *testing.T) {
 		{"zone: [a, b]", "not a list", exitError},
 		{"zone: a\n---\nrebalance: off", "first YAML document", exitError},
 		{"backup_dir: true", "file name", exitError},
+		{"backup_dir: offsite:partstore", "host or a URL", exitError},
 		{"heal_bandwidth: 100", "100 bytes per second", exitDone},
 		{"payload_memory: 134217728", "not bytes", exitDone},
 		{"admin_token: |\n  HIDDEN-0123456789\n", "line break", exitDone},

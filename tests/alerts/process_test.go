@@ -121,6 +121,8 @@ var inProcess = []scenario{
 	{"the source of a migration stops responding", "MigrationFailing", failingMigration},
 	{"a backup never ends", "DeletionBlocked", endlessBackup},
 	{"backups cannot be written", "BackupOld", blockedBackups},
+	{"a scheduled backup fails", "BackupFailed", failedBackup},
+	{"a scheduled backup never starts", "BackupOverdue", overdueBackup},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 	{"one node has its own region", "SettingsDiffer", func(x *trial) func() {
 		x.nodes(2, func(cfg *node.Config) {
@@ -491,6 +493,21 @@ func blockedBackups(x *trial) func() {
 	x.nodes(1, func(cfg *node.Config) { cfg.BackupDir, cfg.BackupInterval = dir, time.Minute })
 	x.must(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
 	return func() { x.must(os.Remove(dir)) }
+}
+
+func failedBackup(x *trial) func() {
+	x.nodes(1)
+	if x.tryPartctl("backup", "create", filepath.Join(x.TempDir(), "unmounted", "store"), "--every", "24h") == nil {
+		x.Fatal("the backup succeeded without its drive")
+	}
+	return func() { x.partctl("backup", "create", x.TempDir(), "--every", "24h") }
+}
+
+func overdueBackup(x *trial) func() {
+	x.nodes(1)
+	dir := x.TempDir()
+	x.partctl("backup", "schedule", dir, "--every", "1s", "--no-timer")
+	return func() { x.partctl("backup", "create", dir, "--every", "24h") }
 }
 
 func deletedProvisionedBucket(x *trial) func() {
