@@ -81,6 +81,7 @@ func rendered(t *testing.T, values ...string) *manifests {
 type manifests struct {
 	nodes          apps.StatefulSet
 	check          batch.Job
+	backup, expect batch.CronJob
 	peers, clients core.Service
 	budget         policy.PodDisruptionBudget
 	provisioning   core.ConfigMap
@@ -146,9 +147,14 @@ func (m *manifests) field(header meta.PartialObjectMetadata) any {
 	if strings.HasSuffix(header.Name, "-website") {
 		ingress = &m.website
 	}
+	cronJob := &m.backup
+	if strings.HasSuffix(header.Name, "-expect") {
+		cronJob = &m.expect
+	}
 	return map[string]any{
 		"apps/v1 StatefulSet":                     &m.nodes,
 		"batch/v1 Job":                            &m.check,
+		"batch/v1 CronJob":                        cronJob,
 		"v1 Service":                              service,
 		"v1 ConfigMap":                            &m.provisioning,
 		"policy/v1 PodDisruptionBudget":           &m.budget,

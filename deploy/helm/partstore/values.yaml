@@ -109,6 +109,19 @@ metrics:
     enabled: false
     labels: {}
 
+# Scheduled backups. A NetworkPolicy must allow port 7073 from their pods.
+backup:
+  # The claim of the backup volume. Setting it turns backups on. After you remove it, run "partctl backup schedule --off".
+  existingClaim: ""
+  # 1, 2, 3, 4, 6, 8, 12, 24, or 168 for every Sunday.
+  everyHours: 24
+  # The hour of one of the runs, in the time zone of Kubernetes.
+  hour: 4
+  # How many backups to keep. With 0, as many as before, and at first 7.
+  keep: 0
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+
 # Lets Kubernetes evict only one node at a time, and none while a lost volume is rebuilt.
 podDisruptionBudget:
   enabled: true
