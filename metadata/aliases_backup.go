@@ -24,3 +24,12 @@ func CheckBackupDelta(base, delta io.Reader) error { return verify.CheckBackupDe
 func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
 	return verify.ApplyBackupDelta(w, base, delta)
 }
+
+// BackupListing selects the versions for ListBackup.
+type BackupListing = verify.BackupListing
+
+// ListBackup visits versions in a backup of the registry in key order, and those of one key newest first. open must
+// pass the backup to read, from its beginning. Up to three calls of it overlap.
+func ListBackup(open func(read func(io.Reader) error) error, q BackupListing, visit func(o Object, current bool) error) error {
+	return verify.ListBackup(open, q, visit)
+}

@@ -29,6 +29,12 @@ type BackupVisitor struct {
 	Secret func(encrypted []byte)
 	// Record is called for the same parts as Part, with the whole record.
 	Record func(upload layout.UploadID, p objects.Part) error
+	// WantsUpload limits Part and Record to some uploads. The parts of the others are not decoded.
+	WantsUpload func(upload layout.UploadID) bool
+	// Bucket is called for each bucket, in the order of their names.
+	Bucket func(b objects.Bucket)
+	// KMSKey is called for each named key of SSE-KMS.
+	KMSKey func(k *access.KMSKey)
 }
 
 // ScanBackup reads a whole backup and passes its contents to v. It verifies the checksums. Unlike VerifyBackup, it
@@ -58,6 +64,10 @@ func newBackupScan(v BackupVisitor) *backupScan {
 }
 
 func (s *backupScan) wantsParts() bool { return s.visitor.Part != nil || s.visitor.Record != nil }
+
+func (s *backupScan) skips(upload layout.UploadID) bool {
+	return s.visitor.WantsUpload != nil && !s.visitor.WantsUpload(upload)
+}
 
 func (s *backupScan) row(key, value []byte) error {
 	if len(key) == 0 {
@@ -92,7 +102,13 @@ func (s *backupScan) row(key, value []byte) error {
 		if s.secret(v.DataKey); s.visitor.Version != nil {
 			return s.visitor.Version(v.Object)
 		}
-	case s.visitor.Secret != nil:
+	case kind == txn.RowBucket && s.visitor.Bucket != nil:
+		var b objects.Bucket
+		if err := codec.Decode(value, b.Code); err != nil {
+			return err
+		}
+		s.visitor.Bucket(b)
+	case s.visitor.Secret != nil, kind == txn.RowItem && s.visitor.KMSKey != nil:
 		return s.otherSecret(kind, key, value)
 	}
 	return nil
@@ -119,6 +135,9 @@ func (s *backupScan) otherSecret(kind byte, key, value []byte) (err error) {
 		for i := 0; i < len(k.Versions) && k.Transit == ""; i++ {
 			s.secret(k.Versions[i].Sealed)
 		}
+		if err == nil && s.visitor.KMSKey != nil {
+			s.visitor.KMSKey(&k)
+		}
 	}
 	return err
 }
@@ -131,7 +150,7 @@ func (s *backupScan) secret(encrypted []byte) {
 
 func (s *backupScan) garbage(value []byte) error {
 	var g objects.Garbage
-	if err := codec.Decode(value, g.Code); err != nil {
+	if err := codec.Decode(value, g.Code); err != nil || s.skips(g.Upload) {
 		return err
 	}
 	switch g.Extent() {
@@ -146,10 +165,13 @@ func (s *backupScan) garbage(value []byte) error {
 
 func (s *backupScan) part(key, value []byte) error {
 	var upload layout.UploadID
-	var p objects.Part
 	if copy(upload[:], key) != len(key)-2 {
 		return codec.ErrMalformed
 	}
+	if s.skips(upload) {
+		return nil
+	}
+	var p objects.Part
 	if err := codec.Decode(value, p.Code); err != nil {
 		return err
 	}

@@ -56,6 +56,29 @@ func (k *Keys) Open(ctx context.Context, of layout.UploadID, stored []byte) (dat
 	if err != nil {
 		return dataKey, err
 	}
+	return openWith(aead, of, stored, encrypted)
+}
+
+// OpenOffline is Open for the keys in a backup, given by name. Whoever has the backup has their secrets, so it ignores
+// grants and whether a key is disabled.
+func OpenOffline(ring sealing.Ring, keys map[string]*metadata.KMSKey, of layout.UploadID, stored []byte) (sealing.DataKey, error) {
+	h, encrypted, _ := sse.SplitDataKey(stored)
+	key := keys[h.KeyName()]
+	switch {
+	case key == nil || key.Version(h.Version) == nil:
+		return sealing.DataKey{}, fmt.Errorf("its KMS key %q was deleted", h.KeyName())
+	case key.Transit != "":
+		return sealing.DataKey{}, fmt.Errorf("its KMS key %q is in Vault or OpenBao", key.Name)
+	}
+	aead, err := New(Config{Ring: ring}).derive(context.Background(), key, key.Version(h.Version), of)
+	if err != nil {
+		return sealing.DataKey{}, err
+	}
+	return openWith(aead, of, stored, encrypted)
+}
+
+// openWith decrypts a stored data key, which ends with encrypted.
+func openWith(aead cipher.AEAD, of layout.UploadID, stored, encrypted []byte) (dataKey sealing.DataKey, _ error) {
 	plain, err := aead.Open(nil, nil, encrypted, stored[:len(stored)-len(encrypted)])
 	if err != nil || len(plain) != len(dataKey) {
 		return dataKey, fmt.Errorf("data key of %s is malformed or was tampered with", of)
