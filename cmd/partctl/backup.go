@@ -19,7 +19,8 @@ import (
 
 func newBackup(e *env) *cobra.Command {
 	cmd := group("backup", "Back up and restore a cluster with all its data",
-		newBackupCreate(e), newBackupSchedule(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e), newBackupRepair(e))
+		newBackupCreate(e), newBackupSchedule(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e), newBackupRepair(e),
+		newBackupLs(e), newBackupExtract(e))
 	cmd.Long = `Back up and restore a cluster or a single node with its objects, users, secrets
 and settings; see docs/guides/back-up-and-restore.md.`
 	return cmd

@@ -33,7 +33,7 @@ type client struct {
 }
 
 func newClient(s *site, seed uint64) *client {
-	c := &client{site: s, rnd: rand.New(rand.NewPCG(seed, 1)), node: 2}
+	c := &client{site: s, rnd: rand.New(rand.NewPCG(seed, 1)), node: min(2, s.Nodes())}
 	c.ledger = ledger{states: []state{{}}, uncertain: map[string]bool{}}
 	s.partctl(0, nil, "bucket", "create", "plain")
 	s.partctl(0, nil, "bucket", "create", "versioned")

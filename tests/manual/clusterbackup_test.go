@@ -17,6 +17,8 @@ func TestAClusterIsRestoredOnFreshlyInstalledMachines(t *testing.T) {
 		aws s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
 			'{"QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"]}]}'`)
 	first.follow("guides/back-up-and-restore.md#back-up")
+	first.follow("guides/back-up-and-restore.md#get-files-back")
+	first.run("cmp report.txt recovered/2026/report.txt && cmp report.txt recovered-report.txt")
 	for _, m := range all[:2] {
 		m.run("systemctl disable --now partstore && find /var/lib/partstore -mindepth 1 ! -name data -delete")
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -18,6 +19,15 @@ import (
 
 func (c partCopy) chunk(i int) layout.ChunkID {
 	return layout.ChunkID{Attempt: c.attempt, Index: uint8(i)}
+}
+
+// decode returns the stored bytes of the part.
+func (c partCopy) decode(ctx context.Context, engine *erasure.Engine, chunks *chunkstore.Disk, size int64) (*erasure.Reader, error) {
+	source := erasure.Source{Scheme: c.scheme, Size: size}
+	source.Open = func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
+		return chunks.Open(ctx, c.chunk(i), first, count)
+	}
+	return engine.Open(ctx, source, 0, size)
 }
 
 // storedChunks returns those chunks of a copy that the directory has.
@@ -76,11 +86,7 @@ func (s *repairSource) openChunks(ctx context.Context, c partCopy, size int64) (
 	if label, err = s.chunkLabel(ctx, c); err != nil {
 		return nil, nil, err
 	}
-	source := erasure.Source{Scheme: c.scheme, Size: size}
-	source.Open = func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-		return s.dir.chunks.Open(ctx, c.chunk(i), first, count)
-	}
-	r, err := s.engine.Open(ctx, source, 0, size)
+	r, err := c.decode(ctx, s.engine, s.dir.chunks, size)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,42 @@
+//go:build system
+
+package nodebackup_test
+
+import (
+	"maps"
+	"sync"
+	"testing"
+
+	"github.com/partstore/partstore/internal/backup/nodebackup"
+)
+
+func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
+	s := startSite(t, 1)
+	node := s.intercept(nil)
+	s.put(10, 20)
+	s.backUp(node, nodebackup.CreateOptions{})
+	s.put(300_000, 0, 1, 5000, 70_000)
+	s.backUp(node, nodebackup.CreateOptions{})
+	want := maps.Clone(s.objects)
+
+	d, err := nodebackup.Open(s.dir)
+	s.Must(err)
+	m, err := d.Manifest(0)
+	s.Must(err)
+	c, err := d.Contents(t.Context(), m)
+	s.Must(err)
+	c.SetBatch(4)
+	nightly := sync.OnceFunc(func() {
+		s.put(1, 2, 3, 4, 5)
+		s.backUp(node, nodebackup.CreateOptions{Keep: 2})
+	})
+	target := &site{Cluster: s.Cluster, dir: t.TempDir()}
+	result, err := c.Extract(t.Context(), nodebackup.ExtractOptions{
+		Selection: nodebackup.Selection{Bucket: "objects"}, Dir: target.dir, Progress: func(nodebackup.Status) { nightly() },
+		Skipped: func(nodebackup.SkippedObject) error { return nil },
+	})
+	s.Must(err)
+	if result.Written != len(want) || !maps.EqualFunc(want, target.files(), func(a string, b []byte) bool { return a == string(b) }) {
+		t.Errorf("the files are not the objects: %+v", result)
+	}
+}
