@@ -53,7 +53,7 @@ func (s *site) destroy() {
 
 // restoreMetadata does the first two steps of a restore onto new nodes. The first node has no secrets but the backup's.
 func (s *site) restoreMetadata(backup string, to shape) *site {
-	cfg := testprocess.Config{Dir: s.T.TempDir(), Nodes: 1, Later: to.nodes - 1, Drives: to.drives}
+	cfg := testprocess.Config{Partd: s.Config().Partd, Dir: s.T.TempDir(), Nodes: 1, Later: to.nodes - 1, Drives: to.drives}
 	cfg.Env = []string{adminToken, "PARTSTORE_IGNORE_SHARED_HARDWARE=true"}
 	cfg.Own = func(i int) []string {
 		if i == 1 {
