@@ -24,23 +24,23 @@ const thenHelp = "shell `command` to run after each backup that was written; if 
 // backupRun adds to "backup create" what a job needs that nobody watches.
 type backupRun struct {
 	*env
-	every       *time.Duration
-	mount, then string
-	create      func(*cobra.Command, []string) error
-	result      *nodebackup.Created // set by create
+	every  *time.Duration
+	then   string
+	create func(*cobra.Command, []string) error
+	result *nodebackup.Created // set by create
 }
 
 // unattended wraps cmd, which makes a backup with the options o and stores its description in result.
 func (e *env) unattended(cmd *cobra.Command, o *nodebackup.CreateOptions, result *nodebackup.Created) *cobra.Command {
 	r := &backupRun{env: e, every: &o.Every, create: cmd.RunE, result: result}
 	cmd.Flags().DurationVar(r.every, "every", 0, "interval at which your scheduler runs this; health then reports a failed or overdue backup")
-	cmd.Flags().StringVar(&r.mount, "mount", "", "fail unless DIR is on a drive or share that is mounted at this `path`")
+	cmd.Flags().StringVar(&o.Mount, "mount", "", "fail unless DIR is on a drive or share that is mounted at this `path`")
 	cmd.Flags().StringVar(&r.then, "then", "", thenHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkLocalBackup(args[0]); err != nil {
 			return err
 		}
-		if cmd.Flags().Changed("mount") && !filepath.IsAbs(r.mount) {
+		if cmd.Flags().Changed("mount") && !filepath.IsAbs(o.Mount) {
 			return fmt.Errorf("%w: --mount must be an absolute path", errUsage)
 		}
 		if err := checkKeep(cmd, o.Keep); err != nil {
@@ -101,9 +101,6 @@ func (r *backupRun) failure(err error) string {
 }
 
 func (r *backupRun) run(cmd *cobra.Command, dir string) error {
-	if err := r.checkMount(dir); err != nil {
-		return err
-	}
 	err := r.create(cmd, []string{dir})
 	if r.then == "" || err != nil && !errors.Is(err, errDegraded) {
 		return err
@@ -114,17 +111,6 @@ func (r *backupRun) run(cmd *cobra.Command, dir string) error {
 		return fmt.Errorf("backup %d was written, but the command of --then failed: %w", r.result.Number, failed)
 	}
 	return err
-}
-
-func (r *backupRun) checkMount(dir string) error {
-	if r.mount == "" {
-		return nil
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	return nodebackup.CheckMounted(dir, r.mount)
 }
 
 // expectedBackups describes a schedule on this machine. It does not access dir.

@@ -31,6 +31,8 @@ type CreateOptions struct {
 	StallTimeout time.Duration
 	// SkipSpaceCheck tries a first backup that is larger than the free space, because the file system may compress it.
 	SkipSpaceCheck bool
+	// Mount, if set, is the absolute path at which the drive of the directory must be mounted.
+	Mount string
 	// Every is the interval of a scheduled backup, or 0.
 	Every time.Duration
 }
@@ -80,6 +82,9 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 
 // writeBackup does everything that touches the directory, and so may hang.
 func writeBackup(ctx context.Context, from *source, path string, o CreateOptions) (_ Created, err error) {
+	if err := o.checkMount(path); err != nil {
+		return Created{}, err
+	}
 	to, err := from.checkDestination(path)
 	if err != nil {
 		return Created{}, err

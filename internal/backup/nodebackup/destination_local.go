@@ -45,3 +45,14 @@ func CheckMounted(dir, mount string) error {
 	}
 	return nil
 }
+
+func (o CreateOptions) checkMount(dir string) error {
+	if o.Mount == "" {
+		return nil
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	return CheckMounted(dir, o.Mount)
+}
