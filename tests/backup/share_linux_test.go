@@ -35,7 +35,7 @@ func mountTmpfs(t *testing.T, dir, size string) string {
 }
 
 func newShare(t *testing.T, size string) *share {
-	s := &share{t, filepath.Join(mountTmpfs(t, t.TempDir(), size), "image"), t.TempDir()}
+	s := &share{t, filepath.Join(mountTmpfs(t, t.TempDir(), "2g"), "image"), t.TempDir()}
 	s.run("mkfs.ext4", "-q", "-b", "4096", "-m", "0", s.image, size)
 	s.run("mount", "-o", "loop", s.image, s.at)
 	t.Cleanup(func() { s.disappear() })
@@ -78,6 +78,9 @@ func (s *share) fillUp() error {
 // comeBack ends any fault but a hang, and empties the cache. It does not touch the backups.
 func (s *share) comeBack() {
 	s.disappear() // it may be gone already
+	// Another mount namespace may keep the failed file system alive, and mount would reuse it for the same file.
+	s.run("cp", s.image, s.image+".next")
+	s.run("mv", s.image+".next", s.image)
 	s.run("mount", "-o", "loop", s.image, s.at)
 	s.run("rm", "-f", filepath.Join(s.at, "lost+found", "filler"))
 }
