@@ -20,7 +20,7 @@ import (
 func newBackup(e *env) *cobra.Command {
 	cmd := group("backup", "Back up and restore a cluster with all its data",
 		newBackupCreate(e), newBackupSchedule(e), newBackupList(e), newBackupVerify(e), newBackupRestore(e), newBackupRepair(e),
-		newBackupLs(e), newBackupExtract(e))
+		newBackupLs(e), newBackupExtract(e), newBackupUnpin(e))
 	cmd.Long = `Back up and restore a cluster or a single node with its objects, users, secrets
 and settings; see docs/guides/back-up-and-restore.md.`
 	return cmd
@@ -69,14 +69,14 @@ object that the cluster cannot read. An offline node is only a warning.`,
 		} else if err != nil {
 			return err
 		}
-		return degradedIf(!b.Complete() || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b, o.Quick) }))
+		return degradedIf(!b.Complete() || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b) }))
 	})
 	return e.unattended(cmd, &o, &created)
 }
 
 const backupIncomplete = "Backup %d is INCOMPLETE. Everything else in it can be restored.\n"
 
-func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
+func writeCreated(w io.Writer, b nodebackup.Created) {
 	writeBackupSummary(w, b.Summary)
 	fmt.Fprintf(w, "Copied %s.\n", size(b.Copied))
 	if b.Repaired > 0 {
@@ -90,13 +90,16 @@ func writeCreated(w io.Writer, b nodebackup.Created, quick bool) {
 		fmt.Fprintf(w, "Deleted the old backup %d.\n", n)
 	}
 	writeBackupWarnings(w, b.Warnings)
+	writePins(w, b.Pins)
 	writeDamage(w, b.Damage, `The node cannot read them; run "partctl health".`)
 	switch {
 	case !b.Complete():
 		fmt.Fprintf(w, backupIncomplete, b.Number)
 	case b.Damage.MissingChunks > 0:
 		fmt.Fprintf(w, "Backup %d has every object, but not all of their redundancy.\n", b.Number)
-	case quick:
+	case b.Read == nodebackup.ReadShare:
+		fmt.Fprintf(w, "Backup %d is complete. The new data was verified, and the rest is verified in turn over 30 days.\n", b.Number)
+	case b.Read == nodebackup.ReadNew:
 		fmt.Fprintf(w, "Backup %d is complete. Only the new data was verified.\n", b.Number)
 	default:
 		fmt.Fprintf(w, "Backup %d is complete and verified.\n", b.Number)
@@ -170,8 +173,10 @@ func newBackupList(e *env) *cobra.Command {
 		Use:   "list DIR",
 		Short: "List the backups in a directory",
 		Long: `List the backups in DIR, oldest first, and check their metadata. A backup is
-DAMAGED, and the exit status is 1, if it cannot be restored. This does not check
-object data; "partctl backup verify" does.`,
+DAMAGED, and the exit status is 1, if it cannot be restored. This does not read
+object data, but shows what "partctl backup create" and "verify" have found: all
+data of a backup has been read since LAST VERIFIED, and DATA DAMAGED means that
+some of its objects are lost. It also lists the pins of unfinished restores.`,
 		Example: "  partctl backup list /mnt/backup/partstore",
 		Args:    exactly("DIR"),
 		RunE:    e.offline(e.backupList),
@@ -181,7 +186,9 @@ object data; "partctl backup verify" does.`,
 // listedBackup is a line of "backup list".
 type listedBackup struct {
 	nodebackup.Summary
-	Damaged bool `json:"damaged,omitempty"` // it cannot be restored
+	nodebackup.Verification
+	Pins    []nodebackup.Pin `json:"pins,omitempty"`
+	Damaged bool             `json:"damaged,omitempty"` // it cannot be restored
 }
 
 func (e *env) backupList(ctx context.Context, args []string) error {
@@ -203,24 +210,28 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 			continue // a running backup has deleted it
 		}
 		if unreadable = errors.Join(unreadable, err); m != nil {
-			backups = append(backups, listedBackup{m.Summary, err != nil})
+			backups = append(backups, listedBackup{Summary: m.Summary, Damaged: err != nil})
 		} else if errors.Is(err, nodebackup.ErrDamaged) {
-			backups = append(backups, listedBackup{nodebackup.Summary{Number: n}, true})
+			backups = append(backups, listedBackup{Summary: nodebackup.Summary{Number: n}, Damaged: true})
 		}
 		if err == nil {
 			copies = append(copies, d.DamagedCopies(ctx, m)...)
 		}
 	}
-	return errors.Join(unreadable, e.print(backups, func(w io.Writer) {
-		t := newTable(w, "BACKUP", "AS OF", optional("NODE"), "OBJECTS", "SIZE", optional("COPIED"), "LOST PARTS", "STATE")
+	pins, err := d.Pins()
+	addFindings(d, backups, pins)
+	return errors.Join(unreadable, err, e.print(backups, func(w io.Writer) {
+		t := newTable(w, "BACKUP", "AS OF", optional("NODE"), "OBJECTS", "SIZE", optional("COPIED"), "LOST PARTS", "LAST VERIFIED", "STATE")
 		for _, b := range backups {
 			if b.Created.IsZero() { // its description is unreadable
-				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "DAMAGED"))
+				t.AppendRow(row(b.Number, "-", "-", "-", "-", "-", "-", "-", "DAMAGED"))
 				continue
 			}
 			state := "complete"
 			if b.Damaged {
 				state = "DAMAGED"
+			} else if b.spoiled() {
+				state = "DATA DAMAGED"
 			} else if !b.Complete() {
 				state = "INCOMPLETE"
 			}
@@ -228,14 +239,17 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 			if b.OfCluster() {
 				of = fmt.Sprintf("%d nodes", b.Nodes)
 			}
-			t.AppendRow(row(b.Number, timestamp(b.Created), of, b.Objects, size(b.Bytes), size(b.Copied), b.LostParts, state))
+			lost := max(b.LostParts, b.Known.LostParts)
+			t.AppendRow(row(b.Number, timestamp(b.Created), of, b.Objects, size(b.Bytes), size(b.Copied), lost, optionalTime(b.Verified), state))
 		}
 		t.Render()
 		if len(backups) > 0 {
-			fmt.Fprintln(w, `Only the metadata was checked. To find object data that was damaged after a backup, run "partctl backup verify".`)
+			fmt.Fprintln(w, `Only the metadata was checked. To check the object data now, run "partctl backup verify".`)
 		}
 		slices.Sort(copies)
 		writeDamagedCopies(w, slices.Compact(copies))
+		writeKnownDamage(w, args[0], backups)
+		writePins(w, pins)
 	}))
 }
 
@@ -279,14 +293,15 @@ func newBackupVerify(e *env) *cobra.Command {
 		Short: "Verify a backup without a node",
 		Long: `Read a backup in full, and check its checksums and that it has the data of every
 object. The exit status is 1 if it cannot be restored, and 3 if some of its data
-or settings are missing or damaged.`,
+or settings are missing or damaged. If DIR is writable, the result is saved for
+"partctl backup list", and the next backup copies damaged data again.`,
 		Example: "  partctl backup verify /mnt/backup/partstore",
 	}, e.backupVerify)
 }
 
 func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
 	progress := e.newStages()
-	damage, err := d.Verify(ctx, m, progress.show)
+	damage, warnings, err := d.VerifyAndRecord(ctx, m, progress.show)
 	if progress.end(); err != nil {
 		return err
 	}
@@ -295,12 +310,14 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 		Damage        nodebackup.Damage  `json:"damage"`
 		Files         []string           `json:"damaged_files,omitempty"` // each has an intact copy
 		RowsUnchecked bool               `json:"metadata_rows_unchecked,omitempty"`
-	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion()}
+		Warnings      []string           `json:"warnings,omitempty"`
+	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion(), warnings}
 	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0 && damage.ReadError == ""
 	err = e.print(result, func(w io.Writer) {
 		writeBackupSummary(w, m.Summary)
 		writeDamage(w, damage, `"partctl backup create" copies those again that the node still has.`)
 		writeDamagedCopies(w, result.Files)
+		writeBackupWarnings(w, warnings)
 		if result.RowsUnchecked {
 			fmt.Fprintln(w, "The data and all checksums were checked. Only a newer partctl can check that the metadata is consistent.")
 		}

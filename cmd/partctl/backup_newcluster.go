@@ -27,7 +27,7 @@ type restoredFirstNode struct {
 }
 
 // restoreFirstNode restores the registry and the secrets as a new cluster, and says how to bring back its data.
-func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
+func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) (err error) {
 	to, service, err := r.firstNodeTarget(ctx, m)
 	if err != nil {
 		return err
@@ -36,6 +36,11 @@ func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m
 	if err := r.checkReplaceable(m, to.DataDir, repair); err != nil {
 		return err
 	}
+	pin, err := r.pinBackup(d, m, to.DataDir)
+	if err != nil {
+		return err
+	}
+	defer func() { pin.Close(ctx, err) }()
 	progress := r.newStages()
 	plan, err := d.PlanNewCluster(ctx, m, to, progress.show)
 	if progress.end(); err != nil {
@@ -48,6 +53,7 @@ func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m
 	if progress.end(); err != nil {
 		return err
 	}
+	done.Warnings = append(done.Warnings, pin.HandOver(done.Cluster)...)
 	result := restoredFirstNode{AwaitedBytes: plan.AwaitedBytes, Repair: repair}
 	result.verify = []string{"partctl", "backup", "verify", r.from, "--backup", strconv.Itoa(m.Number)}
 	result.Restored, result.Pending = done, pendingAfter(plan.Report, false)

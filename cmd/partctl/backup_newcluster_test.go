@@ -23,6 +23,7 @@ func TestBackupCommandsSayWhetherTheyCheckedTheData(t *testing.T) {
 	const damage = "1 part cannot be read. Apart from any incomplete uploads, this affects 1 version:"
 	s.want(3, damage, "backup verify", s.dir)
 	s.want(0, "Only the metadata was checked", "backup list", s.dir)
+	s.want(0, "DATA DAMAGED", "backup list", s.dir)
 	s.want(0, "was NOT checked", "backup restore --data-dir", t.TempDir(), s.dir)
 	s.want(1, "partctl backup verify", "backup restore --replace --data-dir", s.cluster.Dir(1), s.dir)
 	s.want(3, damage, replace, s.cluster.Dir(1), s.dir)

@@ -64,6 +64,7 @@ func (e *env) backupRepair(ctx context.Context, c *admin.Client, dir string, o n
 		o.Planned = func(r nodebackup.Repaired) {
 			progress.end()
 			writeRepairPlan(e.tableOut(), r)
+			writeBackupWarnings(e.err, r.Warnings)
 		}
 	}
 	repaired, err := nodebackup.Repair(ctx, c, dir, o)

@@ -113,11 +113,16 @@ func (r *nodeRestore) run(ctx context.Context, d *nodebackup.Dir, m *nodebackup.
 }
 
 // restoreNode restores a single node as it was.
-func (r *nodeRestore) restoreNode(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) error {
+func (r *nodeRestore) restoreNode(ctx context.Context, d *nodebackup.Dir, m *nodebackup.Manifest) (err error) {
 	to, err := r.target(m.Node.DataDir)
 	if err != nil {
 		return err
 	}
+	pin, err := r.pinBackup(d, m, to.DataDir)
+	if err != nil {
+		return err
+	}
+	defer func() { pin.Close(ctx, err) }()
 	progress := r.newStages()
 	plan, err := d.PlanRestore(ctx, m, to, progress.show)
 	if progress.end(); err != nil {
@@ -132,6 +137,7 @@ func (r *nodeRestore) restoreNode(ctx context.Context, d *nodebackup.Dir, m *nod
 	if progress.end(); err != nil {
 		return err
 	}
+	done.Warnings = append(done.Warnings, pin.Finish()...)
 	result := restoredNode{Restored: done, Start: startCommand(plan, m, packaged), Pending: pendingAfter(plan.Report, done.UpgradeHeld)}
 	warnings, canStart := checkAddresses(m.Node)
 	if result.Warnings = append(result.Warnings, warnings...); len(peers) > 0 {

@@ -37,7 +37,7 @@ func (d *Dir) deltaFile(ctx context.Context, m *Manifest) twinFile {
 
 func (d *Dir) manifestFile(number int) twinFile {
 	return twinFile{d.numbered(number, manifestSuffix), func(r io.Reader) error {
-		text, err := io.ReadAll(r)
+		text, err := readAtMost(r, maxManifestBytes)
 		if err == nil {
 			_, err = decodeManifest(text, number)
 		}

@@ -32,6 +32,10 @@ func TestBackupsOfACluster(t *testing.T) {
 	s.run(t, "copy each part once", copiesEachPartOnce)
 	s.run(t, "lose at most one part to a bad sector", losesOnePartToABadSector)
 	s.run(t, "replace a part with the wrong hash", replacesAPartWithTheWrongHash)
+	s.run(t, "read everything in a month", readsEverythingInAMonth)
+	s.run(t, "remember damage", remembersDamage)
+	s.run(t, "verify what a failed run has left", verifiesLeftovers)
+	s.run(t, "stay while they are pinned", staysWhilePinned)
 	s.run(t, "keep their format", keepsItsFormat)
 	s.run(t, "survive broken streams", survivesBrokenStreams)
 	s.run(t, "continue after a failure", continuesAfterAFailure)
@@ -44,6 +48,7 @@ func TestBackupsOfACluster(t *testing.T) {
 func TestBackupsOfASingleNode(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
+	s.run(t, "read everything in a month", readsEverythingInAMonth)
 	s.run(t, "work with a later version", worksWithALaterVersion)
 	s.run(t, "keep what they cannot interpret", keepsWhatItCannotInterpret)
 

@@ -78,12 +78,17 @@ func (b *creation) copyBatchWithSpace(ctx context.Context, chunks batch) error {
 
 // copyBatch copies the chunks that the directory lacks or has damaged, and reads them back.
 func (b *creation) copyBatch(ctx context.Context, chunks batch, quick bool) error {
+	unread := maps.Clone(chunks)
 	if quick {
 		for _, c := range b.stored(chunks) {
-			c.intact = true
-			b.advance(c.size)
+			if b.isTrusted(c.id) {
+				c.intact = true
+				b.advance(c.size)
+				delete(unread, c.id)
+			}
 		}
-	} else if err := b.check(ctx, chunks, b.checkContent, func(n int) { b.advance(int64(n)) }); err != nil {
+	}
+	if err := b.check(ctx, unread, b.checkContent, func(n int) { b.advance(int64(n)) }); err != nil {
 		return err
 	}
 	wanted := maps.Clone(chunks)

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -44,6 +45,11 @@ type Created struct {
 	Repaired int      `json:"repaired_chunks"` // or parts: damaged in the directory, and copied again
 	Deleted  []int    `json:"deleted_backups,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+
+	Read     Extent    `json:"data_read"`
+	Verified time.Time `json:"last_verified,omitzero"` // all its data has been read since then
+	Spoiled  []int     `json:"backups_with_damaged_data,omitempty"`
+	Pins     []Pin     `json:"pins,omitempty"`
 }
 
 // creation is a backup in progress.
@@ -60,6 +66,10 @@ type creation struct {
 	waitedInVain bool // for unavailable parts
 
 	last *Manifest // the newest earlier backup that can be read, if any
+
+	began    time.Time        // before any data was read
+	record   *record          // nil until the directory is known to be this cluster's
+	unproven []layout.ChunkID // sorted; the last backup does not have them, so they may never have been read back
 
 	// The results of the last attempt to delete backups from a full drive.
 	spoiled    []int // the backups that have lost data since they were made
@@ -100,6 +110,7 @@ func writeBackup(ctx context.Context, from *source, path string, o CreateOptions
 		return Created{}, err
 	}
 	b := &creation{Dir: d, CreateOptions: o, source: from, manifest: &Manifest{}}
+	b.Quick = o.Quick || o.Every > 0
 	switch err = b.run(ctx); {
 	case isFull(err):
 		err = b.giveUp(ctx, err)
@@ -110,6 +121,11 @@ func writeBackup(ctx context.Context, from *source, path string, o CreateOptions
 	}
 	if err != nil && len(b.result.Deleted) > 0 {
 		err = fmt.Errorf("%w. The old backups %v were deleted to free space", err, b.result.Deleted)
+	}
+	b.saveFindings(ctx, err)
+	b.result.Pins, _ = b.Pins() // pruning reports that error
+	if isFull(err) {
+		err = explainPins(err, b.result.Pins)
 	}
 	return b.result, err
 }
@@ -127,11 +143,19 @@ func (b *creation) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := b.finishRemovals(); err != nil {
+		return err
+	}
 	if b.last, err = b.follow(); err != nil {
 		return err
 	}
+	b.began = time.Now()
+	b.record = b.loadRecord()
 	b.keepOfflineSettings()
 	if err := b.prepare(ctx); err != nil {
+		return err
+	}
+	if err := b.verifyBeforeCopy(ctx); err != nil {
 		return err
 	}
 	if err := b.copyData(ctx); err != nil {
@@ -164,6 +188,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 			b.discardUnread(ctx, kept.usable)
 		}
 	}
+	b.verifyAfterPrune(ctx)
 	return nil
 }
 

@@ -310,7 +310,7 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 }
 
 func readManifest(path string, number int) (*Manifest, error) {
-	b, err := os.ReadFile(path)
+	b, err := readSmallFile(path, maxManifestBytes)
 	if errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}

@@ -22,6 +22,12 @@
 //	N.json.copy       the same bytes as N.json
 //	N.delta.copy      the same bytes as N.delta
 //
+// Both versions may have these files, which releases before 0.7 ignore:
+//
+//	verified          {"sha256": of the next field's text, "record": what was read when, and the damage found}
+//	N.pin-OWNER       keeps backup N; JSON: "host" and "since", which are only shown
+//	N.gone            N.json while it is being deleted
+//
 // Invariants:
 //
 //   - N.json is written last, after everything that it needs is durable and was read back.
@@ -32,6 +38,7 @@
 //   - The format is raised durably before parts/ is created, and is never lowered.
 //   - No data is deleted while a backup stays whose needs this release cannot read.
 //   - Nothing is deleted because a read failed.
+//   - A pinned backup is not deleted, even from a full drive.
 //   - Listing, verifying and restoring need no write to the directory.
 //   - A restore deletes nothing. It builds the node beside the old files and then moves those aside.
 //     A node does not start while the two are mixed (datadir.CheckRestoring).

@@ -178,7 +178,11 @@ func (m *Manifest) encode(format int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(checkedManifest{digest(b), b})
+	text, err := json.Marshal(checkedManifest{digest(b), b})
+	if len(text) > maxManifestBytes {
+		return nil, fmt.Errorf("the nodes' settings files exceed the limit of %d MiB for a backup; make them smaller", maxManifestBytes>>20)
+	}
+	return text, err
 }
 
 func decodeManifest(b []byte, number int) (*Manifest, error) {

@@ -82,7 +82,10 @@ func (b *creation) prune(ctx context.Context) (inventory, error) {
 	if err := b.remove(old); err != nil {
 		return all, err
 	}
-	all = all.without(old)
+	all = all.without(b.result.Deleted)
+	if err := b.checkNoReader(); err != nil {
+		return all, err
+	}
 	return all, b.sweep(ctx, all, false)
 }
 
@@ -98,14 +101,21 @@ func (b *creation) exceptForeign(numbers []int, all inventory) []int {
 	return numbers
 }
 
-// remove deletes backups, but not their data.
+// remove deletes backups, but not their data. It skips those that are pinned.
 func (b *creation) remove(numbers []int) error {
+	numbers, err := b.exceptPinned(numbers)
+	if err != nil {
+		return err
+	}
 	for _, n := range numbers {
-		if err := os.Remove(b.numbered(n, manifestSuffix)); err != nil {
+		removed, err := b.removeUnlessPinned(n)
+		if err != nil {
 			return err
 		}
 		b.watch.advance()
-		b.result.Deleted = append(b.result.Deleted, n)
+		if removed {
+			b.result.Deleted = append(b.result.Deleted, n)
+		}
 	}
 	return nil
 }

@@ -26,6 +26,9 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 		return err
 	}
 	expendable = b.exceptForeign(expendable, all)
+	if expendable, err = b.exceptPinned(expendable); err != nil {
+		return err
+	}
 	if b.restoreUnfinished() { // else a full drive would never take the first backup after a restore
 		expendable = b.exceptNeededByRestore(expendable, all)
 	}
@@ -43,7 +46,7 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 	if err := b.remove(old); err != nil {
 		return err
 	}
-	return b.sweep(ctx, all.without(old), true)
+	return b.sweep(ctx, all.without(b.result.Deleted), true)
 }
 
 // expendable verifies backups, newest first, until one has lost nothing since it was made. It returns

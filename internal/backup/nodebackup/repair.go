@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,7 +50,8 @@ type repairRun struct {
 	RepairOptions
 	client    *admin.Client
 	source    *repairSource
-	connected atomic.Bool // the cluster has responded
+	connected atomic.Bool      // the cluster has responded
+	cluster   layout.ClusterID // zero until it has listed its parts
 
 	drive sync.Mutex // held by the stream that reads from the directory
 
@@ -59,7 +61,7 @@ type repairRun struct {
 }
 
 // Repair stores the parts that a running cluster awaits or cannot read, from any backup in the directory at path. It
-// keeps no state and does not write to the directory: the cluster says what is left, so another call continues.
+// keeps no state and writes only pins to the directory: the cluster says what is left, so another call continues.
 func Repair(ctx context.Context, c *admin.Client, path string, o RepairOptions) (_ Repaired, err error) {
 	o.RetryFor = cmp.Or(o.RetryFor, 2*time.Minute)
 	if o.Progress == nil {
@@ -81,7 +83,7 @@ func Repair(ctx context.Context, c *admin.Client, path string, o RepairOptions) 
 
 	r := &repairRun{RepairOptions: o, client: c, source: source, result: Repaired{DryRun: o.DryRun}}
 	err = r.runWatched(ctx)
-	r.result.Warnings = source.warnings
+	r.result.Warnings = slices.Concat(source.warnings, r.unpinBackups(err))
 	if failed := d.readFailure(); failed != nil && !r.result.Complete {
 		r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("a read of the backup drive failed; check it and try again: %v", failed))
 	}
@@ -93,6 +95,9 @@ func (r *repairRun) run(ctx context.Context) error {
 	needs, err := r.survey(ctx, true)
 	if err != nil {
 		return err
+	}
+	if needs.storableBytes > 0 && !r.DryRun {
+		r.pinBackups()
 	}
 	if err := r.begin(ctx, needs); err != nil {
 		return err

@@ -44,6 +44,7 @@ func (r *repairRun) eachNeeded(ctx context.Context, visit func(admin.NeededPart,
 		if err := r.source.checkLineage(page.Lineage); err != nil {
 			return err
 		}
+		r.cluster = page.Lineage[len(page.Lineage)-1]
 		for _, p := range page.Parts {
 			_, reason, err := r.source.find(ctx, p.Ref)
 			if err != nil {

@@ -164,6 +164,9 @@ func (b *creation) withSpace(ctx context.Context, step func() error) error {
 
 // deleteLeftovers deletes what failed runs left. With forNew, it keeps what the new backup can use.
 func (b *creation) deleteLeftovers(ctx context.Context, forNew bool) error {
+	if err := b.finishRemovals(); err != nil {
+		return err
+	}
 	all, err := b.survey(ctx)
 	if err != nil {
 		return err

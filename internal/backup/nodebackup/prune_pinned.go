@@ -1,0 +1,97 @@
+package nodebackup
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/ioerr"
+)
+
+// withdrawnSuffix replaces manifestSuffix while pruning looks for a pin that has arrived at the last moment.
+const withdrawnSuffix = ".gone"
+
+// longestRead is how long the pin of a command keeps data from being moved, in case that command was killed.
+const longestRead = 7 * 24 * time.Hour
+
+func isPinned(pins []Pin, number int) bool {
+	return slices.ContainsFunc(pins, func(p Pin) bool { return p.Backup == number })
+}
+
+// exceptPinned returns the backups among numbers that have no pin.
+func (d *Dir) exceptPinned(numbers []int) ([]int, error) {
+	pins, err := d.Pins()
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(numbers), func(n int) bool { return isPinned(pins, n) }), nil
+}
+
+// removeUnlessPinned deletes the manifest of a backup that had no pin a moment ago.
+func (d *Dir) removeUnlessPinned(number int) (removed bool, _ error) {
+	manifest := d.numbered(number, manifestSuffix)
+	err := os.Rename(manifest, d.numbered(number, withdrawnSuffix))
+	if isFull(err) { // the directory takes no new name, and so no pin either
+		err = os.Remove(manifest)
+		return err == nil, err
+	}
+	if err != nil {
+		return false, err
+	}
+	return d.finishRemoval(number)
+}
+
+// finishRemoval deletes a withdrawn manifest, or puts it back if its backup is pinned.
+func (d *Dir) finishRemoval(number int) (removed bool, _ error) {
+	manifest, withdrawn := d.numbered(number, manifestSuffix), d.numbered(number, withdrawnSuffix)
+	pins, err := d.Pins()
+	if err != nil {
+		return false, err
+	}
+	reused, err := ioerr.Exists(manifest) // an older release may have given its number to a new backup
+	if err != nil {
+		return false, err
+	}
+	if isPinned(pins, number) && !reused {
+		return false, os.Rename(withdrawn, manifest)
+	}
+	err = os.Remove(withdrawn)
+	return err == nil, err
+}
+
+// finishRemovals completes the removals that were interrupted. Until then, no data may be deleted.
+func (d *Dir) finishRemovals() error {
+	numbers, err := d.numbersWith(withdrawnSuffix)
+	if err != nil {
+		return err
+	}
+	for _, n := range numbers {
+		if _, err := d.finishRemoval(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNoReader returns an error if a command on another machine may be reading data. Freeing space can move
+// the data that stays, and that command would no longer find it.
+func (d *Dir) checkNoReader() error {
+	pins, err := d.Pins()
+	for _, p := range pins {
+		mayRun := p.Since.IsZero() || time.Since(p.Since).Abs() < longestRead
+		if mayRun && !strings.HasPrefix(p.owner, clusterOwner) {
+			return fmt.Errorf("a restore may be reading backup %d, so a later run frees their space", p.Backup)
+		}
+	}
+	return err
+}
+
+// explainPins adds the pins to the error of a backup that does not fit.
+func explainPins(err error, pins []Pin) error {
+	for _, p := range pins {
+		err = fmt.Errorf("%w\n%s", err, p.Describe())
+	}
+	return err
+}
