@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -58,6 +61,9 @@ exit status is then 3. With "--to -" it is 1, and you must discard the output.`,
 }
 
 func (e *env) backupExtract(ctx context.Context, q *backupQuery, to string) error {
+	closedPipe := make(chan os.Signal, 1)
+	signal.Notify(closedPipe, syscall.SIGPIPE) // or "| head" would end the process before it removes its pin
+	defer signal.Stop(closedPipe)
 	c, err := q.open(ctx)
 	if err != nil {
 		return err

@@ -99,6 +99,7 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 		}
 		defer func() { err = errors.Join(err, x.tree.Close()) }()
 	}
+	defer c.pinFor(o)()
 	if x.reader, err = c.newObjectReader(x.advance); err != nil {
 		return x.result, err
 	}

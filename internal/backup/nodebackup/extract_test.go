@@ -28,7 +28,9 @@ func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
 	c.SetBatch(4)
 	nightly := sync.OnceFunc(func() {
 		s.put(1, 2, 3, 4, 5)
-		s.backUp(node, nodebackup.CreateOptions{Keep: 2})
+		s.backUp(node, nodebackup.CreateOptions{Keep: 1})
+		_, err := d.Manifest(m.Number)
+		s.Must(err)
 	})
 	target := &site{Cluster: s.Cluster, dir: t.TempDir()}
 	result, err := c.Extract(t.Context(), nodebackup.ExtractOptions{
@@ -36,6 +38,9 @@ func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
 		Skipped: func(nodebackup.SkippedObject) error { return nil },
 	})
 	s.Must(err)
+	if pins, err := d.Pins(); err != nil || len(pins) > 0 {
+		t.Errorf("pins after the extraction: %v, %v", pins, err)
+	}
 	if result.Written != len(want) || !maps.EqualFunc(want, target.files(), func(a string, b []byte) bool { return a == string(b) }) {
 		t.Errorf("the files are not the objects: %+v", result)
 	}
