@@ -85,9 +85,19 @@ func (s *site) uploadWithBackups(parts ...string) (dirs []string) {
 	return dirs
 }
 
+// readProbe returns the status of MinIO's check that the cluster can be read.
+func (s *site) readProbe() int {
+	r, err := testnodes.S3{URL: s.S3(1).URL}.Do(s.T.Context(), http.MethodGet, "/minio/health/cluster/read", "")
+	s.Must(err)
+	return r.Status
+}
+
 // checkNotRestored checks that every way to read all of /data/large is refused, with the reason.
 func (s *site) checkNotRestored() {
 	s.T.Helper()
+	if status := s.readProbe(); status != http.StatusServiceUnavailable {
+		s.T.Errorf("the read probe answers %d", status)
+	}
 	const why = "partctl backup repair"
 	s.expect(http.StatusOK, "", "HEAD /data/large", "")
 	s.expect(http.StatusServiceUnavailable, why, "GET /data/large", "")
@@ -139,6 +149,7 @@ func TestEachStageOfARestore(t *testing.T) {
 	s.partctl(0, nil, "backup", "repair", whole)
 	s.expect(http.StatusOK, "", "PUT /data/copy", "", "X-Amz-Copy-Source", "/data/large")
 	s.expect(http.StatusOK, first+second, "GET /data/copy", "")
+	s.Eventually("the read probe passes", func() bool { return s.readProbe() == http.StatusOK })
 	s.partctl(0, nil, "registry", "release")
 	s.awaitNoWorkLeft()
 }
