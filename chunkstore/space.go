@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/repairwrite"
 )
 
 // Space describes the capacity and the free space of a store's file system.
@@ -83,6 +86,24 @@ func (d *Disk) checkSpace(ctx context.Context) error {
 		d.free.checked.Store(now)
 	}
 	if free := d.free.bytes.Load(); free <= 0 || free <= d.KeptFree() && ctx.Value(healingKey{}) == nil {
+		return d.checkReserve(ctx)
+	}
+	return nil
+}
+
+// checkReserve is checkSpace for a drive that has only reserved space left, some of which a repair may use.
+func (d *Disk) checkReserve(ctx context.Context) error {
+	if !repairwrite.Marked(ctx) {
+		return ErrFull
+	}
+	if d.free.bytes.Load() > 0 {
+		return nil
+	}
+	s, err := d.fs.Space(d.cfg.Dir)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	if s.Free <= d.reserve()-layout.RepairShare(d.reserve()) {
 		return ErrFull
 	}
 	return nil

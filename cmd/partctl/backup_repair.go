@@ -94,8 +94,14 @@ func writeRepairPlan(w io.Writer, r nodebackup.Repaired) {
 	}
 	t.AppendRow(row("space free", size(p.FreeBytes)))
 	t.Render()
-	if p.Problem == "" && p.NeededBytes > p.FreeBytes {
-		fmt.Fprintln(w, "Warning: drives may fill up before the old chunks are freed. The repair then needs several runs.")
+	switch {
+	case p.Problem != "":
+	case p.Hold != "":
+		fmt.Fprintf(w, "Warning: old chunks are on hold, and the repair stops if it needs their space: %s.\n", p.Hold)
+	case p.NeededBytes > p.FreeBytes && p.WindowBytes > 0:
+		fmt.Fprintln(w, "The repair gains space as it goes, by freeing the old chunks of the parts that it has stored.")
+	case p.NeededBytes > p.FreeBytes:
+		fmt.Fprintln(w, "Warning: the data may not fit. If the drives fill up, add drives and run this command again.")
 	}
 }
 

@@ -58,11 +58,12 @@ func (v Forecast) Remaining() Usable {
 }
 
 // RemainingOnHold is like Remaining for a cluster that deletes no chunks, in which moving a slot frees no space.
+// It is for data from a backup, and so includes the RepairShare and half of the HealReserve.
 func (v Forecast) RemainingOnHold() Usable {
 	space := map[StoreID]int64{}
 	for _, c := range v.fleet.Takers {
 		if !c.Refuses {
-			space[c.Store] = min(v.Free[c.Store], c.FreeBytes) - v.healReserve(c)
+			space[c.Store] = min(v.Free[c.Store], c.FreeBytes) - v.healReserve(c)/2 + RepairShare(FixedReserve(c.CapacityBytes))
 		}
 	}
 	return fillGroups(v.Groups, space, v.shared, unlimited).Usable

@@ -63,6 +63,10 @@ func Footprints(groups []Group, tallies []Tally) SlotBytes {
 // and is not included in a drive's free bytes.
 func FixedReserve(capacityBytes int64) int64 { return min(384<<20, capacityBytes/10) }
 
+// RepairShare returns how much of its FixedReserve a drive may use for data from a backup. Even a drive that healing has
+// filled must take a part's new chunk before the old one can be freed. The rest keeps the registry above its own limit.
+func RepairShare(fixedReserve int64) int64 { return fixedReserve / 4 }
+
 // HealReserve returns the free space that uploads must leave on a drive for healing: 1% of a large drive, and up
 // to 2.5% of a small one. When a drive becomes too full for uploads, the uploads in progress may complete without
 // writing a chunk to it. Healing later stores those missing chunks in the reserved space.

@@ -49,6 +49,11 @@ type BackupRepairPlan struct {
 	Scheme      layout.Scheme `json:"scheme"`
 	NeededBytes int64         `json:"needed_bytes"` // including parity
 	FreeBytes   int64         `json:"free_bytes"`
+	// WindowBytes, if set, limits the parts that a client should send at once, so that their remnants are freed in time.
+	WindowBytes int64 `json:"window_bytes,omitempty"`
+	// Hold says why remnants and deleted data are not freed for now, if there are any.
+	Hold    string  `json:"hold,omitempty"`
+	Freeing Freeing `json:"freeing,omitzero"`
 	// Problem says why the repair cannot begin. Without DryRun, it is returned as an error.
 	Problem string `json:"problem,omitempty"`
 }
@@ -74,6 +79,7 @@ type PartResult struct {
 // PartResults has a result for each part of a request, in the same order.
 type PartResults struct {
 	Results []PartResult `json:"results"`
+	Hold    string       `json:"hold,omitempty"` // why remnants were not freed
 }
 
 // PartOwnerQuery selects a page of the object versions and open uploads that consist of the given uploads.

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -248,7 +249,7 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 	if err != nil {
 		return stored{}, err
 	}
-	chunks, err := body.Write(ctx, s.sink(id, place, l, full))
+	chunks, err := body.Write(ctx, s.sink(ctx, id, place, l, full))
 	if err != nil {
 		return stored{}, err
 	}
@@ -278,13 +279,13 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 // place chooses the drives for an attempt. Drives that failed recently are left out, but they may have recovered.
 // If too few drives remain, place therefore calls Config.Recheck to test the failed drives, and tries once more.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
-	place, err := layout.Place(s.cfg.Holders.View(), id, size)
+	place, err := repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
 	if err != nil && layout.AwaitsGroups(s.cfg.Holders.View().Groups) {
 		return place, errWriteTooEarly
 	}
 	if errors.Is(err, layout.ErrTooFewDrives) {
 		s.cfg.Recheck(ctx)
-		place, err = layout.Place(s.cfg.Holders.View(), id, size)
+		place, err = repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
 	}
 	if errors.Is(err, layout.ErrDrivesFull) {
 		err = s.refuseFull(err)
@@ -293,7 +294,7 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 }
 
 // sink returns the erasure.Sink that creates the chunks of an attempt on their drives.
-func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label, full *fullDrives) erasure.Sink {
+func (s *Service) sink(ctx context.Context, id layout.AttemptID, place layout.Placement, l label, full *fullDrives) erasure.Sink {
 	l.scheme, l.group, l.slots = place.Scheme, place.Group.ID, place.Slots
 	encoded := l.encode()
 	return erasure.Sink{
@@ -316,9 +317,10 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label, ful
 			if place.Store(i).IsZero() {
 				return
 			}
-			s.cfg.Logger.InfoContext(context.Background(), "chunk not written", "attempt", id, "chunk", i, "store", place.Store(i), "err", err)
+			s.cfg.Logger.InfoContext(ctx, "chunk not written", "attempt", id, "chunk", i, "store", place.Store(i), "err", err)
 			if errors.Is(err, chunkstore.ErrFull) {
 				*full = append(*full, place.Store(i))
+				repairwrite.NoteExhausted(ctx, place.Store(i))
 			}
 			s.cfg.Avoid(place.Store(i), err)
 		},

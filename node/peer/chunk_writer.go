@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
@@ -46,7 +47,11 @@ func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byt
 		store: s, to: to, ctx: ctx, id: id, seal: chunkstore.NewSeal(id),
 		message: messages.Get().(*[messageSize]byte),
 	}
-	w.buf = chunkRequest{op: opWrite, store: s.store, chunk: id}.append(w.message[:0])
+	request := chunkRequest{op: opWrite, store: s.store, chunk: id}
+	if repairwrite.Marked(ctx) {
+		request.count = repairWrite
+	}
+	w.buf = request.append(w.message[:0])
 	w.buf = appendLabel(w.buf, w.seal, label)
 	return w, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
@@ -140,6 +141,9 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 	label, err := readLabel(c.in, seal)
 	if err != nil {
 		return streamError(err)
+	}
+	if request.count == repairWrite {
+		ctx = repairwrite.Mark(ctx)
 	}
 	out, err := store.Create(ctx, request.chunk, label)
 	if err != nil {

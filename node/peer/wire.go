@@ -64,6 +64,9 @@ const (
 	opWrite  = 2 // write a chunk in one message; the server does not send headAgreed
 	opStream = 3 // write a chunk of unknown length as a stream
 
+	// repairWrite is the count of a write that may use reserved space; see package repairwrite. Other writes have 0.
+	repairWrite = 1 << 62
+
 	requestSize = 1 + 16 + 16 + 1 + 8 + 8
 )
 
@@ -82,7 +85,7 @@ func parseChunkRequest(b *[requestSize]byte) (chunkRequest, error) {
 		first: int64(binary.LittleEndian.Uint64(b[34:])),
 		count: int64(binary.LittleEndian.Uint64(b[42:])),
 	}
-	if r.op < opRead || r.op > opStream || r.first < 0 || r.op != opRead && (r.first != 0 || r.count != 0) {
+	if r.op < opRead || r.op > opStream || r.first < 0 || r.op != opRead && (r.first != 0 || r.count&^repairWrite != 0) {
 		return r, fmt.Errorf("chunk request %x: %w", b[:], ErrBadRequest)
 	}
 	return r, nil

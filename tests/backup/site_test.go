@@ -27,16 +27,29 @@ const adminToken = "PARTSTORE_ADMIN_TOKEN=the-token-of-the-backup-tests"
 type site struct {
 	*testprocess.Cluster
 	sealingKey string
-	program    string // partctl
+	program    string                    // partctl
+	prepare    func(*testprocess.Config) // if set, it also applies to a restored site
 }
 
 func startSite(t testing.TB, shape shape, settings ...string) *site {
 	t.Helper()
+	return startPreparedSite(t, shape, nil, settings...)
+}
+
+func (s *site) prepared(cfg testprocess.Config) testprocess.Config {
+	if s.prepare != nil {
+		s.prepare(&cfg)
+	}
+	return cfg
+}
+
+func startPreparedSite(t testing.TB, shape shape, prepare func(*testprocess.Config), settings ...string) *site {
+	t.Helper()
 	key := make([]byte, 32)
 	rand.Read(key)
-	s := &site{sealingKey: base64.StdEncoding.EncodeToString(key), program: testbin.Path(t, "partctl")}
+	s := &site{sealingKey: base64.StdEncoding.EncodeToString(key), program: testbin.Path(t, "partctl"), prepare: prepare}
 	env := slices.Concat(settings, []string{adminToken, "PARTSTORE_IGNORE_SHARED_HARDWARE=true", "PARTSTORE_SEALING_KEYS=" + s.sealingKey})
-	s.Cluster = testprocess.Start(t, testprocess.Config{Nodes: shape.nodes, Drives: shape.drives, Env: env})
+	s.Cluster = testprocess.Start(t, s.prepared(testprocess.Config{Dir: t.TempDir(), Nodes: shape.nodes, Drives: shape.drives, Env: env}))
 	s.AwaitStatus(1, "the voters are chosen", func(status admin.Status) bool { return len(status.Voters) >= min(shape.nodes, 3) })
 	return s
 }
@@ -63,6 +76,10 @@ func (s *site) restoreMetadata(backup string, to shape) *site {
 			"PARTSTORE_ACCESS_KEY_ID=" + s.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY=" + s.SecretAccessKey,
 			"PARTSTORE_CLUSTER_SECRET=" + s.ClusterSecret, "PARTSTORE_SEALING_KEYS=" + s.sealingKey,
 		}
+	}
+	cfg = s.prepared(cfg)
+	if slices.Contains(cfg.Env, "PARTSTORE_CHUNKS_IN_DATA_DIR=false") {
+		to.drives--
 	}
 	s.partctl(0, nil, "backup", "restore", backup, "--data-dir", cfg.DataDir(1))
 	restored := &site{Cluster: testprocess.Start(s.T, cfg), sealingKey: s.sealingKey, program: s.program}

@@ -23,7 +23,7 @@ type RepairOptions struct {
 	DryRun   bool
 	RetryFor time.Duration // how long the cluster may be unavailable; default: 2 minutes
 
-	Planned  func(Repaired) // called with the plan, before anything changes
+	Planned  func(Repaired) // called with the plan, before anything changes, and again if a hold begins
 	Progress Progress
 }
 
@@ -58,6 +58,8 @@ type repairRun struct {
 	mu     sync.Mutex // guards the following while parts are stored
 	status Status
 	result Repaired
+	stop   error // why no further request is started
+	held   bool  // the last response reported a hold
 }
 
 // Repair stores the parts that a running cluster awaits or cannot read, from any backup in the directory at path. It
@@ -103,7 +105,7 @@ func (r *repairRun) run(ctx context.Context) error {
 		return err
 	}
 	for round := 1; needs.storableBytes > 0 && !r.DryRun; round++ {
-		if err := r.storeAll(ctx, needs.storableBytes); err != nil {
+		if err := r.storeWithinSpace(ctx, needs); err != nil {
 			return err
 		}
 		r.Progress(Status{Stage: "Checking the result"})
@@ -127,6 +129,7 @@ func (r *repairRun) begin(ctx context.Context, needs repairNeeds) (err error) {
 	if r.Planned != nil {
 		r.Planned(r.result)
 	}
+	r.held = r.result.Plan.Hold != ""
 	switch plan := r.result.Plan; {
 	case plan.Problem != "":
 		return fmt.Errorf("%w: %s", admin.ErrRefused, plan.Problem)

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
@@ -26,13 +28,11 @@ const (
 	repairRequestBytes = 32 << 20
 	// repairReadSize is how much one stream reads from the directory while the others wait, so that its drive rarely seeks.
 	repairReadSize = 4 << 20
+	// repairPartOverhead is about the space that a part takes on a drive in addition to its data.
+	repairPartOverhead = 4096
 )
 
 var repairBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, repairReadSize) }}
-
-var errRepairFull = fmt.Errorf(`%w: the drives are full. `+
-	`Free the old chunks of repaired parts with "partctl gc run --override skip-grace", `+
-	`or add drives with "partctl drive add". Then run this command again to continue`, admin.ErrRefused)
 
 // storeAll stores every part that the cluster needs and the directory has. total is their expected size.
 func (r *repairRun) storeAll(ctx context.Context, total int64) error {
@@ -40,13 +40,23 @@ func (r *repairRun) storeAll(ctx context.Context, total int64) error {
 	r.Progress(r.status)
 	requests, ctx := errgroup.WithContext(ctx)
 	requests.SetLimit(repairStreams)
+	r.stop = nil
+	limit := cmp.Or(r.result.Plan.WindowBytes, math.MaxInt64)
+	inFlight := semaphore.NewWeighted(limit)
 	var window []backuppart.Ref
 	flush := func() {
 		r.source.sort(window)
 		for len(window) > 0 && ctx.Err() == nil {
-			refs := firstRequest(window)
+			refs, bytes := firstRequest(window, min(repairRequestBytes, limit/repairStreams))
 			window = window[len(refs):]
-			requests.Go(func() error { return r.store(ctx, refs) })
+			bytes = min(bytes, limit)
+			if inFlight.Acquire(ctx, bytes) != nil {
+				break
+			}
+			requests.Go(func() error {
+				defer inFlight.Release(bytes)
+				return r.store(ctx, refs)
+			})
 		}
 		window = nil
 	}
@@ -61,25 +71,42 @@ func (r *repairRun) storeAll(ctx context.Context, total int64) error {
 	if err == nil {
 		flush()
 	}
-	return cmp.Or(requests.Wait(), err)
+	err = cmp.Or(requests.Wait(), err)
+	return cmp.Or(err, r.stop)
 }
 
-// firstRequest returns as many parts as one request takes.
-func firstRequest(refs []backuppart.Ref) []backuppart.Ref {
-	var bytes int64
+// firstRequest returns as many parts as one request takes, and their space. The last one may exceed the limit.
+func firstRequest(refs []backuppart.Ref, limit int64) (_ []backuppart.Ref, bytes int64) {
 	for i, ref := range refs {
-		if i == repairRequestParts || bytes >= repairRequestBytes {
-			return refs[:i]
+		if i == repairRequestParts || bytes > limit {
+			return refs[:i], bytes
 		}
-		bytes += ref.Size
+		bytes += ref.Size + repairPartOverhead
 	}
-	return refs
+	return refs, bytes
+}
+
+// stopped reports whether the pass is ending. Requests in progress finish, so that they leave no orphans on full drives.
+func (r *repairRun) stopped() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.stop != nil
+}
+
+// noteHold ends the pass if a hold has begun.
+func (r *repairRun) noteHold(held bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if held && !r.held {
+		r.stop = cmp.Or(r.stop, errHoldBegan)
+	}
+	r.held = held
 }
 
 // store sends parts until each is stored, is no longer needed, or has no intact copy left.
 func (r *repairRun) store(ctx context.Context, refs []backuppart.Ref) error {
 	return r.retry(ctx, func() error {
-		for len(refs) > 0 {
+		for len(refs) > 0 && !r.stopped() {
 			results, err := r.send(ctx, refs)
 			if err != nil {
 				return err
@@ -109,7 +136,8 @@ func (r *repairRun) settle(ctx context.Context, refs []backuppart.Ref, results [
 				return nil, err
 			}
 		case admin.PartNoSpace:
-			return nil, errRepairFull
+			repeat = true
+			r.stop = fmt.Errorf("%w (%s)", errRepairFull, results[i].Detail)
 		default:
 			repeat = true
 			failure = fmt.Errorf("%w: the cluster cannot store a part: %s", admin.ErrUnavailable, results[i].Detail)
@@ -145,6 +173,7 @@ func (r *repairRun) send(ctx context.Context, refs []backuppart.Ref) ([]admin.Pa
 	case len(response.Results) != len(refs):
 		return nil, errors.New("the node did not report a result for each part")
 	}
+	r.noteHold(response.Hold != "")
 	return response.Results, nil
 }
 

@@ -1,13 +1,13 @@
 package backuprepair
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -57,22 +57,32 @@ func (s *Service) Begin(ctx context.Context, q admin.BackupRepairRequest) (p adm
 // checkDrives adapts a plan to the drives that accept writes now. After a loss, the forecast of the space is
 // unreliable. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
 func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, p *admin.BackupRepairPlan) {
-	online := countOnline(s.Nodes(ctx))
-	place, err := s.awaitPlacement(ctx, online.drives >= p.Scheme.FewestStores())
-	if err != nil || online.drives != p.Drives {
-		p.Nodes, p.Drives = online.nodes, online.drives
-		p.FreeBytes = online.freeBytes
-	} else if p.Restore {
+	nodes := s.Nodes(ctx)
+	online := countOnline(nodes)
+	p.Freeing = s.Freeing(nodes)
+	freeable := q.RemnantBytes + p.Freeing.Bytes
+	if hold := s.KnownHold(nodes); hold != nil && freeable > 0 {
+		p.Hold = hold.Error()
+	}
+	if q.RemnantBytes > 0 {
+		p.WindowBytes = online.window()
+	}
+	place, err := s.awaitPlacement(s.withReserves(ctx), online.drives >= p.Scheme.FewestStores())
+	if p.Restore && err == nil && online.drives == p.Drives && !online.anyFull && freeable == 0 {
 		return
 	}
+	p.Nodes, p.Drives = online.nodes, online.drives
+	p.FreeBytes = online.freeBytes()
 	p.NeededBytes = withParity(q.Bytes, place)
 	switch {
 	case errors.Is(err, layout.ErrDrivesFull):
-		p.Problem = `the drives are full; free deleted data with "partctl gc run --override skip-grace", or ` + addSpace
+		p.Problem = fmt.Sprintf("%v. Otherwise, %s", s.explainFull(err), addSpace)
 	case err != nil:
 		p.Problem = fmt.Sprintf("%v. %s", err, regainDrives)
-	case p.NeededBytes > online.freeBytes+q.RemnantBytes:
+	case p.NeededBytes > p.FreeBytes+freeable:
 		p.Problem = "there is not enough free space to store the data; " + addSpace
+	case p.Hold != "" && !online.fitWithoutFreeing(p.NeededBytes, q.Bytes/int64(place.Scheme.Data)):
+		p.Problem = fmt.Sprintf("the repair needs space that is on hold: %s. End the hold, wait for its end, or %s", p.Hold, addSpace)
 	default:
 		p.Problem = ""
 	}
@@ -92,34 +102,9 @@ func (s *Service) awaitPlacement(ctx context.Context, enoughDrives bool) (layout
 	ctx, cancel := context.WithTimeout(ctx, rescueTime)
 	defer cancel()
 	for {
-		place, err := layout.Place(s.View.Current(), layout.AttemptID{}, -1)
+		place, err := repairwrite.Place(ctx, s.View.Current(), layout.AttemptID{}, maxBytes)
 		if err == nil || !enoughDrives || errors.Is(err, layout.ErrDrivesFull) || tick.Sleep(ctx, 100*time.Millisecond) != nil {
 			return place, err
 		}
 	}
-}
-
-// onlineDrives counts the drives that are online and in.
-type onlineDrives struct {
-	nodes, drives int
-	freeBytes     int64
-}
-
-func countOnline(nodes []admin.Node) (online onlineDrives) {
-	for _, node := range nodes {
-		free := map[string]int64{} // drives on one file system share their space
-		for _, d := range node.Stores {
-			if d.State == admin.StoreUp && d.Duty == "in" {
-				online.drives++
-				free[cmp.Or(d.Volume.Space, d.ID.String())] = max(d.FreeBytes, 0)
-			}
-		}
-		for _, bytes := range free {
-			online.freeBytes += bytes
-		}
-		if len(free) > 0 {
-			online.nodes++
-		}
-	}
-	return online
 }

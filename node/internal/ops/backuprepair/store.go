@@ -21,13 +21,19 @@ import (
 // partsAtOnce limits the unfinished parts of one request. They share their syncs and their Raft rounds.
 const partsAtOnce = 32
 
-// Store stores those parts of a stream that still need data. The next part is read while the earlier ones commit.
-// Each is read straight into the memory that its write has reserved.
-func (s *Service) Store(ctx context.Context, body io.Reader) ([]admin.PartResult, error) {
+// Store stores those parts of a stream that still need data, and frees their remnants.
+func (s *Service) Store(ctx context.Context, body io.Reader) (admin.PartResults, error) {
 	if err := s.catchUp(ctx); err != nil {
-		return nil, err
+		return admin.PartResults{}, err
 	}
-	ctx = shares.Patient(ctx)
+	s.freeRemnants(ctx) // those that a hold or an interruption has left
+	results, err := s.storeStream(s.withReserves(shares.Patient(ctx)), body)
+	return admin.PartResults{Results: results, Hold: s.freeRemnants(ctx)}, err
+}
+
+// storeStream reads the next part while the earlier ones commit. Each is read straight into the memory that its write has
+// reserved.
+func (s *Service) storeStream(ctx context.Context, body io.Reader) ([]admin.PartResult, error) {
 	stream := backuppart.NewReader(body)
 	search := &chunkSearch{Service: s}
 	discards := repair.NewDiscardFilter(s.Registry)
@@ -83,11 +89,16 @@ func (s *Service) liveRecord(ref backuppart.Ref, discards *repair.DiscardFilter)
 
 // storePart checks only at the last moment that the part is unreadable, where the stream does not wait for the drives.
 func (s *Service) storePart(ctx context.Context, search *chunkSearch, p metadata.OwnedPart, label []byte, data io.Reader) error {
-	return s.Objects.RestorePart(ctx, p, label, data, func() bool {
+	since := s.Registry.Now()
+	err := s.Objects.RestorePart(ctx, p, label, data, func() bool {
 		chunks := search.count(ctx, []metadata.OwnedPart{p})[p.Layout.Attempt]
 		chunks.doubtful = true // the part was listed, so only a read shows that it is intact
 		return search.needsData(ctx, p, chunks)
 	})
+	if err == nil && !layout.AwaitsData(s.View.Current().Groups, p.Layout) {
+		s.Remnants.add(remnant{old: p, since: since})
+	}
+	return s.explainFull(err)
 }
 
 func resultOf(err error) admin.PartResult {

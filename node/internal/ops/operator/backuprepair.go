@@ -45,6 +45,11 @@ func (o *Operator) backupRepair() *backuprepair.Service {
 		Nodes:          o.open.Status.Nodes,
 		Readable:       o.open.Background.Readable,
 		PrepareRestore: o.open.Groups.PrepareRestore,
+		Remnants:       &o.remnants,
+		Logger:         o.cfg.Logger,
+		KnownHold:      o.open.Gate.KnownHold,
+		Freeing:        o.open.Background.Freeing,
+		FreeAttempts:   o.open.Background.FreeAttempts,
 	}
 }
 
@@ -93,13 +98,13 @@ func (o *Operator) storeParts(ctx context.Context, _ admin.None, body io.Reader)
 	defer o.cfg.Servers.Release()
 	results, err := o.backupRepair().Store(ctx, body)
 	stored := 0
-	for _, r := range results {
+	for _, r := range results.Results {
 		if r.Outcome == admin.PartStored {
 			stored++
 		}
 	}
 	admin.AuditDetail(ctx, "stored", strconv.Itoa(stored))
-	return admin.PartResults{Results: results}, err
+	return results, err
 }
 
 func (o *Operator) listPartOwners(ctx context.Context, q admin.PartOwnerQuery) (admin.LostList, error) {

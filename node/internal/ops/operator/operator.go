@@ -33,6 +33,7 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/upgrade"
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/keys/keycheck"
+	"github.com/partstore/partstore/node/internal/ops/backuprepair"
 	"github.com/partstore/partstore/node/internal/ops/backupsend"
 	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 	"github.com/partstore/partstore/node/internal/ops/manage"
@@ -170,6 +171,8 @@ type Operator struct {
 
 	open    OpenConfig  // the dependencies that need an open registry; the others are in Local.cfg
 	leaving atomic.Bool // see Leaving
+
+	remnants backuprepair.Remnants
 }
 
 // New returns the Operator of a node whose registry is open. The argument `starting` is the Local that the node

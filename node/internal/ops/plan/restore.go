@@ -23,9 +23,9 @@ type Restore struct {
 
 	Parts, Bytes int64 // what awaits its data; the bytes are without parity
 	// NeededBytes is the drive space that those parts take, with parity and the overhead of each chunk. UsableBytes is
-	// how much of that fits before uploads are refused.
+	// how much of that fits.
 	NeededBytes, UsableBytes int64
-	// Problem is set if the parts do not fit.
+	// Problem is set if the parts certainly do not fit.
 	Problem string
 }
 
@@ -76,14 +76,16 @@ func (r *Restore) measure(view *layout.View, fleet *layout.Fleet, forecast layou
 		}
 		return int64(s.Total())
 	}
+	var least int64 // a chunk may have its overhead within its last sector
 	for _, t := range awaiting {
 		size := (t.Bytes + t.Parts - 1) / t.Parts
 		scheme := view.SchemeIn(layout.Purpose{Scheme: r.Scheme, BySize: true}, size)
 		t.ChunkBytes = t.Parts * scheme.ChunkSize(size)
 		r.NeededBytes += chunks(scheme) * t.Footprint()
+		least += chunks(scheme) * max(t.ChunkBytes, t.Footprint()-t.ChunkBytes)
 	}
 	r.UsableBytes = forecast.RemainingOnHold().Payload / int64(r.Scheme.Data) * chunks(r.Scheme)
-	if r.NeededBytes <= r.UsableBytes {
+	if least <= r.UsableBytes {
 		return
 	}
 	advice := "add drives or nodes"

@@ -1,0 +1,72 @@
+// Package repairwrite marks the writes that store lost data again from a backup. They take the place of a rebuild, so they
+// may use the space that drives keep from uploads.
+package repairwrite
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+type key struct{}
+
+// Mark returns a context whose writes belong to a repair.
+func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, new(sync.Map)) }
+
+// Marked reports whether ctx comes from Mark.
+func Marked(ctx context.Context) bool { return exhaustedDrives(ctx) != nil }
+
+func exhaustedDrives(ctx context.Context) *sync.Map {
+	drives, _ := ctx.Value(key{}).(*sync.Map)
+	return drives
+}
+
+// NoteExhausted keeps later writes with a marked context away from a drive that had no space even for them.
+func NoteExhausted(ctx context.Context, drive layout.StoreID) {
+	if drives := exhaustedDrives(ctx); drives != nil {
+		drives.Store(drive, true)
+	}
+}
+
+// Place is layout.Place, except that a marked write may also go to drives that are full for uploads. Those that await a
+// rebuild count as writable, because their space is reserved for this data. The others are used only to avoid a narrow part.
+func Place(ctx context.Context, v *layout.View, attempt layout.AttemptID, size int64) (layout.Placement, error) {
+	exhausted := exhaustedDrives(ctx)
+	if exhausted == nil {
+		return layout.Place(v, attempt, size)
+	}
+	rebuilding := withFullDrives(v, exhausted, func(id layout.StoreID) bool { return awaitsRebuild(v, id) })
+	p, err := layout.Place(rebuilding, attempt, size)
+	if err == nil && !(layout.Layout{Scheme: p.Scheme, Size: size}).NarrowIn(p.Group.Purpose) {
+		return p, nil
+	}
+	return layout.Place(withFullDrives(v, exhausted, func(layout.StoreID) bool { return true }), attempt, size)
+}
+
+// withFullDrives returns a view in which the chosen full drives are writable, and the exhausted ones are not.
+func withFullDrives(v *layout.View, exhausted *sync.Map, chosen func(layout.StoreID) bool) *layout.View {
+	changed := *v
+	changed.Stores = maps.Clone(v.Stores)
+	for id, s := range v.Stores {
+		if _, refused := exhausted.Load(id); refused {
+			s.Writable, s.Full = false, true
+		} else if s.Full && chosen(id) {
+			s.Writable, s.Full = true, false
+		}
+		changed.Stores[id] = s
+	}
+	return &changed
+}
+
+func awaitsRebuild(v *layout.View, drive layout.StoreID) bool {
+	for _, g := range v.Groups {
+		for slot, holder := range g.Slots {
+			if holder == drive && g.Unsettled(uint8(slot)) {
+				return true
+			}
+		}
+	}
+	return false
+}
