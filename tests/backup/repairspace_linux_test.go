@@ -30,16 +30,19 @@ type tightSite struct {
 	objects map[string]string
 }
 
+func mountTightDrive(t testing.TB, dir string) {
+	os.MkdirAll(dir, 0o700)
+	if err := syscall.Mount("drive", dir, "tmpfs", 0, fmt.Sprint("size=", tightDriveBytes)); err != nil {
+		t.Skip("SKIPPED: nothing can be mounted here:", err)
+	}
+	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
+}
+
 func startTightSite(t *testing.T) *tightSite {
 	mountDrives := func(cfg *testprocess.Config) {
 		cfg.Env = append(cfg.Env, "PARTSTORE_CHUNKS_IN_DATA_DIR=false", "PARTSTORE_GC_GRACE=10m")
 		for node := 1; node <= 3; node++ {
-			drive := cfg.DriveDirs(node)[1]
-			os.MkdirAll(drive, 0o700)
-			if err := syscall.Mount("drive", drive, "tmpfs", 0, fmt.Sprint("size=", tightDriveBytes)); err != nil {
-				t.Skip("SKIPPED: nothing can be mounted here:", err)
-			}
-			t.Cleanup(func() { syscall.Unmount(drive, syscall.MNT_DETACH) })
+			mountTightDrive(t, cfg.DriveDirs(node)[1])
 		}
 	}
 	s := &tightSite{site: startPreparedSite(t, shape{3, 2}, mountDrives), dir: t.TempDir(), objects: map[string]string{}}
@@ -68,21 +71,15 @@ func (s *tightSite) fillAndBackUp(count int) {
 
 // loseTwoDrives replaces the drives of nodes 2 and 3 with empty ones.
 func (s *tightSite) loseTwoDrives() {
-	for node := 2; node <= 3; node++ {
-		s.Must(s.Kill(node))
-		os.RemoveAll(s.Config().DriveDirs(node)[1]) // the mount point stays
-		s.Must(s.Start(node))
+	lost := map[int]string{2: s.lastDriveOf(2), 3: s.lastDriveOf(3)}
+	for node := range lost {
+		s.Must(syscall.Unmount(s.Config().DriveDirs(node)[1], syscall.MNT_DETACH))
 	}
-	s.AwaitStatus(1, "the drives are missed", func(got admin.Status) bool { return got.Stores.Missing == 2 })
-	for node := 2; node <= 3; node++ {
-		dir := s.Config().DriveDirs(node)[1]
-		s.Await("the drive is replaced", func() error {
-			replace := s.command("drive", "replace", fmt.Sprintf("node%d:%s", node, dir), "--with", dir, "--override", "allow-data-loss", "--yes")
-			if out, err := replace.CombinedOutput(); err != nil {
-				return fmt.Errorf("%w: %s", err, out)
-			}
-			return nil
-		})
+	s.AwaitStatus(1, "the drives are missed", func(got admin.Status) bool { return got.Stores.Up == 1 })
+	for node, drive := range lost {
+		spare := s.Config().DataDir(node) + "-spare"
+		mountTightDrive(s.T, spare)
+		s.partctl(0, nil, "drive", "replace", drive, "--with", spare, "--override", "allow-data-loss", "--yes")
 	}
 }
 

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -67,7 +69,7 @@ func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, 
 	if q.RemnantBytes > 0 {
 		p.WindowBytes = online.window()
 	}
-	place, err := s.awaitPlacement(s.withReserves(ctx), online.drives >= p.Scheme.FewestStores())
+	place, err := s.awaitPlacement(s.withReserves(ctx), online, p.Scheme)
 	if p.Restore && err == nil && online.drives == p.Drives && !online.anyFull && freeable == 0 {
 		return
 	}
@@ -98,13 +100,27 @@ func withParity(bytes int64, place layout.Placement) (total int64) {
 }
 
 // awaitPlacement returns the placement that a large part would get.
-func (s *Service) awaitPlacement(ctx context.Context, enoughDrives bool) (layout.Placement, error) {
+func (s *Service) awaitPlacement(ctx context.Context, online onlineDrives, scheme layout.Scheme) (layout.Placement, error) {
 	ctx, cancel := context.WithTimeout(ctx, rescueTime)
 	defer cancel()
 	for {
 		place, err := repairwrite.Place(ctx, s.View.Current(), layout.AttemptID{}, maxBytes)
-		if err == nil || !enoughDrives || errors.Is(err, layout.ErrDrivesFull) || tick.Sleep(ctx, 100*time.Millisecond) != nil {
+		improves := online.drives >= scheme.FewestStores() && !errors.Is(err, layout.ErrDrivesFull)
+		if err == nil {
+			improves = s.aboutToWiden(place, online)
+		}
+		if !improves || tick.Sleep(ctx, 100*time.Millisecond) != nil {
 			return place, err
 		}
 	}
+}
+
+// aboutToWiden reports whether a placement is narrow only because new drives have yet to take over from lost ones.
+func (s *Service) aboutToWiden(place layout.Placement, online onlineDrives) bool {
+	t, _ := s.Registry.LocalTopology()
+	staysOffline := func(id layout.StoreID) bool {
+		return !slices.Contains(online.ids, id) && t.Duty(id).State < metadata.DutyOut
+	}
+	group := place.Group
+	return place.Scheme != group.Scheme && online.drives >= group.Scheme.Total() && !slices.ContainsFunc(group.Slots, staysOffline)
 }

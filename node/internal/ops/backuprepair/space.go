@@ -10,6 +10,7 @@ import (
 // onlineDrives describes the drives that are online and in.
 type onlineDrives struct {
 	nodes, drives int
+	ids           []layout.StoreID
 	anyFull       bool
 	spaces        []fileSystem
 }
@@ -28,6 +29,7 @@ func countOnline(nodes []admin.Node) (online onlineDrives) {
 				continue
 			}
 			online.drives++
+			online.ids = append(online.ids, d.ID)
 			online.anyFull = online.anyFull || d.Full
 			name := cmp.Or(d.Volume.Space, d.ID.String())
 			free := max(d.FreeBytes, 0) + layout.RepairShare(layout.FixedReserve(d.CapacityBytes))
