@@ -41,6 +41,7 @@ func TestBackupsComeBackFromRestic(t *testing.T) {
 	m := c.machines[0]
 	must(t, exec.Command("cp", restic, m.path("/usr/bin/")).Run())
 	m.mountNewDisk("/mnt/backup")
+	delete(m.disks, "/mnt/backup") // it is not a drive of the node
 	m.words["REPOSITORY"], m.words["PASSWORD"] = "/srv/restic", "secret"
 	c.awaitHealth()
 	storeMiB := func(total string) {
