@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +20,9 @@ import (
 
 // expectTimeout limits the attempts to tell the cluster of a schedule or a failure. It outlasts an election.
 const expectTimeout = 30 * time.Second
+
+// thenExitTime is how long the command of --then gets to exit after SIGTERM.
+const thenExitTime = 30 * time.Second
 
 const thenHelp = "shell `command` to run after each backup that was written; if it fails, the run has failed"
 
@@ -105,12 +110,30 @@ func (r *backupRun) run(cmd *cobra.Command, dir string) error {
 	if r.then == "" || err != nil && !errors.Is(err, errDegraded) {
 		return err
 	}
-	then := exec.CommandContext(cmd.Context(), "/bin/sh", "-c", r.then)
-	then.Stdout, then.Stderr = r.err, r.err // standard output may be JSON
-	if failed := then.Run(); failed != nil {
+	if failed := r.runThen(cmd.Context()); failed != nil {
 		return fmt.Errorf("backup %d was written, but the command of --then failed: %w", r.result.Number, failed)
 	}
 	return err
+}
+
+// runThen stops the command of a scheduled run after one interval, because a scheduler starts no backup while it runs.
+func (r *backupRun) runThen(ctx context.Context) error {
+	if *r.every > 0 {
+		limited, cancel := context.WithTimeoutCause(ctx, *r.every, fmt.Errorf("it was stopped after %s", *r.every))
+		defer cancel()
+		ctx = limited
+	}
+	then := exec.CommandContext(ctx, "/bin/sh", "-c", r.then)
+	then.Stdout, then.Stderr = r.err, r.err // standard output may be JSON
+	if *r.every > 0 {
+		then.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		then.Cancel = func() error { return syscall.Kill(-then.Process.Pid, syscall.SIGTERM) }
+		then.WaitDelay = thenExitTime
+	}
+	if err := then.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
 }
 
 // expectedBackups describes a schedule on this machine. It does not access dir.

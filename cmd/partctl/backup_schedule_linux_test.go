@@ -54,6 +54,7 @@ func testFailedScheduledBackup(n realNode, dir string) {
 	n.must("wait --for healthy --timeout 1m")
 	n.want(0, "backup_failed", "health")
 	n.must("backup schedule --no-timer", dir)
+	n.must("backup create", n.t.TempDir()) // another job must not hide the failure
 	n.want(0, "not mounted", "health")
 	n.must("backup create", dir)
 	n.await(false, "backup_failed", "health")
@@ -78,7 +79,8 @@ func testHungScheduledBackup(n realNode, dir string) {
 	n.cluster.Must(os.Remove(marker))
 	n.cluster.Must(pipe.Close())
 	<-ended
-	n.must("backup create", n.t.TempDir())
+	n.cluster.Must(os.RemoveAll(dir))
+	n.must("backup create", dir)
 	status, err := n.cluster.Admin(1).Status(n.t.Context())
 	n.cluster.Must(err)
 	if since := status.BackupSchedule.Since; since.Before(status.LastBackup.AsOf) {
@@ -91,6 +93,7 @@ func testCommandAfterBackup(n realNode, dir string) {
 	n.want(0, "exit status 7", "health")
 	n.want(0, "2.json", "backup create --every 24h --then", "ls '"+dir+"'", dir)
 	n.await(false, "backup_failed", "health")
+	n.want(1, "stopped after 1s", "backup create --every 1s --then", "sleep 600 | cat", dir)
 }
 
 func testIncompleteScheduledBackup(n realNode, dir string) {

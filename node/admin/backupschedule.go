@@ -44,7 +44,7 @@ func (b ExpectedBackups) Describe() string {
 const (
 	backupRisk   = "if the cluster is lost, you lose all writes since the last complete backup"
 	backupAdvice = "check the backup drive and the log of the job. With the package, run `journalctl -u partstore-backup` on its machine, " +
-		"and retry with `systemctl restart partstore-backup`. The next complete backup ends this finding. " +
+		"and retry with `systemctl restart partstore-backup`. A complete backup to its directory ends this finding. " +
 		"If you no longer want [scheduled backups](../guides/back-up-and-restore.md#back-up-every-night), run `partctl backup schedule --off`"
 )
 

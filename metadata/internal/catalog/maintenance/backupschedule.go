@@ -68,10 +68,10 @@ func (x *ExpectBackups) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// satisfySchedule begins the next interval of the schedule, if there is one.
-func satisfySchedule(m *objects.Machine, now time.Time) error {
+// satisfySchedule begins the next interval of the schedule, if there is one for that directory.
+func satisfySchedule(m *objects.Machine, directory string, now time.Time) error {
 	var s BackupSchedule
-	if found, err := m.Get(backupScheduleKey(), s.Code); err != nil || !found {
+	if found, err := m.Get(backupScheduleKey(), s.Code); err != nil || !found || s.Directory != directory {
 		return err
 	}
 	s.Since, s.Failure = now, ""

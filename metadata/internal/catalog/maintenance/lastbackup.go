@@ -47,7 +47,7 @@ func (x *RecordBackup) Apply(m *objects.Machine) (txn.Result, error) {
 		if !txn.ValidDate(x.Backup.Instant) {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		if err := satisfySchedule(m, x.Now); err != nil {
+		if err := satisfySchedule(m, x.Backup.Directory, x.Now); err != nil {
 			return txn.Result{}, err
 		}
 		var last CompletedBackup
