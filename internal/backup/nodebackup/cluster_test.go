@@ -36,6 +36,10 @@ func TestBackupsOfACluster(t *testing.T) {
 	s.run(t, "remember damage", remembersDamage)
 	s.run(t, "verify what a failed run has left", verifiesLeftovers)
 	s.run(t, "stay while they are pinned", staysWhilePinned)
+	s.run(t, "keep damage that they have not read again", keepsUnreadDamage)
+	s.run(t, "save damage at once", savesDamageAtOnce)
+	s.run(t, "catch up over several runs", catchesUpGradually)
+	s.run(t, "all stay during a restore", allStayDuringARestore)
 	s.run(t, "keep their format", keepsItsFormat)
 	s.run(t, "survive broken streams", survivesBrokenStreams)
 	s.run(t, "continue after a failure", continuesAfterAFailure)
@@ -48,6 +52,7 @@ func TestBackupsOfACluster(t *testing.T) {
 func TestBackupsOfASingleNode(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
+	s.run(t, "end their hold before they prune", endsItsHoldEarly)
 	s.run(t, "read everything in a month", readsEverythingInAMonth)
 	s.run(t, "work with a later version", worksWithALaterVersion)
 	s.run(t, "keep what they cannot interpret", keepsWhatItCannotInterpret)

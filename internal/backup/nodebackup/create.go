@@ -36,6 +36,8 @@ type CreateOptions struct {
 	Mount string
 	// Every is the interval of a scheduled backup, or 0.
 	Every time.Duration
+
+	catchUp time.Duration // replaces catchUpTime in tests
 }
 
 // Created describes a new backup.
@@ -68,7 +70,6 @@ type creation struct {
 	last *Manifest // the newest earlier backup that can be read, if any
 
 	began    time.Time        // before any data was read
-	record   *record          // nil until the directory is known to be this cluster's
 	unproven []layout.ChunkID // sorted; the last backup does not have them, so they may never have been read back
 
 	// The results of the last attempt to delete backups from a full drive.
@@ -82,7 +83,8 @@ func Create(ctx context.Context, c *admin.Client, path string, o CreateOptions) 
 	if err := from.start(ctx); err != nil {
 		return Created{}, err
 	}
-	defer from.keepHold(ctx)()
+	from.endHold = sync.OnceFunc(from.keepHold(ctx))
+	defer from.endHold()
 	return from.watch.run(ctx, cmp.Or(o.StallTimeout, DefaultStallTimeout), func(ctx context.Context) (Created, error) {
 		watched := o
 		watched.Progress = from.watch.observe(ctx, o.Progress)
@@ -150,7 +152,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 		return err
 	}
 	b.began = time.Now()
-	b.record = b.loadRecord()
+	b.loadRecord() // only now is the directory known to be this cluster's
 	b.keepOfflineSettings()
 	if err := b.prepare(ctx); err != nil {
 		return err
@@ -169,6 +171,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 	if err := b.withSpace(ctx, b.commit); err != nil {
 		return err
 	}
+	b.source.endHold() // the rest may take hours, and needs no data from the cluster
 	b.result.Summary = m.Summary
 	b.checkCoverage()
 	if m.Complete() {
@@ -177,6 +180,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 			b.warn("the cluster has not recorded this backup, so its health does not show it: %v", err)
 		}
 	}
+	b.unpinExtractions(Pin.isOld)
 	kept, err := b.prune(ctx)
 	if err != nil {
 		b.warn("old backups were not cleaned up: %v", err)

@@ -70,6 +70,8 @@ type Dir struct {
 
 	corruptMu sync.Mutex
 	corrupt   map[layout.ChunkID]bool // the stored chunks that check has found damaged
+	record    *record                 // nil until loadRecord
+	findings  int                     // the additions to corrupt since the last saveRecord
 
 	failedRead atomic.Pointer[error] // of a chunk, since the last pass began
 }

@@ -3,7 +3,7 @@
 // A backup is the registry at one instant, the data that it references, and the nodes' identities,
 // secrets and settings. The data of a single node is its chunks, and that of a cluster is its parts,
 // without parity. Neither ever changes, and the nodes free none from before that instant until the
-// backup ends (Holds). So the backups of a directory share their data, and each one copies only what
+// backup exists (Holds). So the backups of a directory share their data, and each one copies only what
 // is new. DESIGN.md gives the reasons.
 //
 // The directory has this format, version 1:
@@ -25,7 +25,7 @@
 // Both versions may have these files, which releases before 0.7 ignore:
 //
 //	verified          {"sha256": of the next field's text, "record": what was read when, and the damage found}
-//	N.pin-OWNER       keeps backup N; JSON: "host" and "since", which are only shown
+//	N.pin-OWNER       keeps backup N; JSON: "host" and "since"
 //	N.gone            N.json while it is being deleted
 //
 // Invariants:
@@ -38,7 +38,7 @@
 //   - The format is raised durably before parts/ is created, and is never lowered.
 //   - No data is deleted while a backup stays whose needs this release cannot read.
 //   - Nothing is deleted because a read failed.
-//   - A pinned backup is not deleted, even from a full drive.
+//   - A backup that a restore has pinned is not deleted, even from a full drive.
 //   - Listing, verifying and restoring need no write to the directory.
 //   - A restore deletes nothing. It builds the node beside the old files and then moves those aside.
 //     A node does not start while the two are mixed (datadir.CheckRestoring).

@@ -89,6 +89,7 @@ type extraction struct {
 // Extract verifies, decrypts and writes the selected objects. In a directory, it continues after an object that cannot
 // be written.
 func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, err error) {
+	defer c.pinFor(o)()
 	x := &extraction{Contents: c, options: o, status: Status{Stage: "Extracting"}}
 	if err := c.List(ctx, o.Selection, x.measure); err != nil {
 		return x.result, err
@@ -99,7 +100,6 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 		}
 		defer func() { err = errors.Join(err, x.tree.Close()) }()
 	}
-	defer c.pinFor(o)()
 	if x.reader, err = c.newObjectReader(x.advance); err != nil {
 		return x.result, err
 	}

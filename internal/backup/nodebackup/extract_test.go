@@ -28,7 +28,9 @@ func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
 	c.SetBatch(4)
 	nightly := sync.OnceFunc(func() {
 		s.put(1, 2, 3, 4, 5)
-		s.backUp(node, nodebackup.CreateOptions{Keep: 1})
+		if b := s.backUp(node, nodebackup.CreateOptions{Keep: 1}); len(b.Deleted) != 1 {
+			t.Errorf("the backup must delete the one that is not being read: %+v", b)
+		}
 		_, err := d.Manifest(m.Number)
 		s.Must(err)
 	})
@@ -43,5 +45,9 @@ func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
 	}
 	if result.Written != len(want) || !maps.EqualFunc(want, target.files(), func(a string, b []byte) bool { return a == string(b) }) {
 		t.Errorf("the files are not the objects: %+v", result)
+	}
+	_, err = c.Extract(t.Context(), nodebackup.ExtractOptions{Selection: nodebackup.Selection{Bucket: "absent"}})
+	if pins, _ := d.Pins(); err == nil || len(pins) > 0 {
+		t.Errorf("after an extraction that ends with %v, the pins are %v", err, pins)
 	}
 }

@@ -204,11 +204,7 @@ func (d *Dir) check(ctx context.Context, b batch, test chunkTest, read func(byte
 			return err
 		}
 		d.storeOf(c.id).Evict(c.id)
-		d.corruptMu.Lock()
-		if delete(d.corrupt, c.id); !c.intact {
-			d.corrupt[c.id] = true
-		}
-		d.corruptMu.Unlock()
+		d.noteChecked(c)
 	}
 	return nil
 }

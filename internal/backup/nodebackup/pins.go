@@ -27,7 +27,7 @@ const (
 
 var errJustDeleted = errors.New("a backup run has just deleted it")
 
-// Pin keeps a backup from being deleted while it is restored.
+// Pin keeps a backup from being deleted while it is restored or extracted.
 type Pin struct {
 	Name   string    `json:"name"`
 	Backup int       `json:"backup"`
@@ -76,12 +76,15 @@ func readPinNote(path string) (note pinNote) {
 
 // Describe says who has set the pin, and ends with the command that removes it.
 func (p Pin) Describe() string {
-	by := "a restore"
+	by, kind := "a restore", "restore"
+	if p.ofExtraction() {
+		by, kind = "an extraction", "extraction"
+	}
 	if p.Host != "" {
 		by += fmt.Sprintf(" that began on %s at %s", terminal.Word(p.Host), p.Since.UTC().Format(time.RFC3339))
 	}
-	return fmt.Sprintf("Backup %d is pinned by %s, and is not deleted. If that restore has ended or was given up, run:\n  %s",
-		p.Backup, by, terminal.Command(p.Remove))
+	return fmt.Sprintf("Backup %d is pinned by %s, and is not deleted. If that %s has ended or was given up, run:\n  %s",
+		p.Backup, by, kind, terminal.Command(p.Remove))
 }
 
 // Unpin removes a pin. It needs no lock.

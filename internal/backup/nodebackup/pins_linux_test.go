@@ -38,6 +38,12 @@ func TestPinsOnAFullOrReadOnlyDrive(t *testing.T) {
 		t.Fatalf("a backup that needs the space of a pinned one ends with %v", err)
 	}
 	first.Finish()
+	second := pin(2)
+	if b, err := s.try(s.Admin(1), options{}); err == nil || !strings.Contains(err.Error(), "reading backup 2") || len(b.Deleted) > 0 {
+		t.Fatalf("a backup that must free space during a restore deletes %v, and ends with %v", b.Deleted, err)
+	}
+	second.Finish()
+	s.write("1.pin-extract-running", nil)
 	s.backUp(s.Admin(1), options{})
 
 	s.Must(syscall.Mount("", drive, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))

@@ -77,15 +77,15 @@ func (b *creation) prune(ctx context.Context) (inventory, error) {
 	if slices.Contains(all.unread, b.manifest.Number) {
 		return all, b.checkAllRead(all)
 	}
+	if err := b.checkNoReader(); err != nil { // deleting backups would free nothing
+		return all, err
+	}
 	old := b.exceptNeededByRestore(b.exceptForeign(all.beyond(b.marker.Keep), all), all)
 	old = append(old, b.expiredUnread(all)...)
 	if err := b.remove(old); err != nil {
 		return all, err
 	}
 	all = all.without(b.result.Deleted)
-	if err := b.checkNoReader(); err != nil {
-		return all, err
-	}
 	return all, b.sweep(ctx, all, false)
 }
 
@@ -103,11 +103,14 @@ func (b *creation) exceptForeign(numbers []int, all inventory) []int {
 
 // remove deletes backups, but not their data. It skips those that are pinned.
 func (b *creation) remove(numbers []int) error {
-	numbers, err := b.exceptPinned(numbers)
+	pins, err := b.Pins()
 	if err != nil {
 		return err
 	}
 	for _, n := range numbers {
+		if isPinned(pins, n) {
+			continue
+		}
 		removed, err := b.removeUnlessPinned(n)
 		if err != nil {
 			return err
@@ -127,7 +130,7 @@ func (b *creation) withNew(others []*Manifest) []*Manifest {
 
 // sweep deletes whatever the backups do not need. With forNew, the new one counts too.
 func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error {
-	if err := b.checkAllRead(all); err != nil {
+	if err := cmp.Or(b.checkNoReader(), b.checkAllRead(all)); err != nil {
 		return err
 	}
 	if len(all.damaged) > 0 { // nothing says what it needs, and the fault may pass

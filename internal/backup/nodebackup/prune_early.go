@@ -26,7 +26,7 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 		return err
 	}
 	expendable = b.exceptForeign(expendable, all)
-	if expendable, err = b.exceptPinned(expendable); err != nil {
+	if expendable, err = b.exceptRestoring(expendable); err != nil {
 		return err
 	}
 	if b.restoreUnfinished() { // else a full drive would never take the first backup after a restore
@@ -43,6 +43,10 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := b.checkNoReader(); err != nil {
+		return err
+	}
+	b.unpinExtractions(func(p Pin) bool { return slices.Contains(old, p.Backup) })
 	if err := b.remove(old); err != nil {
 		return err
 	}

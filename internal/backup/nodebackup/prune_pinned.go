@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -16,16 +17,21 @@ const withdrawnSuffix = ".gone"
 // longestRead is how long the pin of a command keeps data from being moved, in case that command was killed.
 const longestRead = 7 * 24 * time.Hour
 
+var errBeingRead = errors.New("no space can be freed while a restore may be reading")
+
+func (p Pin) isOld() bool { return !p.Since.IsZero() && time.Since(p.Since).Abs() >= longestRead }
+
 func isPinned(pins []Pin, number int) bool {
 	return slices.ContainsFunc(pins, func(p Pin) bool { return p.Backup == number })
 }
 
-// exceptPinned returns the backups among numbers that have no pin.
-func (d *Dir) exceptPinned(numbers []int) ([]int, error) {
+// exceptRestoring returns the backups among numbers that no restore has pinned.
+func (d *Dir) exceptRestoring(numbers []int) ([]int, error) {
 	pins, err := d.Pins()
 	if err != nil {
 		return nil, err
 	}
+	pins = slices.DeleteFunc(pins, Pin.ofExtraction)
 	return slices.DeleteFunc(slices.Clone(numbers), func(n int) bool { return isPinned(pins, n) }), nil
 }
 
@@ -76,13 +82,12 @@ func (d *Dir) finishRemovals() error {
 }
 
 // checkNoReader returns an error if a command on another machine may be reading data. Freeing space can move
-// the data that stays, and that command would no longer find it.
+// the data that stays, and that command would no longer find it. An extraction would.
 func (d *Dir) checkNoReader() error {
 	pins, err := d.Pins()
 	for _, p := range pins {
-		mayRun := p.Since.IsZero() || time.Since(p.Since).Abs() < longestRead
-		if mayRun && !strings.HasPrefix(p.owner, clusterOwner) {
-			return fmt.Errorf("a restore may be reading backup %d, so a later run frees their space", p.Backup)
+		if !p.isOld() && !p.ofExtraction() && !strings.HasPrefix(p.owner, clusterOwner) {
+			return fmt.Errorf("%w backup %d", errBeingRead, p.Backup)
 		}
 	}
 	return err

@@ -15,6 +15,8 @@ const (
 	recordName = "verified"
 	// maxRecordedDamage limits the chunks that the record names.
 	maxRecordedDamage = 100_000
+	// maxPromptSaves limits how often new damage rewrites the record between two regular saves.
+	maxPromptSaves = 32
 	// clockTolerance is how far in the future a recorded time may be, because another machine may have written it.
 	clockTolerance = 5 * time.Minute
 )
@@ -84,10 +86,40 @@ func (d *Dir) loadRecord() *record {
 			d.corrupt[id] = true
 		}
 	}
+	d.record = r
 	return r
 }
 
+// noteChecked remembers the state of a chunk that was just read.
+func (d *Dir) noteChecked(c *chunk) {
+	d.corruptMu.Lock()
+	defer d.corruptMu.Unlock()
+	if c.intact {
+		delete(d.corrupt, c.id)
+	} else if !d.corrupt[c.id] {
+		d.corrupt[c.id] = true
+		d.saveNewDamage()
+	}
+}
+
+// saveNewDamage saves the record at once, because the next read of a failing drive may hang. The last such save
+// says that the record is incomplete.
+func (d *Dir) saveNewDamage() {
+	d.findings++
+	if d.record == nil || d.findings > maxPromptSaves {
+		return
+	}
+	interim := *d.record
+	interim.Overflow = interim.Overflow || d.findings == maxPromptSaves
+	_ = d.writeRecord(&interim) // the save at the end reports the error
+}
+
 func (d *Dir) saveRecord(r *record) error {
+	d.findings = 0
+	return d.writeRecord(r)
+}
+
+func (d *Dir) writeRecord(r *record) error {
 	if numbers, err := d.Numbers(); err != nil || len(numbers) == 0 { // the drive may have been unmounted
 		return err
 	}

@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"maps"
@@ -73,7 +74,11 @@ func (b *creation) readDueShares(ctx context.Context) error {
 		return err
 	}
 	saved := time.Now()
-	for _, share := range due {
+	deadline := saved.Add(cmp.Or(b.catchUp, catchUpTime))
+	for i, share := range due {
+		if i >= leastCatchUp(b.Every) && time.Now().After(deadline) {
+			break // the rest stays owed
+		}
 		if err := b.reread(ctx, shares[share]); err != nil {
 			return err
 		}

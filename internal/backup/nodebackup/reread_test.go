@@ -4,6 +4,7 @@ package nodebackup_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -111,4 +112,79 @@ func staysWhilePinned(t *testing.T, s *site) {
 	s.Must(os.Remove(pin))
 	s.backUp(s.Admin(1), options{})
 	s.wantOnlyCurrentData()
+}
+
+func allStayDuringARestore(t *testing.T, s *site) {
+	s.backUp(s.Admin(1), options{})
+	s.backUp(s.Admin(1), options{})
+	s.write("2.pin-restore-elsewhere", nil)
+	s.write("1.pin-extract-killed", []byte(`{"since":"2020-01-01T00:00:00Z"}`))
+	if b := s.backUp(s.Admin(1), options{Keep: 1}); len(b.Deleted) > 0 {
+		t.Errorf("during the restore: %+v", b)
+	}
+	s.Must(os.Remove(filepath.Join(s.dir, "2.pin-restore-elsewhere")))
+	if b := s.backUp(s.Admin(1), options{}); fmt.Sprint(b.Deleted) != "[1 2 3]" {
+		t.Errorf("after the restore: %+v", b)
+	}
+}
+
+func keepsUnreadDamage(t *testing.T, s *site) {
+	for range 2 {
+		s.put(100)
+		s.backUp(s.Admin(1), options{})
+		s.rot(s.objects["0"])
+	}
+	s.remove("0")
+	s.backUp(s.Admin(1), options{})
+	s.onBackup(0, func(d *nodebackup.Dir, _ *nodebackup.Manifest) {
+		if n := d.DamagedAfterDiscard(t); n != 2 {
+			t.Errorf("%d of 2 damaged parts are known", n)
+		}
+	})
+}
+
+func savesDamageAtOnce(t *testing.T, s *site) {
+	for _, objects := range []int{2, 40} { // the second is more than are saved one by one
+		s.put(slices.Repeat([]int{100}, objects)...)
+		s.backUp(s.Admin(1), options{})
+		s.rot(slices.Collect(maps.Values(s.objects))...)
+		atKill := make(chan []byte, 1)
+		s.try(s.intercept(map[string]func(*exchange){"parts": func(x *exchange) {
+			if len(atKill) == 0 {
+				atKill <- s.files()["verified"]
+			}
+			failParts(true)(x)
+		}}), options{})
+		s.write("verified", <-atKill)
+		if b := s.backUp(s.Admin(1), options{Quick: true}); b.Repaired != objects || len(s.lostKeys(0)) > 0 {
+			t.Errorf("%d of %d damaged objects were copied again", b.Repaired, objects)
+		}
+	}
+}
+
+func catchesUpGradually(t *testing.T, s *site) {
+	const objects, runs = 30, 3
+	s.put(slices.Repeat([]int{100}, objects)...)
+	s.backUp(s.Admin(1), options{})
+	s.Must(os.Remove(filepath.Join(s.dir, "verified")))
+	s.rot(slices.Collect(maps.Values(s.objects))...)
+	for run := 1; run <= runs; run++ {
+		b := s.backUp(s.Admin(1), options{Every: 15 * 24 * time.Hour / runs}.WithoutTimeToCatchUp())
+		if b.Repaired == objects || b.Verified.IsZero() != (run < runs) {
+			t.Errorf("run %d: %+v", run, b)
+		}
+	}
+	s.wantOnlyCurrentData()
+}
+
+func endsItsHoldEarly(t *testing.T, s *site) {
+	err := errors.New("nothing was pruned")
+	s.backUp(s.Admin(s.Nodes), options{Progress: func(status nodebackup.Status) {
+		if status.Stage == "Deleting what no backup needs" {
+			err = s.freeGarbage()
+		}
+	}})
+	if err != nil {
+		t.Errorf("freeing garbage while the backup prunes: %v", err)
+	}
 }

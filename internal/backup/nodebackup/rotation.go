@@ -15,6 +15,14 @@ const (
 	sharePeriod  = verifyPeriod / shareCount
 )
 
+// catchUpTime is how long a run that is behind may read if that exceeds leastCatchUp. The backup waits meanwhile.
+const catchUpTime = 30 * time.Minute
+
+// leastCatchUp returns how many of the due shares a run reads however long that takes: those of two intervals.
+func leastCatchUp(every time.Duration) int {
+	return int((2*min(every, verifyPeriod) + sharePeriod - 1) / sharePeriod)
+}
+
 // shareOf is part of the directory's format.
 func shareOf(id layout.ChunkID) int { return int(crc32.ChecksumIEEE(id.Attempt[:]) % shareCount) }
 

@@ -31,6 +31,7 @@ type source struct {
 	old     bool // it runs release 0.5 or earlier
 	watch   *watchdog
 	renewal renewal
+	endHold func() // may be called more than once
 }
 
 func isTransient(err error) bool {

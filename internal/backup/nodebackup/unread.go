@@ -38,10 +38,16 @@ func (d *Dir) unreadSegment() error {
 
 // discardUnread gives up what the chunk stores could not read, if every backup is intact without it.
 func (b *creation) discardUnread(ctx context.Context, backups []*Manifest) {
-	isListed := func(context.Context, *chunk, func(int)) (bool, error) { return true, nil }
-	for _, test := range []chunkTest{isListed, b.checkContent} { // the first reads no data
+	list := func(chunks batch) error {
+		for _, c := range b.stored(chunks) {
+			c.intact = true
+		}
+		return nil
+	}
+	read := func(chunks batch) error { return b.check(ctx, chunks, b.checkContent, func(int) {}) }
+	for _, work := range []func(batch) error{list, read} {
 		for _, m := range backups {
-			damage, err := b.pass(ctx, m, func(chunks batch) error { return b.check(ctx, chunks, test, func(int) {}) }, nil)
+			damage, err := b.pass(ctx, m, work, nil)
 			if err != nil || damage.MissingChunks+damage.LostParts > 0 {
 				return
 			}
