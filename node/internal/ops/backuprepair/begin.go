@@ -19,6 +19,8 @@ const (
 	maxBytes = 1 << 57
 	// rescueTime is how long the leader gets to move slots from lost drives, so that a group accepts writes again.
 	rescueTime = 15 * time.Second
+	// announceTime is how long gossip gets to tell of a drive that was just added.
+	announceTime = 3 * time.Second
 
 	addSpace = `add drives with "partctl drive add", then run this command again`
 	// regainDrives has no destructive command, because the drives may have been offline for only a moment.
@@ -59,7 +61,7 @@ func (s *Service) Begin(ctx context.Context, q admin.BackupRepairRequest) (p adm
 // checkDrives adapts a plan to the drives that accept writes now. After a loss, the forecast of the space is
 // unreliable. It then finds a problem only if the parts certainly do not fit, because every stored part is a gain.
 func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, p *admin.BackupRepairPlan) {
-	nodes := s.Nodes(ctx)
+	nodes := s.awaitNewDrives(ctx)
 	online := countOnline(nodes)
 	p.Freeing = s.Freeing(nodes)
 	freeable := q.RemnantBytes + p.Freeing.Bytes
@@ -87,6 +89,19 @@ func (s *Service) checkDrives(ctx context.Context, q admin.BackupRepairRequest, 
 		p.Problem = fmt.Sprintf("the repair needs space that is on hold: %s. End the hold, wait for its end, or %s", p.Hold, addSpace)
 	default:
 		p.Problem = ""
+	}
+}
+
+// awaitNewDrives returns the nodes. It waits briefly if an online node has a drive that is in, but seems to be down.
+func (s *Service) awaitNewDrives(ctx context.Context) []admin.Node {
+	unannounced := func(n admin.Node) bool {
+		return n.Alive && slices.ContainsFunc(n.Stores, func(d admin.Store) bool { return d.Duty == "in" && d.State == admin.StoreDown })
+	}
+	for began := time.Now(); ; {
+		nodes := s.Nodes(ctx)
+		if !slices.ContainsFunc(nodes, unannounced) || time.Since(began) > announceTime || tick.Sleep(ctx, 100*time.Millisecond) != nil {
+			return nodes
+		}
 	}
 }
 
