@@ -42,9 +42,9 @@ parity, and works with as many nodes offline as reads do. A backup of a single
 node keeps that node's parity.
 
 Repeat the command with the same DIR to copy only what is new. Each run reads the
-whole backup to verify it, and copies damaged data again. If it is interrupted,
-earlier backups stay usable, and the next run continues the copy. The cluster
-frees no space while the command makes progress.
+whole backup to verify it, or a share of it with --every, and copies damaged data
+again. If it is interrupted, earlier backups stay usable, and the next run
+continues the copy. The cluster frees no space while the copy makes progress.
 
 The command fails before it copies if the drive of DIR is not mounted or is too
 small for a first backup, or if the backup would fill a file system of the node.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -82,6 +83,7 @@ func (r *backupRun) runScheduled(cmd *cobra.Command, c *admin.Client, dir string
 	if err != nil {
 		return err
 	}
+	r.warnOfOtherSchedule(cmd.Context(), c, expected)
 	unrecorded := expectBackups(cmd.Context(), c, expected)
 	err = r.run(cmd, dir)
 	if expected.Failure = r.failure(err); expected.Failure != "" || unrecorded != nil {
@@ -93,12 +95,22 @@ func (r *backupRun) runScheduled(cmd *cobra.Command, c *admin.Client, dir string
 	return err
 }
 
+func (r *backupRun) warnOfOtherSchedule(ctx context.Context, c *admin.Client, next admin.ExpectedBackups) {
+	ctx, cancel := context.WithTimeout(ctx, expectTimeout)
+	defer cancel()
+	s, err := c.Status(ctx)
+	if err != nil || r.output == formJSON || s.BackupSchedule == nil || s.BackupSchedule.Directory == next.Directory {
+		return
+	}
+	fmt.Fprintf(r.err, "Warning: a cluster has one schedule, so health no longer watches the backup %s.\n", s.BackupSchedule.Describe())
+}
+
 // failure describes a run that has ended with err, or returns "" if its backup has everything.
 func (r *backupRun) failure(err error) string {
 	const maxRunes = 1024
 	switch {
 	case err != nil && !errors.Is(err, errDegraded):
-		return fmt.Sprintf("%.*s", maxRunes, err)
+		return fmt.Sprintf("%.*s", maxRunes, strings.ReplaceAll(err.Error(), "\n", "; "))
 	case !r.result.Complete():
 		return fmt.Sprintf("backup %d is incomplete", r.result.Number)
 	}
@@ -155,6 +167,9 @@ func expectBackups(ctx context.Context, c *admin.Client, b admin.ExpectedBackups
 		if !errors.Is(err, admin.ErrUnavailable) && !errors.Is(err, admin.ErrNotReady) {
 			break
 		}
+	}
+	if admin.IsNoRoute(err) {
+		return fmt.Errorf("%w: a backup schedule needs release 0.7 on all nodes", admin.ErrRefused)
 	}
 	return err
 }

@@ -59,6 +59,7 @@ func testFailedScheduledBackup(n realNode, dir string) {
 	n.must("backup create", dir)
 	n.await(false, "backup_failed", "health")
 	n.want(0, "every 24h", "backup schedule")
+	n.want(0, "no longer watches", "backup create --every 1h", n.t.TempDir())
 }
 
 func testHungScheduledBackup(n realNode, dir string) {
