@@ -145,7 +145,9 @@ func (n paceNode) s3(method, target, body string) {
 func (n paceNode) put() (key string) {
 	const size = 256 << 10
 	key = rand.Text()
-	n.Await("an upload", func() error { return n.Client(n.i).PutObject(n.T.Context(), bucket, key, bytes.NewReader(payload(1, size)), size) })
+	n.Await("an upload", func() error {
+		return n.Client(n.i).PutObject(n.T.Context(), bucket, key, bytes.NewReader(payload(1, size)), size)
+	})
 	return key
 }
 

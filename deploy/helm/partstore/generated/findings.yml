@@ -478,7 +478,7 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled backup failed or is incomplete, or the command that follows it failed."
-          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. The next complete backup ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
           runbook: docs/reference/health-codes.md#backup_failed
       - alert: PartstoreBackupOverdue
         expr: max by (job) (max_over_time(partstore_finding{code="backup_overdue",severity="warning"}[2m])) > 0
@@ -487,7 +487,7 @@ groups:
           severity: warning
         annotations:
           summary: "No backup has completed for 1.5 times the scheduled interval. The job does not start, fails, hangs or is still copying."
-          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. The next complete backup ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
           runbook: docs/reference/health-codes.md#backup_overdue
       - alert: PartstoreBackupOld
         expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
