@@ -137,5 +137,6 @@ func writeExtractAdvice(w io.Writer, reasons map[nodebackup.SkipReason]bool) {
 	}
 	if reasons[nodebackup.SkipDamaged] {
 		fmt.Fprintln(w, "Check the backup drive and try again. For damaged data, try another backup or backup directory.")
+		fmt.Fprintln(w, `Run "partctl backup verify DIR" to record the damage. The next backup then copies again what the cluster still has.`)
 	}
 }

@@ -85,7 +85,8 @@ func (r *repairRun) awaitSpace(ctx context.Context, deadline time.Time, full err
 	case plan.Hold != "":
 		return fmt.Errorf("%w. Space is on hold: %s. Run this command again once the hold has ended", full, plan.Hold)
 	case time.Now().After(deadline):
-		return fmt.Errorf(`%w. Add drives with "partctl drive add", then run this command again to continue`, full)
+		return fmt.Errorf(`%w. Add drives with "partctl drive add", or upgrade any nodes of 0.6, which need more space for a repair. `+
+			"Then run this command again to continue", full)
 	case plan.Freeing.Bytes > 0:
 		r.Progress(Status{Stage: "Waiting for space: " + plan.Freeing.String()})
 	}
