@@ -46,7 +46,7 @@ func onFreePorts() node.Config {
 
 func TestRestartCheckNeedsAWritableDataDirectory(t *testing.T) {
 	if os.Geteuid() == 0 {
-		t.Skip("root can write to any directory")
+		t.Skip("SKIPPED: root can write to any directory")
 	}
 	cfg := onFreePorts()
 	cfg.DataDir = t.TempDir() + "/data"

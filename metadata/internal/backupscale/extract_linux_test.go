@@ -122,7 +122,7 @@ func measure(t *testing.T, what string, args ...string) string {
 
 func TestExtractOneOfMany(t *testing.T) {
 	if *count == 0 {
-		t.Skip("needs -objects")
+		t.Skip("opt-in: needs -objects")
 	}
 	dir, cluster := t.TempDir(), layout.NewClusterID()
 	writeRegistry(t, filepath.Join(dir, "1.registry"), cluster)
