@@ -56,5 +56,13 @@ func TestNightlyBackupsSpareWhatARestoreNeeds(t *testing.T) {
 
 	finished.partctl(0, nil, "registry", "release")
 	finished.partctl(0, nil, "backup", "create", dir)
-	old.wantBackups(dir, 4, 5)
+	old.wantBackups(dir, 1, 4, 5)
+
+	pins, err := filepath.Glob(filepath.Join(dir, "*.pin-*"))
+	if err != nil || len(pins) != 1 {
+		t.Fatalf("pins %q, %v; want only that of the unfinished restore", pins, err)
+	}
+	finished.partctl(0, nil, "backup", "unpin", dir, filepath.Base(pins[0]))
+	finished.partctl(0, nil, "backup", "create", dir)
+	old.wantBackups(dir, 5, 6)
 }
