@@ -318,11 +318,12 @@ func (n paceNode) healsSlowlyUnlessThrottled() {
 	throttle := func(limit uint64) { n.Must(n.Admin(n.i).ChangeRepair(n.T.Context(), metadata.RepairThrottle, limit)) }
 	n.Eventually("the drive has a chunk", func() bool { n.put(); return n.self().Stores[0].Chunks > 0 })
 	throttle(0)
-	lost := 0
-	n.whileStopped(func() { lost = len(empty(n.Cluster, n.i)) })
+	n.whileStopped(func() { empty(n.Cluster, n.i) })
 	n.until(n.i, "the setting limits healing", func(m admin.Node) bool { return m.Heal != nil && m.Heal.LimitedBy == "bandwidth" })
 	throttle(1 << 30)
-	n.until(n.i, "the throttle overrides the setting", func(m admin.Node) bool { return m.Stores[0].Chunks >= lost })
+	n.until(n.i, "the throttle overrides the setting", func(m admin.Node) bool { // at 1 KiB/s, one chunk would outlast this wait
+		return m.Stores[0].Chunks > 0 && m.Heal != nil && m.Heal.Left == 0 && m.Heal.LimitedBy != "bandwidth"
+	})
 }
 
 func TestEachClusterSettingHasARow(t *testing.T) {
