@@ -63,9 +63,10 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
-func TestUploadObjectPart(t *testing.T) {
+func TestSignAQingStorRequest(t *testing.T) {
 	t.Parallel()
-	need(t, "jq")
 	need(t, "openssl")
-	withRootKey(t).follow("reference/qingstor.md#upload-an-object-in-parts")
+	m := withRootKey(t)
+	m.follow("reference/qingstor.md#sign-a-request-with-curl")
+	m.run("partctl bucket show mybucket")
 }
