@@ -75,8 +75,8 @@ func checkImport(pkg, dep string) error {
 	return nil
 }
 
-// owner says which package alone may import a third-party module. What a module
-// promises, and how it fails, is then known in one place.
+// owner says which packages, together with their internal packages, may import a third-party module.
+// What a module promises, and how it fails, then concerns only them.
 var owner = map[string][]string{
 	"github.com/hashicorp/raft":               {"metadata"},
 	"github.com/hashicorp/raft-boltdb/v2":     {"metadata"},
