@@ -95,26 +95,26 @@ func TestLinksIntoTheManual(t *testing.T) {
 	}
 }
 
-const upgradePage = "docs/guides/upgrade.md"
+const olderReleasesPage = "docs/reference/older-releases.md"
 
-// movedLinks returns the new place of each old path in the table of the upgrade page.
+// movedLinks returns the new place of each old path in the table of olderReleasesPage.
 func movedLinks(t *testing.T) map[string]string {
 	t.Helper()
 	moved := map[string]string{}
-	for row := range strings.Lines(textFiles(t, upgradePage)[upgradePage]) {
+	for row := range strings.Lines(textFiles(t, olderReleasesPage)[olderReleasesPage]) {
 		link := markdownLink.FindStringSubmatch(row)
 		if link == nil || !strings.HasPrefix(row, "| `docs/") {
 			continue
 		}
 		for _, old := range manualPath.FindAllString(row, -1) {
-			moved[old] = linkTarget(upgradePage, link)
+			moved[old] = linkTarget(olderReleasesPage, link)
 		}
 	}
 	return moved
 }
 
 // Users keep the alert rules and programs of earlier releases. Each link of those either still
-// works, or has its new place in the table of the upgrade page. There, "#CODE" stands for every
+// works, or has its new place in the table of olderReleasesPage. There, "#CODE" stands for every
 // anchor that the new page has too.
 func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
 	links, err := os.ReadFile("testdata/released-links.txt")
@@ -131,7 +131,7 @@ func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
 			target = to + "#" + anchor
 		}
 		if !exists(t, target) {
-			t.Errorf("an earlier release links to %s, but %s does not exist; put its new place in the table of %s", link, target, upgradePage)
+			t.Errorf("an earlier release links to %s, but %s does not exist; list its new place in %s", link, target, olderReleasesPage)
 		}
 	}
 }
@@ -176,10 +176,10 @@ func forbid(t *testing.T, pages map[string]string, pattern, advice string) {
 	}
 }
 
-func TestOnlyTheUpgradePageNamesClusterVersions(t *testing.T) {
+func TestOnlyThePageOnOlderReleasesNamesClusterVersions(t *testing.T) {
 	pages := textFiles(t, guides+`|^docs/reference/.*\.md$`)
-	delete(pages, upgradePage)
-	forbid(t, pages, `(?i)cluster\s+versions?(\]\([^)]*\))?\s+\d+`, "describe the current release, and put what differs in "+upgradePage)
+	delete(pages, olderReleasesPage)
+	forbid(t, pages, `(?i)cluster\s+versions?(\]\([^)]*\))?\s+\d+`, "describe the current release, and put what differs in CHANGELOG.md")
 }
 
 // A setting that is appended twice keeps the node from starting.
@@ -188,5 +188,5 @@ func TestNoGuideAppendsToTheSettingsFile(t *testing.T) {
 }
 
 func TestNoPageOnlyPointsToAnother(t *testing.T) {
-	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and list its new place in "+upgradePage)
+	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and list its new place in "+olderReleasesPage)
 }
