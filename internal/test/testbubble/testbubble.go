@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/partstore/partstore/internal/test/testrace"
 )
 
 // bubbles counts the running bubbles that limit the process to one processor.
@@ -23,7 +25,7 @@ var bubbles struct {
 // finds races on one processor, because it checks synchronization, not timing.
 func Run(t *testing.T, f func(*testing.T)) {
 	t.Helper()
-	if raceDetector {
+	if testrace.Enabled {
 		bubbles.Lock()
 		if bubbles.running++; bubbles.running == 1 {
 			bubbles.processors = runtime.GOMAXPROCS(1)
