@@ -103,7 +103,7 @@ generate:
 ci:
 	@.ci/run
 
-## slow: everything that is too slow for CI; SLOW="clusters guides" selects sections, and SLOW=--list lists them
+## slow: all tests, for hours; continues an earlier run. SLOW="clusters guides" selects sections; also SLOW=--list, SLOW=--report
 slow:
 	@scripts/slow $(SLOW)
 

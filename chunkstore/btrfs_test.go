@@ -10,14 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/test/testrace"
 )
 
 // TestAFullBtrfsDriveIsEmptied checks that deletes free space on a real Btrfs file system: first when it is full
 // of chunks, and then when another file has also taken the store's reserved space.
 func TestAFullBtrfsDriveIsEmptied(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	if !withMounts(t) {
 		return
 	}

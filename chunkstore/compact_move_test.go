@@ -16,8 +16,9 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -52,10 +53,8 @@ func compactionConfig(fsys vfs.FS) chunkstore.DiskConfig {
 // growing segment early and may write the spare file (see spare.go). Finally the workload deletes a chunk that has
 // been moved.
 func TestPowerLossDuringCompaction(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const small, long = 40_000, 16*layout.BlockSize + 1
 	base := vfs.NewMem()
@@ -112,10 +111,8 @@ func TestPowerLossDuringCompaction(t *testing.T) {
 // Tombstones mark deleted chunks. Those of a removed segment may be dropped only once a power loss can no longer
 // bring the segment back.
 func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	base := vfs.NewMem()
 	d := openDisk(t, crashConfig(base, layout.StoreID{}))
@@ -238,7 +235,7 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 
 // The power is cut during the move, and again while the drive opens.
 func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	testbubble.Run(t, func(t *testing.T) {
 		base, damaged, intact := sparseAndDamaged(t, 5)
 		first := segmentFiles(t, base)[0]

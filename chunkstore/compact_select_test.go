@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -65,7 +65,7 @@ func pass(t *testing.T, d time.Duration) { _ = tick.Sleep(t.Context(), d) }
 // file is still growing. It must also do so after a restart, when only the tombstones (deletion markers) show what
 // was deleted.
 func TestSpaceComesBackWhereHolesFreeNothing(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	for name, restart := range map[string]bool{"running": false, "restarted": true} {
 		t.Run(name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 // Even where punching holes frees the space of deleted chunks, segments with only a few surviving chunks must be
 // compacted, so that their files and tombstones can be removed.
 func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	testbubble.Run(t, func(t *testing.T) {
 		mem := vfs.NewMem()
 		cfg := crashConfig(mem, layout.StoreID{})

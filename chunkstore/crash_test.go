@@ -13,8 +13,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -147,10 +148,8 @@ func (h history) check(t *testing.T, fsys vfs.FS) {
 }
 
 func TestPowerLossAnywhere(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	rng := testrand.New(t)
 	for name, drive := range drives {
@@ -183,10 +182,8 @@ func TestPowerLossAnywhere(t *testing.T) {
 // TestVisibleIsDurable simulates a process crash, which keeps unsynced data, at every point of the workload. Every
 // chunk that the restarted store lists must then survive a power loss.
 func TestVisibleIsDurable(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	t.Run("with free space", func(t *testing.T) { checkVisibleIsDurable(t, nil) })
 	// Writing a segment's footer at startup also syncs the segment, which would hide a missing sync. A full drive
@@ -228,7 +225,7 @@ func checkVisibleIsDurable(t *testing.T, afterRestart *failure) {
 // TestACrashLeavesLittleToRead counts the reads needed to open a store after a crash. A growing segment contains
 // interim footers, which list its chunks, so only the data after the last of them should be scanned.
 func TestACrashLeavesLittleToRead(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	const chunks, size = 100, 100_000
 	mem := vfs.NewMem()
 	config := chunkstore.DiskConfig{FS: mem, Dir: storeDir, SegmentBytes: 16 << 20}

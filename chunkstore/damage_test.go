@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -135,10 +136,8 @@ func overwrite(t *testing.T, fsys vfs.FS, name string, content []byte) {
 // must return either the exact content or an error that reports the damage. A deleted chunk must stay deleted, and
 // the store must still accept writes.
 func TestDamageIsNeverServed(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	rng := testrand.New(t)
 	fsys, contents, deleted := damagedStore(t)
@@ -229,9 +228,7 @@ func readFrames(t *testing.T, s chunkstore.Store, id layout.ChunkID) error {
 // TestEveryBitOfABlockIsVerified flips bits of a chunk in an open store. The affected block must be reported as
 // corrupt, and all other blocks must stay readable.
 func TestEveryBitOfABlockIsVerified(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const blocks = 10
 	rng := testrand.New(t)

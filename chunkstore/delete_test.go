@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -30,7 +30,7 @@ func writeChunks(t *testing.T, d *chunkstore.Disk, first, end, size int) (ids []
 // Two concurrent calls delete the same chunks in opposite orders. Each chunk must be deleted exactly once and stay
 // deleted after a restart. The other chunks must be intact, and the space must be freed.
 func TestDeleteAll(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {
 			fsys := drive(vfs.NewMem())

@@ -13,16 +13,15 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
 // TestIndexFollowsTheModel applies the same random operations to an index and to a map, and compares the results.
 func TestIndexFollowsTheModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	rng := testrand.New(t)
 	var x index
 	model := map[layout.ChunkID]foundChunk{}
@@ -192,7 +191,7 @@ var scale = flag.Int("scale", 20_000, "chunks of TestScale")
 // TestScale opens a store with many chunks in three ways: from its index file, from the footers of its segments,
 // and by scanning the segments. It then lists all chunks. It checks the number of chunks, and only logs the times.
 func TestScale(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	dir := t.TempDir()
 	cfg := DiskConfig{Dir: dir, Cluster: layout.NewClusterID(), SegmentBytes: 64 << 20}
 	d, err := OpenDisk(cfg)

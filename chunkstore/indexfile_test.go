@@ -16,8 +16,8 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -168,7 +168,7 @@ func TestTheIndexFileIsWrittenWhenItIsDue(t *testing.T) {
 }
 
 func TestADamagedIndexFileIsIgnored(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	rng := testrand.New(t)
 	mem := vfs.NewMem()
@@ -191,7 +191,7 @@ func TestADamagedIndexFileIsIgnored(t *testing.T) {
 }
 
 func TestTheIndexFileAndSegmentsThatChanged(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	mem := indexedStore(t)
 	names := segmentFiles(t, mem)
@@ -393,7 +393,7 @@ func TestAnUnreadableIndexFileIsIgnored(t *testing.T) {
 }
 
 func TestSpaceOfManySegmentsIsReclaimedAfterAStart(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	mem := vfs.NewMem()
 	fsys := newFaulty()
 	fsys.FS = mem

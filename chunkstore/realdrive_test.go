@@ -20,8 +20,9 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -132,10 +133,8 @@ func (w workerLog) check(t *testing.T, dir string) {
 // TestKilledAtAnySystemCall uses strace to kill a worker as it enters a randomly chosen system call that changes
 // files, and then checks the store.
 func TestKilledAtAnySystemCall(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	strace, err := exec.LookPath("strace")
 	if err != nil {
 		t.Skip("SKIPPED: there is no strace here")
@@ -214,9 +213,7 @@ func runAlone(t *testing.T) {
 // TestPowerCutOfARealDrive shuts down a real ext4 file system while a worker is using a store on it. It then
 // mounts the file system again and checks the store.
 func TestPowerCutOfARealDrive(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	if !withMounts(t) {
 		return
 	}

@@ -15,8 +15,9 @@ import (
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -318,11 +319,11 @@ func concurrentWorkload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 }
 
 func TestPowerLossOnASpinningDrive(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	rng := testrand.New(t)
 	step := 1
-	if testing.Short() {
+	if testrace.Enabled {
 		step = 9
 	}
 	for n := 0; n < 400; n += step {

@@ -17,7 +17,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -131,10 +132,8 @@ func sparseDrive(tb testing.TB, cfg DiskConfig, p population, deletedPercent int
 // The target is 24 bytes of resident memory per chunk. The garbage collector may add 20% to the live heap, so the
 // limit here is 20 bytes, plus two for each interleaved piece.
 func TestTheIndexIsSmall(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	for _, p := range []population{{150_000, 160_000, false}, {150_000, 160_000, true}, {150_000, 1 << 20, false}} {
 		before := heapBytes()
 		var x index
@@ -161,9 +160,7 @@ func TestTheIndexIsSmall(t *testing.T) {
 // A store with more than maxRewritten tombstones (deletion markers) must open correctly without rewriting their
 // file.
 func TestAStartWithManyTombstones(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	cfg := DiskConfig{Dir: t.TempDir(), Cluster: layout.NewClusterID()}
 	live := sparseDrive(t, cfg, population{4 * maxRewritten, 20_000, true}, 30)
 	name := filepath.Join(cfg.Dir, tombstonesName)

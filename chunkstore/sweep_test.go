@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -154,7 +154,7 @@ func sweep(t *testing.T, count, sample int, try func(t *testing.T, n int)) {
 }
 
 func TestFaultSweep(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	closed, crashed, l := sweptDrive(t)
 	for state, mem := range map[string]*vfs.Mem{"closed": closed, "crashed": crashed} {

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -148,7 +148,7 @@ func (l ledger) heal(t *testing.T, d *chunkstore.Disk) (healed int) {
 }
 
 func TestBadSectorSweep(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	closed, crashed, acknowledged := sweptDrive(t)
 	for state, base := range map[string]*vfs.Mem{"closed": closed, "crashed": crashed} {

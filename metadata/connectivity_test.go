@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // firewall blocks the Peers calls and Raft connections that are opened in certain directions. Connections opened
@@ -114,7 +114,7 @@ func servesAtOnce(t *testing.T, p *process) bool {
 // Within 10 s of a firewall change, leadership moves so that as many nodes as possible can serve clients. The
 // remaining nodes report that they are cut off or have no leader. Leadership then stays where it is.
 func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	for name, tc := range map[string]struct {
 		nodes   int
 		blocked [][2]int // pairs of node indexes (from, to); node 0 is the initial leader

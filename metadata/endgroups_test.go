@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // acceptAllVersions implements Pledges for nodes that accept every minimum version.
@@ -21,7 +21,7 @@ func (acceptAllVersions) Ask(context.Context, layout.NodeID, Version) error { re
 // Below Version4 it waits for a day, until no upload can still use them. From Version4 on it retires them
 // immediately.
 func TestTheLeaderEndsEmptyGroups(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Run("a day later", func(t *testing.T) { endEmptyGroups(t, false) })
 	t.Run("at once", func(t *testing.T) { endEmptyGroups(t, true) })
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -361,8 +362,8 @@ func TestARegistryOfAnySizeCanShrinkOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	for _, parts := range []int{0, 60_000} {
 		t.Run(fmt.Sprintf("parts=%d", parts), func(t *testing.T) {
-			if parts > 0 && testing.Short() {
-				t.Skip("not with -short: mostly work of one goroutine")
+			if parts > 0 {
+				testrace.Skip(t, "mostly work of one goroutine")
 			}
 			t.Parallel()
 			dir := mountSmall(t, 512<<20)

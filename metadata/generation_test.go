@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -31,7 +31,7 @@ func (c *cluster) restart(n *testNode, gen Generation) {
 // generation, which is a different Raft server. As a control, the test also shows that the write is lost if the
 // voter returns as the same generation.
 func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	for _, gen := range []Generation{1, 2} {
 		t.Run(fmt.Sprintf("back as generation %d", gen), func(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestIdleSingleNodeWritesOnlyItsDailyAudit(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.DigestInterval, c.SpaceInterval = 10*time.Minute, time.Hour }

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -254,7 +254,7 @@ func TestADesiredRoleCanBeCleared(t *testing.T) {
 // Each of five voters, including the leader, is replaced in turn, while clients write and read through the
 // remaining nodes. No client sees an error.
 func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	c := newCluster(t, 5, nil)
 	inc := setUpRegistry(t, c.nodes[0])
@@ -319,7 +319,7 @@ func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 // either partitioned and reconnected, or crashed and restarted. The two changes tested include promotion and
 // demotion steps.
 func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	type verb struct {
 		name   string
 		change func(c *cluster, spare *testNode) MembersChange

@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -155,7 +155,7 @@ func (l *lone) check(acked int, when string) {
 // acknowledged write survives. If the registry reported a mirror, every acknowledged write also survives with the
 // mirror alone.
 func TestMirroredWritesSurviveCrashes(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	for _, v := range []Version{Version7, Version8} {
 		t.Run(fmt.Sprint("version ", v), func(t *testing.T) { crashWithMirror(t, v) })
@@ -270,7 +270,7 @@ func (l brokenLog) StoreLogs(entries []*raft.Log) error {
 // A stale copy of the registry's directory is brought up to date from the mirror. If the mirror's log does not
 // reach back to the stale copy, Open refuses the copy.
 func TestAStaleCopyCatchesUpFromItsMirrorOrIsRefused(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	for _, reaches := range []bool{true, false} {
 		t.Run(fmt.Sprint("the mirror reaches back: ", reaches), func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -120,7 +120,7 @@ func misspell(name string) func([]byte) []byte {
 func emptied([]byte) []byte { return nil }
 
 func TestSalvageUsesWhatIsIntact(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	l := newLoneRegistry(t)
 	backups := l.fill()

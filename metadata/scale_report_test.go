@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
@@ -46,9 +47,7 @@ func TestManyObjects(t *testing.T) {
 		verifyStdin(t)
 		return
 	}
-	if testing.Short() {
-		t.Skip("not with -short: starts two processes")
-	}
+	testrace.Skip(t, "starts two processes")
 	dir := *fillDir
 	if dir == "" {
 		dir = t.TempDir()

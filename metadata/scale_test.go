@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
@@ -63,10 +64,8 @@ type scaleFigures struct {
 // A registry with -scale parts returns correct results, in one process with limited memory. With -scale=10000000
 // -v, the test prints the figures for docs/reference/benchmarks.md.
 func TestScale(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: mostly work of one goroutine")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "mostly work of one goroutine")
 	dir := t.TempDir()
 	began := time.Now()
 	fillScale(t, dir, *scale)

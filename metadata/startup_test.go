@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
@@ -52,7 +52,7 @@ func snapshotDirs(t *testing.T, n *testNode) []string {
 // A node whose newest snapshot is damaged starts if its remaining files still cover every entry that it had.
 // Otherwise Open fails.
 func TestStartWithDamagedSnapshots(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	manifestOf := func(dir string) []string { return []string{dir, "manifest"} }
 	rowsOf := func(dir string) []string { return []string{dir, "rows", "MANIFEST-*"} }

@@ -13,8 +13,9 @@ import (
 
 	"github.com/partstore/partstore/internal/test/history"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var virtualSeed = flag.Uint64("virtual.seed", 0, "run only this seed")
@@ -33,9 +34,9 @@ var mustHit = []string{
 // the cluster must recover automatically: it has one leader, every node reads and writes, and all copies are
 // equal. No goroutine may be left after Close.
 func TestRegistryInVirtualTime(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	least := 2 // the minimum number of simulation runs
-	if testing.Short() {
+	if testrace.Enabled {
 		least = 1
 	}
 	rng, more := testrand.New(t), testrand.More(t)

@@ -9,7 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -83,10 +84,8 @@ func describe(servers []serverState) string {
 // during a change. The steps must terminate, and the responsive voters must be a majority after each step. An even
 // number of voters may remain only if one more demotion would lose that majority.
 func TestEveryStepKeepsAMajorityAndLeadsToAnOddNumber(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const others = 5
 	checked := 0
@@ -199,9 +198,7 @@ func TestAVoterIsReplacedNotOnlyRemoved(t *testing.T) {
 
 // An offline voter keeps its vote unless an operator sets a desired role or its node is leaving.
 func TestAnOfflineVoterKeepsItsVote(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const others = 5
 	eachConfiguration(others, func(start []serverState) {

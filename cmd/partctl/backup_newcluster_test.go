@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestBackupCommandsSayWhetherTheyCheckedTheData(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	s := startRepairSite(t, 2, 1, layout.Scheme{Data: 1, Parity: 1})
 	s.put("/plain/a", 1000)

@@ -22,8 +22,8 @@ import (
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -173,7 +173,7 @@ func missingKeys(r repairReport) string {
 }
 
 func TestBackupRepairOfOneNode(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	const large = 1<<20 + 1 // has a chunk on every drive
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
@@ -231,7 +231,7 @@ func (s *repairSite) attempts() map[string]layout.AttemptID {
 }
 
 func TestBackupRepairOfThreeNodes(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	s := startRepairSite(t, 3, 2, layout.Scheme{Data: 2, Parity: 1})
 	for i := range 40 {
@@ -303,7 +303,7 @@ func TestBackupRepairOfCorruption(t *testing.T) {
 }
 
 func TestBackupRepairAfterGrowth(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	s := startRepairSite(t, 1, 1, layout.Scheme{})
 	s.put("/plain/old", 1000)
@@ -346,7 +346,7 @@ func (s *repairSite) fillAndLose(objects int) {
 }
 
 func TestBackupRepairContinues(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	s := startRepairSite(t, 1, 3, layout.Scheme{Data: 2, Parity: 1})
 	s.fillAndLose(900)

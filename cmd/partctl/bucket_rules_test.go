@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/hostile"
 	"github.com/partstore/partstore/internal/test/testcluster"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -282,7 +282,7 @@ func testKeyForSeveralBuckets(n realNode) {
 }
 
 func TestConcurrentChangesDropNoRule(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	n := realNode{t, testcluster.Start(t, 3, layout.Scheme{})}
 	n.must("bucket create shared")
 	n.must("target add hook --type webhook --url http://" + n.cluster.Addrs(1).S3)

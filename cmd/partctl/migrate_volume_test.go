@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/test/testcluster"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -121,7 +121,7 @@ func TestMigrateFromAVolumeOnTheNode(t *testing.T) {
 }
 
 func TestMigrateFromAServedVolume(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	dir, secret := minioVolume(t).Dir, filepath.Join(t.TempDir(), "secret")
 	n := realNode{t, testcluster.Start(t, 3, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
 	n.want(1, "serve-volume", "target add old --type s3 --url", target.VolumeURL(dir))

@@ -16,7 +16,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/hostile"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -54,10 +55,8 @@ func TestConfigCheckObeysNobody(t *testing.T) {
 
 // A cluster gets hostile texts wherever clients put text; then everything it says is read.
 func TestNothingThatAClusterSaysObeysAClient(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: starts a cluster")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "starts a cluster")
 	d, ready := startDev(t, t.TempDir(), "--nodes", "2", "--scheme", "1+1", "--log-level", "debug")
 	client := &qsclient.Client{Endpoint: ready.Nodes[0].Endpoint, AccessKeyID: ready.AccessKeyID, SecretAccessKey: ready.Secret, HTTP: http.DefaultClient}
 	const bucket = "photos"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -42,7 +42,7 @@ func stripState(path string) error {
 }
 
 func TestAReturnKeepsTheRevocationsOfBothSides(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	for name, editState := range map[string]func(string) error{"current state": nil, "state of 0.5": stripState, "lost state": os.Remove} {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -66,7 +66,7 @@ func TestDiscardingOneObjectRepairsAnother(t *testing.T) {
 }
 
 func TestAnAgreementCoversOnlyWhatWasReported(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	w := volumetest.New(t, volumetest.Options{})
 	w.Bucket("photos", volumetest.Settings{})

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
-	"github.com/partstore/partstore/internal/test/testlong"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -54,7 +54,7 @@ func putAll(w *volumetest.Writer, bucket, data string, keys ...string) {
 
 // All of MinIO's versions have times before the first start, so no decision can rest on a clock.
 func TestReturnsFromMinIOAreMergedBeforeServing(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	w := volumetest.New(t, volumetest.Options{})
 	w.Bucket("data", volumetest.Settings{})

@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/ports"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -146,7 +146,7 @@ func putUser(w *volumetest.Writer, name string) {
 }
 
 func TestTakeOverAVolumeWithKills(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	t.Parallel()
 	w, large := volumetest.New(t, volumetest.Options{}), strings.Repeat("large", 300_000)
 	w.Bucket("store", volumetest.Settings{})

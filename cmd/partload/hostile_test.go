@@ -11,12 +11,12 @@ import (
 	"unicode"
 
 	"github.com/partstore/partstore/internal/test/hostile"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // What a server answers is shown to people, and does nothing else to them.
 func TestNothingThatAServerSaysIsObeyed(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	for aim, text := range hostile.Texts {
 		for _, status := range []int{http.StatusBadRequest, http.StatusNotFound, http.StatusServiceUnavailable} {
 			for _, form := range []string{"table", "json"} {

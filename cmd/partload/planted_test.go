@@ -13,7 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/load/report"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // smallMix does everything, on few keys.
@@ -92,7 +92,7 @@ func (x exchange) undo() {
 }
 
 func TestPlantedFaultsAreFound(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	var other []byte
 	for _, tc := range []struct {
 		name, finding, in string

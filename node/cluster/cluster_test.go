@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -154,10 +155,11 @@ func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 	if err := b.Close(); err != nil { // simulate a crash by not calling Leave
 		t.Fatal(err)
 	}
-	back := join(t, "secret", b.id, "127.0.0.1:0", a)
-	if back.Port() == b.Port() {
-		t.Skip("SKIPPED: got the old port again")
+	// While the old port is taken, the node cannot get it again. If this fails, something else has taken it.
+	if taken, err := net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", b.Port())); err == nil {
+		defer taken.Close()
 	}
+	back := join(t, "secret", b.id, "127.0.0.1:0", a)
 	if err := back.Update(func(self *Member) { self.PeerPort = 4711 }); err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -10,11 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestContentHeadersNeverComeFromTheObject(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.CORSOrigins = []string{"*"} })
 	root := f.root()
 	f.put(root, "files", "", "")
@@ -71,6 +71,7 @@ func TestContentHeadersNeverComeFromTheObject(t *testing.T) {
 }
 
 func TestTicketIsForOneObjectVersion(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root := f.root()
 	f.put(root, "files", "", "")
@@ -95,6 +96,7 @@ func TestTicketIsForOneObjectVersion(t *testing.T) {
 }
 
 func TestLinkReportsItsRealExpiry(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.S3URL = "HTTP://S3.example.com:80/" })
 	root, end := f.root(), time.Now().Add(time.Hour).Truncate(time.Second)
 	expiring := f.newKey(admin.KeyRequest{User: "usr-root", Expires: end})

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/console"
@@ -130,6 +129,7 @@ func (f *fixture) newTwin(owner user, bucket string) twin {
 }
 
 func TestConsoleDecidesLikeSignedRequests(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.TrustedProxies = []string{"127.0.0.1"} })
 	owner, stranger := f.newUser("owner"), f.newUser("stranger")
 	scoped := f.newKey(admin.KeyRequest{User: "usr-owner", Scope: `{"Version":"2012-10-17","Statement":[
@@ -198,6 +198,7 @@ func TestConsoleDecidesLikeSignedRequests(t *testing.T) {
 }
 
 func TestConsoleUsesTheClientCertificate(t *testing.T) {
+	testtier.Gate(t)
 	pair := testcert.New(t, time.Hour)
 	certFile, keyFile := pair.Write(t, t.TempDir())
 	f := start(t, 1, func(cfg *node.Config) { cfg.ClientTLSCert, cfg.ClientTLSKey = certFile, keyFile })

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -32,6 +31,7 @@ func replicationTo(target, status string) string {
 }
 
 func TestUsersSeeOnlyTheirTargetsAndDeliveries(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })
 	root, owner, stranger := f.root(), f.newUser("owner"), f.newUser("stranger")
 	scoped := func(id, action string) user {

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testhold"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -64,6 +63,7 @@ func onOneNodeAndThree(t *testing.T, test func(t *testing.T, f *fixture, other *
 }
 
 func TestHeldRequestsEndWithTheirKey(t *testing.T) {
+	testtier.Gate(t)
 	onOneNodeAndThree(t, func(t *testing.T, f, other *fixture) {
 		u := f.newKey(admin.KeyRequest{User: "usr-root"})
 		b := f.newTwin(u, "held")
@@ -94,6 +94,7 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 }
 
 func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
+	testtier.Gate(t)
 	onOneNodeAndThree(t, func(t *testing.T, f, other *fixture) {
 		first, second := f.newUser("first"), f.newUser("second")
 		f.put(first, "held", "", "")
@@ -118,9 +119,7 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 
 // The bodies of /api/s3 are covered by the test of the S3 API.
 func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: opens thousands of connections")
-	}
+	testtier.Slow(t)
 	const budget, requests, perConnection = 8 << 20, 100, 128 << 10
 	f := &fixture{Cluster: testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.PayloadMemory = budget >> 20 }), http: &http.Client{}}
 	t.Cleanup(f.http.CloseIdleConnections)

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -10,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 const versioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
 func TestHistoryNeedsPermissionToListVersions(t *testing.T) {
+	testtier.Gate(t)
 	onOneNodeAndThree(t, func(t *testing.T, f, other *fixture) {
 		owner, stranger := f.newUser("owner"), f.newUser("stranger")
 		scoped := f.newKey(admin.KeyRequest{User: "usr-owner", Scope: `{"Statement":[{"Effect":"Allow","Action":"s3:ListBucket","Resource":"*"},
@@ -38,6 +38,7 @@ func TestHistoryNeedsPermissionToListVersions(t *testing.T) {
 }
 
 func TestHistoryHasPages(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	u := f.root()
 	f.put(u, "past", "", "")

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -7,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestReadsNeedTheKMSKey(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root, alice, bob := f.root(), f.newUser("alice"), f.newUser("bob")
 	_, err := admin.CreateKMSKey.Call(t.Context(), f.admin, admin.KMSKeyRequest{Name: "team", Users: []string{"usr-alice"}})

@@ -1,15 +1,15 @@
-//go:build system
-
 package console_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestFolderPermissions(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root := f.root()
 	f.put(root, "files", "", "")

@@ -1,14 +1,14 @@
-//go:build system
-
 package console_test
 
 import (
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 func TestUnderAPathThatTheConsoleUses(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.ConsoleURL = "https://example.com/upload" })
 	token := f.root().token
 	for path, status := range map[string]int{
@@ -25,6 +25,7 @@ func TestUnderAPathThatTheConsoleUses(t *testing.T) {
 }
 
 func TestForwardedHeaders(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root := f.root()
 	f.put(root, "files", "", "")

@@ -1,10 +1,13 @@
-//go:build system
-
 package console_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
+)
 
 func TestPublicURLIsOnlyForWhatAnyoneCanRead(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root := f.root()
 	f.put(root, "files", "", "")

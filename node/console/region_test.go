@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -9,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 func TestRegionReachesTheConsoleEventsAndPolicies(t *testing.T) {
+	testtier.Gate(t)
 	const region = "eu-west-1"
 	f := start(t, 1, func(c *node.Config) { c.S3Region = region })
 	root := f.root()

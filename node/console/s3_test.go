@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -7,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 func TestS3RouteAllowsOnlyItsOperations(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root, stranger := f.root(), f.newUser("stranger")
 	f.put(root, "files", "", "")
@@ -56,6 +56,7 @@ func TestS3RouteAllowsOnlyItsOperations(t *testing.T) {
 }
 
 func TestKeysArriveUnchanged(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.BaseDomains = []string{"s3.example.com"} })
 	root := f.root()
 	f.put(root, "files", "", "")

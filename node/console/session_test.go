@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -13,11 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/support"
 )
 
 func TestSignIn(t *testing.T) {
+	testtier.Gate(t)
 	log, accessLog := new(support.Log), filepath.Join(t.TempDir(), "access.log")
 	f := start(t, 1, func(cfg *node.Config) {
 		cfg.TrustedProxies, cfg.AccessLog, cfg.AccessLogPath = []string{"127.0.0.1"}, "all", accessLog
@@ -76,6 +76,7 @@ func TestSignIn(t *testing.T) {
 }
 
 func TestDisablingEndsSessionsTicketsAndLinks(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	for name, disable := range map[string]func(u user) error{
 		"key":     func(u user) error { return f.admin.SetKey(t.Context(), u.AccessKeyID, true) },
@@ -105,6 +106,7 @@ func TestDisablingEndsSessionsTicketsAndLinks(t *testing.T) {
 }
 
 func TestRootSignsInWithoutSealingKeys(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1, func(cfg *node.Config) { cfg.SealingKeys = "" })
 	root := f.root()
 	f.put(root, "files", "", "")
@@ -116,6 +118,7 @@ func TestRootSignsInWithoutSealingKeys(t *testing.T) {
 }
 
 func TestSessionWorksOnEveryNodeUntilQuorumIsLost(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 3, func(cfg *node.Config) { cfg.RegistryTimeout = 3 * time.Second })
 	var root user
 	f.Eventually("sign-in", func() bool {
@@ -138,6 +141,7 @@ func TestSessionWorksOnEveryNodeUntilQuorumIsLost(t *testing.T) {
 }
 
 func TestPageIsServedWithItsPolicy(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	for path, kind := range map[string]string{"": "text/html", "app.js": "text/javascript", "css/base.css": "text/css"} {
 		h := f.want(200, f.get(path)).header

@@ -1,5 +1,3 @@
-//go:build system
-
 package console_test
 
 import (
@@ -12,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
@@ -39,6 +38,7 @@ func (f *fixture) unzip(plan response) map[string]string {
 }
 
 func TestZIPHasWhatSignedRequestsCanRead(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 3, func(c *node.Config) { c.TrustedProxies = []string{"127.0.0.1"} })
 	other, root, guest := *f, f.root(), f.newUser("guest")
 	other.use("http", 3)
@@ -93,6 +93,7 @@ func TestZIPHasWhatSignedRequestsCanRead(t *testing.T) {
 }
 
 func TestZIPOfManyFiles(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	root := f.root()
 	f.put(root, "files", "", "")
@@ -109,6 +110,7 @@ func TestZIPOfManyFiles(t *testing.T) {
 }
 
 func TestZIPFailsWhenItsKeyIsDisabled(t *testing.T) {
+	testtier.Gate(t)
 	f := start(t, 1)
 	u := f.newUser("owner")
 	f.put(u, "files", "", "")

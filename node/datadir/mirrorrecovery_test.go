@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -85,7 +85,7 @@ func checkRecovered(t *testing.T, dir string, old Identity) Identity {
 
 // After a crash at any step, repeating the recovery produces a complete data directory.
 func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	lost, store, old := mirroredNode(t)
 	for crash := range recoveredEntries {
 		dir := t.TempDir()

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/peer"
@@ -139,7 +139,7 @@ var takeovers = []struct {
 // reject. Repeating the same command finishes the move. The node then belongs to the restored cluster and still
 // has its drive and chunks. Its old registry is quarantined, and it has a new registry unless it was adopted.
 func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	errCrash := errors.New("crash")
 	template, old, backup := oneNode(t)
 	for _, takeover := range takeovers {

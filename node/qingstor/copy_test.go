@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -265,7 +265,7 @@ func TestCopyConditionsHold(t *testing.T) {
 
 // If the source changes between the check of its conditions and the copy, the conditions are checked again.
 func TestCopyRechecksAChangedSource(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	s := newHello(t)
 	changes := 0
 	s.beforeCopy.Store(new(func() {

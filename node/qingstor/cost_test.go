@@ -3,7 +3,6 @@ package qingstor
 import (
 	"bufio"
 	"encoding/base64"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -16,7 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -159,10 +159,8 @@ func (r *request) setBody(body string) {
 // Every operation answers or refuses its largest and oddest requests, signed and
 // not, and they cost little. See TestStepsOfLargestRequests too.
 func TestLargestRequests(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	largest, large, bodies, sent := largeSettings(120_000), largeSettings(30_000), largestBodies(), 0
 	for _, r := range routes {
 		s, good, _ := sample(t, r)
@@ -214,13 +212,9 @@ func (s *server) costs(t *testing.T, what string, v request) int {
 	return len(text)
 }
 
-var countSteps = flag.Bool("steps", false, "run TestStepsOfLargestRequests")
-
 // The compiler counts how often each statement runs during TestLargestRequests.
 func TestStepsOfLargestRequests(t *testing.T) {
-	if !*countSteps {
-		t.Skip("opt-in: compiles the package again; run scripts/slow costs")
-	}
+	testtier.Slow(t)
 	profile := filepath.Join(t.TempDir(), "steps")
 	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-run=^TestLargestRequests$", "-covermode=count",
 		"-coverpkg=.,github.com/partstore/partstore/node/object,github.com/partstore/partstore/node/front", "-coverprofile="+profile, ".").CombinedOutput()

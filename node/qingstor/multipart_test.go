@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -215,9 +216,7 @@ func TestCompleteRefuses(t *testing.T) {
 }
 
 func TestCompleteTakesEveryPart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	s := newServer(t)
 	id := s.initiate(t, "key")
 	var entries []string

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -51,7 +51,7 @@ func (r route) is(one []object.Action) bool { return slices.Contains(one, r.acti
 // TestRightsOfEveryRoute has each operation asked for by somebody who has some
 // right to the bucket. What must come of it follows from its action alone.
 func TestRightsOfEveryRoute(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	names := slices.Sorted(maps.Keys(policyActions))
 	statement := func(effect string) string {
 		var half []string // one statement is too small for all actions

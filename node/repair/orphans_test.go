@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -201,14 +202,12 @@ func testOrphansAreFreedPastTheirFence(t *testing.T, walks bool) {
 // Passes over many pages delete all orphans and nothing else, while the registry is sometimes unavailable and more
 // attempts become fenced.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	forBothScans(t, testAllOrphansGoAndNothingElse)
 }
 
 func testAllOrphansGoAndNothingElse(t *testing.T, walks bool) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	r := testrand.New(t)
 	b := newOrphanBench(t, walks)
 	for a := range 3000 {

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
@@ -259,7 +260,7 @@ func TestWalkFindsWhatTheIndexDoesNotList(t *testing.T) {
 // Lost chunks are retried and reported without another walk, even if there are more than maxNotes.
 func TestLostChunksWaitUntilTheyCanBeHealed(t *testing.T) {
 	for _, lost := range []int{3, maxNotes + 5} {
-		if lost > maxNotes && testing.Short() {
+		if lost > maxNotes && testrace.Enabled {
 			continue
 		}
 		b := newWalkBench(t, metadata.Version7)
@@ -468,9 +469,7 @@ func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 }
 
 func TestMarksHideFewChunksAndNoneTwice(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	const chunks = 100_000
 	filters := []marks{newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks), newMarks(chunks)}
 	for n := range chunks {

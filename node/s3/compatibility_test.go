@@ -2,9 +2,9 @@ package s3_test
 
 import (
 	"cmp"
+	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -12,15 +12,16 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-var update = flag.Bool("update", false, "update docs/reference/s3.md and testdata/routes.txt")
+var update = flag.Bool("update", false, "update docs/reference/s3.md and the lists of routes in testdata")
 
 // TestDocumentedOperations checks that the reference lists every route. The support level and the
 // difference are edited in the document, but a route without a handler is always unsupported.
-// tests/released reads routes.txt to check that no route of a release is gone.
+// tests/released reads routes.txt to check that no route of a release is gone, and internal/apitest reads
+// routes.jsonl to check that it tests every route.
 func TestDocumentedOperations(t *testing.T) {
 	var (
-		operations []manual.Operation
-		built      strings.Builder
+		operations   []manual.Operation
+		built, table strings.Builder
 	)
 	routes := s3.Routes()
 	for _, r := range routes {
@@ -29,11 +30,15 @@ func TestDocumentedOperations(t *testing.T) {
 			op.Actions = append(op.Actions, a.String())
 		}
 		operations = append(operations, op)
+		if err := json.NewEncoder(&table).Encode(r); err != nil {
+			t.Fatal(err)
+		}
 		if r.Built {
 			fmt.Fprintf(&built, "%s: %s\n", r.Op, requestOf(r))
 		}
 	}
 	manual.CheckGenerated(t, "testdata/routes.txt", built.String(), *update)
+	manual.CheckGenerated(t, "testdata/routes.jsonl", table.String(), *update)
 	for i, op := range manual.CheckOperations(t, "../../docs/reference/s3.md", operations, *update) {
 		if r := routes[i]; r.Fixed && (op.Support == "supported" || r.Method == "PUT" && op.Support != "unsupported") {
 			t.Errorf("%s is documented as %s, but its feature cannot be enabled", r.Op, op.Support)
@@ -53,18 +58,4 @@ func requestOf(r s3.Route) string {
 		request += "?" + strings.ReplaceAll(r.Params, " ", "&")
 	}
 	return request
-}
-
-// qingStorOperations returns the names of the QingStor routes. A test of that package keeps the file current.
-func qingStorOperations(t *testing.T) (names []string) {
-	t.Helper()
-	text, err := os.ReadFile("../qingstor/testdata/routes.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		name, _, _ := strings.Cut(line, ":")
-		names = append(names, name)
-	}
-	return names
 }

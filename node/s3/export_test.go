@@ -5,14 +5,14 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Route is a row of the route table, for tests of whole nodes.
+// Route is a row of the route table.
 type Route struct {
 	Op, Method, Params string
 	Bucket, Object     bool // that it is about
 	Built              bool
-	Signed             bool // nobody else may
-	Fixed              bool // it is about a setting that cannot be changed
-	Actions            []policy.S3Action
+	Signed             bool              // nobody else may
+	Fixed              bool              // it is about a setting that cannot be changed
+	Actions            []policy.S3Action `json:"-"`
 }
 
 // Routes returns the route table.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -91,9 +92,7 @@ func (m userMetadata) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 }
 
 func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	r := testrand.New(t)
 	for range 1000 {
 		for _, l := range []listing{new(objectList), new(versionList)} {
@@ -111,9 +110,7 @@ func TestListingsAreEncodedAsByEncodingXML(t *testing.T) {
 }
 
 func TestEveryPairOfBytesIsEscapedAsByEncodingXML(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	for pair := range 1 << 16 {
 		text := []byte{'a', byte(pair >> 8), byte(pair), 'z'}
 		var want bytes.Buffer

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package alerts triggers every alert of deploy/prometheus with a fault, using a real Prometheus,
 // and resolves it with the fix from the manual. "make alerts" runs that. Without its flags, the
 // tests only check the list of scenarios.
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprometheus"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -34,6 +33,7 @@ type scenario struct {
 var scenarios = map[string][]scenario{"containers": inContainers, "process": inProcess, "build": inTestBuild}
 
 func TestEveryAlertHasAScenario(t *testing.T) {
+	testtier.Gate(t)
 	var fired, known []string
 	for _, list := range scenarios {
 		for _, s := range list {
@@ -54,6 +54,7 @@ func TestEveryAlertHasAScenario(t *testing.T) {
 }
 
 func TestFaultsFireAndCuresCure(t *testing.T) {
+	testtier.Slow(t)
 	if !*fire {
 		t.Skip("opt-in: run it with make alerts")
 	}
@@ -78,6 +79,7 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 // The rules are as they are shipped. Since some wait for longer than any test, an alert that
 // was pending for most of the time counts as one that fired.
 func TestNothingFiresAtRest(t *testing.T) {
+	testtier.Slow(t)
 	if *rest == 0 {
 		t.Skip("opt-in: run it with make alerts")
 	}

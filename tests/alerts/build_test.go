@@ -1,5 +1,3 @@
-//go:build system
-
 package alerts
 
 import (
@@ -11,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -78,7 +77,10 @@ func overlay(t *testing.T) string {
 	return file
 }
 
-func TestThePatchesApply(t *testing.T) { overlay(t) }
+func TestThePatchesApply(t *testing.T) {
+	testtier.Gate(t)
+	overlay(t)
+}
 
 // testBuild is processes of the patched program, under load.
 type testBuild struct {

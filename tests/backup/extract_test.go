@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -15,10 +13,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/transit/transittest"
 )
 
 func TestObjectsAreExtractedWithoutANode(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, shape := range []shape{{1, 3}, {3, 1}} {
 		t.Run(shape.String(), func(t *testing.T) {

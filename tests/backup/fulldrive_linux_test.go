@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -8,9 +6,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestAFullDriveKeepsWhatARestoreNeeds(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	drive := t.TempDir()
 	if err := syscall.Mount("drive", drive, "tmpfs", 0, "size=32m"); err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -41,6 +40,7 @@ type month struct {
 }
 
 func TestThirtyNights(t *testing.T) {
+	testtier.Slow(t)
 	m := startMonth(t, testrand.Seed(t))
 	faults := map[string]func() error{
 		"hangs": m.share.hang, "fails": m.share.fail, "fills up": m.share.fillUp, "disappears": m.share.disappear,

@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -8,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -26,6 +25,7 @@ func (s *site) wantBackups(dir string, want ...int) {
 
 // The old and the new cluster both keep making backups while the older of two backups is restored.
 func TestNightlyBackupsSpareWhatARestoreNeeds(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	old := startSite(t, shape{3, 1})
 	dir, later := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "later")

@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -10,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -61,6 +60,7 @@ func (x *trial) loseObjects() (lost []item) {
 }
 
 func TestRepairBringsBackExactlyTheLostParts(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	eachSeed(t, func(x *trial, _ uint64) {
 		x.backUpUnderFaults()

@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -138,6 +137,7 @@ func (s *tightSite) restoreOntoEqualDrives() (release func()) {
 }
 
 func TestRepairOfAFilledClusterFreesOnlyRemnants(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startTightSite(t)
 	s.fillAndBackUp(tightCapacity * 9 / 10)
@@ -178,6 +178,7 @@ func TestRepairOfAFilledClusterFreesOnlyRemnants(t *testing.T) {
 }
 
 func TestAFullClusterIsRestoredAndRepaired(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startTightSite(t)
 	s.fillAndBackUp(2 * tightCapacity)
@@ -192,6 +193,7 @@ func TestAFullClusterIsRestoredAndRepaired(t *testing.T) {
 }
 
 func TestRepairWithEnoughSpaceKeepsHeldChunks(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for reason, hold := range map[string]func(*tightSite) func(){
 		"gc resume": (*tightSite).pauseGC, "backup create": (*tightSite).holdForBackup, "registry release": (*tightSite).restoreOntoEqualDrives,

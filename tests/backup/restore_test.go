@@ -1,5 +1,3 @@
-//go:build system
-
 // Package backup backs up real clusters under load and faults, loses them, and compares what a restore or a repair
 // brings back with the ledger of a client.
 package backup
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -122,6 +121,7 @@ func (x *trial) backUpUnderFaults() (first, last int) {
 }
 
 func TestALostClusterIsRestoredToAnotherShape(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	eachSeed(t, func(x *trial, seed uint64) {
 		var key struct{ ID, Secret string }

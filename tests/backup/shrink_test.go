@@ -1,15 +1,15 @@
-//go:build system
-
 package backup
 
 import (
 	"net/http"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestARestoredClusterShrinksToOneCopyBeforeItsRepair(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	old := startSite(t, shape{3, 1})
 	old.expect(http.StatusOK, "", "PUT /data", "")

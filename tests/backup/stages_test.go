@@ -1,5 +1,3 @@
-//go:build system
-
 package backup
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -110,6 +109,7 @@ func (s *site) checkNotRestored() {
 }
 
 func TestEachStageOfARestore(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	old := startSite(t, shape{3, 1})
 	old.expect(http.StatusOK, "", "PUT /data", "")
@@ -155,6 +155,7 @@ func TestEachStageOfARestore(t *testing.T) {
 }
 
 func TestARepairedClusterBecomesHealthy(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	t.Run("with new drives", func(t *testing.T) {
 		repairAfter(t, func(s *site) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -10,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // sample is a report with the given rate of every operation.
@@ -43,6 +42,7 @@ func add(t *testing.T, res *results, records ...record) {
 }
 
 func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
+	testtier.Gate(t)
 	seen := map[string]bool{}
 	for _, p := range phases() {
 		for i, r := range p.rows {
@@ -71,6 +71,7 @@ func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
 }
 
 func TestAnInterruptedRunGoesOn(t *testing.T) {
+	testtier.Gate(t)
 	path := filepath.Join(t.TempDir(), "dir", "results.jsonl")
 	res := open(t, path, false)
 	add(t, res, record{System: own, Row: "a", Repeat: 1, Report: sample(1)}, record{System: own, Row: "b", Repeat: 1, Report: sample(2)})
@@ -99,6 +100,7 @@ func TestAnInterruptedRunGoesOn(t *testing.T) {
 }
 
 func TestMediansAndSpread(t *testing.T) {
+	testtier.Gate(t)
 	for want, values := range map[string][]float64{"-": nil, "5.00": {5}, "20.0 ±50%": {30, 10, 20}, "150 ±33%": {100, 200}} {
 		var reports []report.Report
 		for _, v := range values {
@@ -111,6 +113,7 @@ func TestMediansAndSpread(t *testing.T) {
 }
 
 func TestGoalsAreEvaluated(t *testing.T) {
+	testtier.Gate(t)
 	g := goal{"put", []limit{rate(100), cpuGiB(1)}}
 	for rate, want := range map[float64]string{100: "met, met", 99: "missed, missed", 200: "met, met"} {
 		_, _, verdict := g.lines(figuresOf(row{operation: "put_part"}, []report.Report{*sample(rate)}))
@@ -132,6 +135,7 @@ ok  	github.com/partstore/partstore/node/erasure	3.2s
 `
 
 func TestGoBenchmarksAreRead(t *testing.T) {
+	testtier.Gate(t)
 	list := parseMicro([]byte(goBench))
 	if len(list) != 2 || list[0].Package != "github.com/partstore/partstore/node/erasure" || list[0].Name != "Write" || list[1].Name != "Read/degraded" ||
 		list[0].Values["mb/s"] != 706.41 || list[0].Values["cpu-s/gib"] != 2.5 || list[1].Values["ns/op"] != 1e7 {
@@ -140,6 +144,7 @@ func TestGoBenchmarksAreRead(t *testing.T) {
 }
 
 func TestPartloadResultsArePrinted(t *testing.T) {
+	testtier.Gate(t)
 	dir := t.TempDir()
 	res := open(t, filepath.Join(dir, "results.jsonl"), false)
 	for repeat, rate := range []float64{300, 310, 320} {
@@ -176,6 +181,7 @@ func TestPartloadResultsArePrinted(t *testing.T) {
 }
 
 func TestReportReplacesItsSection(t *testing.T) {
+	testtier.Gate(t)
 	doc := filepath.Join(t.TempDir(), "doc.md")
 	if err := os.WriteFile(doc, []byte("before\n"+sectionBegin+"\nold\n"+sectionEnd+"\nafter\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -197,6 +203,7 @@ func TestReportReplacesItsSection(t *testing.T) {
 }
 
 func TestFileSystemIsFound(t *testing.T) {
+	testtier.Gate(t)
 	if kind := fileSystem("/proc/self"); kind != "proc" {
 		t.Errorf("/proc is on %q", kind)
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -21,6 +19,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func parse(args ...string) (options, error) {
@@ -39,6 +38,7 @@ func planOf(t *testing.T, args ...string) ([]section, error) {
 }
 
 func TestBadFlagsAreRefused(t *testing.T) {
+	testtier.Gate(t)
 	for _, args := range []string{"-repeats 0", "-duration 0s", "-s3-pids 1,x", "-s3-single-pids -1", "-partload -report x", "-partload -s3-single x", "-only PUT 4",
 		"-s3-spinning x", "-s3-spinning-drive x", "-summary -partload", "-s3-three x -partload", "-runs x -setting a=b",
 		"-s3-command x -partload", "-s3-command x -s3-three x", "-readme x", "-readme x -s3-command x -only PUT"} {
@@ -49,6 +49,7 @@ func TestBadFlagsAreRefused(t *testing.T) {
 }
 
 func TestPlanStaysWithinItsBytes(t *testing.T) {
+	testtier.Gate(t)
 	for _, repeats := range []int{1, 3, 5} {
 		sections, err := planOf(t, "-s3", "six", "-s3-single", "one", "-repeats", fmt.Sprint(repeats))
 		if err != nil {
@@ -77,6 +78,7 @@ func TestPlanStaysWithinItsBytes(t *testing.T) {
 }
 
 func TestOnlySelectsRows(t *testing.T) {
+	testtier.Gate(t)
 	for only, want := range map[string]int{"HEAD": 3, "One node: HEAD": 1, "frozen": 1, "put 5MiB": 0} {
 		sections, err := planOf(t, "-only", only)
 		got := 0
@@ -96,6 +98,7 @@ func rated(rate int64) turnResult {
 }
 
 func TestStoresTakeTurnsAndRatiosPairTheirRounds(t *testing.T) {
+	testtier.Gate(t)
 	w, order, rates := workload{verb: putPart, size: miB, clients: 8, limit: 8}, "", []int64{100, 50, 400, 200, 400, 100}
 	buckets := []*bucket{{system: "A"}, {system: "B"}}
 	out := takeTurns(w, 0, 3, buckets, func(b *bucket) (turnResult, error) {
@@ -182,6 +185,7 @@ func (s *fakeS3) locked(f func()) {
 }
 
 func TestTurnsVerifyAndCleanUp(t *testing.T) {
+	testtier.Gate(t)
 	flushes, original := 0, flush
 	flush = func() { flushes++ }
 	defer func() { flush = original }()
@@ -239,6 +243,7 @@ func TestTurnsVerifyAndCleanUp(t *testing.T) {
 }
 
 func TestFioIsRead(t *testing.T) {
+	testtier.Gate(t)
 	if rate, err := parseFio([]byte("note: something\n" + `{"jobs": [{"read": {"bw_bytes": 1}, "write": {"bw_bytes": 3145728}}]}`)); rate != 3 || err != nil {
 		t.Errorf("parseFio = %v, %v", rate, err)
 	}
@@ -250,6 +255,7 @@ func TestFioIsRead(t *testing.T) {
 }
 
 func TestMissingToolsAreReported(t *testing.T) {
+	testtier.Gate(t)
 	t.Setenv("PATH", t.TempDir())
 	_, err := measureDrive(t.Context(), t.TempDir(), 1)
 	if text := (comparison{driveErr: err}).markdown(); !strings.Contains(text, "not measured (fio is not installed)") {

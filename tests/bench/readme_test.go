@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -9,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestSummaryFillsTheReadmeAndKeepsTheSpinningDrive(t *testing.T) {
+	testtier.Gate(t)
 	const page = "../../docs/reference/benchmarks.md"
 	if err := checkDocuments(options{report: page, readme: "../../README.md"}); err != nil {
 		t.Fatal(err)
@@ -48,6 +49,7 @@ func TestSummaryFillsTheReadmeAndKeepsTheSpinningDrive(t *testing.T) {
 }
 
 func TestLoopbackIsReported(t *testing.T) {
+	testtier.Gate(t)
 	o := options{three: otherStore{endpoints: "running"}}
 	o.loopback = isolate(o)
 	if text := (comparison{options: o}).markdown(); !strings.Contains(text, "loopback") || !strings.Contains(text, "already running") {
@@ -60,6 +62,7 @@ func TestLoopbackIsReported(t *testing.T) {
 }
 
 func TestClientTrustsTheCertificateOfItsStore(t *testing.T) {
+	testtier.Gate(t)
 	cert, err := writeCertificate(t.TempDir(), nil, 1)
 	if err != nil {
 		t.Fatal(err)

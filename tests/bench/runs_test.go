@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -7,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestSeparateRunsGiveOneMedianAndRange(t *testing.T) {
+	testtier.Gate(t)
 	o := options{runs: filepath.Join(t.TempDir(), "runs.json"), repeats: 1, duration: 10 * time.Second}
 	w := workload{verb: putPart, size: miB, clients: 8, limit: 8}
 	sections := []section{{spinning: true, other: otherStore{endpoints: "one"}, workloads: []workload{w}}}

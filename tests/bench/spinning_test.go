@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -10,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func writeFile(t *testing.T, path, text string) {
@@ -20,6 +20,7 @@ func writeFile(t *testing.T, path, text string) {
 }
 
 func TestOnlyAnUnsupportedModelIsSkipped(t *testing.T) {
+	testtier.Gate(t)
 	for status, want := range map[string]string{"3": "skipped", "1": "failed"} {
 		o := options{bin: t.TempDir(), dir: t.TempDir()}
 		writeFile(t, filepath.Join(o.bin, "slowdisk"), "#!/bin/sh\necho the reason >&2; exit "+status)
@@ -33,6 +34,7 @@ func TestOnlyAnUnsupportedModelIsSkipped(t *testing.T) {
 }
 
 func TestColdReadsMustComeFromTheDrive(t *testing.T) {
+	testtier.Gate(t)
 	original := flush
 	flush = func() {}
 	defer func() { flush = original }()
@@ -55,6 +57,7 @@ func TestColdReadsMustComeFromTheDrive(t *testing.T) {
 }
 
 func TestReportShowsSeeksAndShortTurns(t *testing.T) {
+	testtier.Gate(t)
 	for seconds, short := range map[float64]bool{1.5: true, 3.1: false} {
 		mine, theirs := rated(100), rated(50)
 		mine.Seeks, mine.Seconds, theirs.Seeks, theirs.Seconds = 200, 3, 400, seconds
@@ -68,6 +71,7 @@ func TestReportShowsSeeksAndShortTurns(t *testing.T) {
 }
 
 func TestSummarySelectsTheRowsOfTheReadme(t *testing.T) {
+	testtier.Gate(t)
 	sections, err := planOf(t, "-summary")
 	if err != nil || len(sections) != 3 || len(sections[0].workloads) != 5 {
 		t.Errorf("-summary selects %v: %v", sections, err)

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -16,10 +14,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestOtherNodesCarry(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startLinkedSite(t, 3), startSite(t, 1)
 	for _, c := range []struct {

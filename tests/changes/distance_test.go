@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -34,6 +33,7 @@ func farAway(enough int64, delay time.Duration, chosen func(*http.Request) bool)
 }
 
 func TestCopiesToAndFromAFarSiteRunManyAtATime(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	for _, c := range []struct {

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -18,6 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -145,6 +144,7 @@ func (w *feedWriters) run(ctx context.Context, writer int, permits <-chan struct
 }
 
 func TestEveryAcknowledgedWriteArrivesInKeyOrder(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -219,6 +219,7 @@ const smallFeed = 4 << 10
 func withSmallFeed(c *node.Config) { c.FeedBucketLimit = smallFeed }
 
 func TestOverflowIsBoundedCountedAndReported(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	const writes = 80
 	s, r := startSite(t, 1, withSmallFeed), startReceiver(t)
@@ -261,6 +262,7 @@ func TestOverflowIsBoundedCountedAndReported(t *testing.T) {
 }
 
 func TestABlockingTargetRefusesWritesUntilItRecovers(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, r := startSite(t, 1, withSmallFeed), startReceiver(t)
 	watchBucket(s, r.URL, "block")
@@ -300,6 +302,7 @@ func TestABlockingTargetRefusesWritesUntilItRecovers(t *testing.T) {
 
 // Only the leader runs the worker, and the second of two nodes cannot become the leader.
 func TestAStoppedWorkerShowsAsLag(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, r := startSite(t, 2), startReceiver(t)
 	watchBucket(s, r.URL, "drop")

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package changes tests notifications, replication and migration on real nodes.
 package changes
 

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -7,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -23,6 +22,7 @@ func (s site) as(key admin.NewKey, status int, method, path, body string) {
 }
 
 func TestTargetsAreGrantedToWhoSetsTheRule(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	const (
 		notify    = "<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::used</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>"
@@ -78,6 +78,7 @@ func TestTargetsAreGrantedToWhoSetsTheRule(t *testing.T) {
 }
 
 func TestStreamsFollowTheirKeyAndTheVersionOfEachEvent(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, ctx := startSite(t, 1, func(c *node.Config) { c.FeedInterval = time.Hour }), t.Context() // no periodic check
 	operator := s.Admin(1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -83,6 +82,7 @@ func (b bucketClient) changeKey(key, name string) {
 }
 
 func TestSSEKMS(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	vault := transittest.New(t)
 	oldSite := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "mirrored") }))

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -72,6 +71,7 @@ func (st eventStream) wantEnd() {
 }
 
 func TestListenOnEveryNode(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 3, func(c *node.Config) {
 		if c.DrainTimeout = 2 * testwait.Timeout; strings.HasSuffix(c.Name, "3") {
@@ -108,6 +108,7 @@ func TestListenOnEveryNode(t *testing.T) {
 }
 
 func TestListenPermissions(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	operator, ctx := s.Admin(1), t.Context()
@@ -172,6 +173,7 @@ func TestListenPermissions(t *testing.T) {
 }
 
 func TestStreamsAreLimitedAndEndWithTheirBucket(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	s.ok("PUT", "/photos", "")

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -18,10 +16,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestMigrationIsComplete(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	shared := startSite(t, 1)
 	for name, test := range map[string]func(s site, name string){

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -36,6 +35,7 @@ type faultyMigration struct {
 // Clients write while the source is changed, cut short, rolled back, hidden and damaged. Pass -for to
 // run more rounds.
 func TestMigrationUnderFaults(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, rng, more := startSite(t, 1), testrand.New(t), testrand.More(t)
 	for round := 0; round < 6 || more(); round++ {
@@ -50,6 +50,7 @@ func TestMigrationUnderFaults(t *testing.T) {
 
 // A node is frozen or killed while it copies a large object. Clients overwrite and delete objects before it comes back.
 func TestMigrationLosesCarriers(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startLinkedSite(t, 3)
 	rng, more := testrand.New(t), testrand.More(t)

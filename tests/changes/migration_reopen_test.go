@@ -1,16 +1,16 @@
-//go:build system
-
 package changes
 
 import (
 	"net/url"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // The migration misses a key and an old version. Clients then use the bucket, and it is replicated.
 func TestAVersionedMigrationIsReopened(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	store := &memoryStore{versioning: storeEnabled}

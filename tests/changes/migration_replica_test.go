@@ -1,16 +1,16 @@
-//go:build system
-
 package changes
 
 import (
 	"net/http"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Imported versions have foreign IDs and no feed entries, and the replica's own feed numbers its changes differently.
 func TestMigratedBucketReachesAReplicaThatNotifies(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	other, s := startSite(t, 1), startSite(t, 1)
 	fillVault(other.bucketAt(other.s3URL(1), "vault"))

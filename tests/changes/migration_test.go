@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -13,6 +11,7 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -37,6 +36,7 @@ func fillVault(b bucketClient) {
 }
 
 func TestMigrationFromPartstore(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -89,6 +89,7 @@ func TestMigrationFromPartstore(t *testing.T) {
 }
 
 func TestMigrationFromOtherSources(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	shared := startSite(t, 1)
 	for name, test := range map[string]func(s site, name string){

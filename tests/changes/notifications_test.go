@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -14,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -96,6 +95,7 @@ const (
 )
 
 func TestEveryWriteIsReportedWithItsOrigin(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	amazon, minio := newEventInbox(s, "amazon"), newEventInbox(s, "minio")
@@ -156,6 +156,7 @@ func TestEveryWriteIsReportedWithItsOrigin(t *testing.T) {
 }
 
 func TestQingStorNotifications(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	in := newEventInbox(s, "hook")

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -17,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -48,6 +47,7 @@ func (s site) bucketLogs(i int, bucket string) (text string) {
 }
 
 func TestMirrorAndLogging(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -129,6 +129,7 @@ func TestMirrorAndLogging(t *testing.T) {
 }
 
 func TestBucketLogsAreWrittenAtShutdown(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {

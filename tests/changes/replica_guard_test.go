@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -39,6 +38,7 @@ func replicated(t *testing.T, versioned bool, elements ...string) (bucketClient,
 }
 
 func TestARolledBackSourceDoesNotHarmItsReplica(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn, deletesOn)
 	s := source.site
 	source.ok("PUT", "old", "", "old")
@@ -101,6 +101,7 @@ func TestARolledBackSourceDoesNotHarmItsReplica(t *testing.T) {
 }
 
 func TestCopyBackKeepsNewerObjects(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, false, deletesOn)
 	for _, key := range []string{"replaced", "rewritten"} {
 		source.ok("PUT", key, "", "old")
@@ -124,6 +125,7 @@ func TestCopyBackKeepsNewerObjects(t *testing.T) {
 }
 
 func TestCopyBackNeedsReadPermission(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true)
 	kept := source.ok("PUT", "secret", "", "secret")
 	source.awaitIdle()
@@ -142,6 +144,7 @@ func TestCopyBackNeedsReadPermission(t *testing.T) {
 }
 
 func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn, deletesOn)
 	first, second, ctx := source.site, d.site, t.Context()
 	for i := range 20 {
@@ -185,6 +188,7 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 
 // A restore moves the change numbers ahead of the clock, so the two sites' versions do not sort by time.
 func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn, deletesOn)
 	first, second, ctx := source.site, d.site, t.Context()
 	source.ok("PUT", "shared", "", "x")
@@ -221,6 +225,7 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 }
 
 func TestCurrentVersionsAgreeWithoutDeleteReplication(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn)
 	source.ok("PUT", "undeleted", "", "good")
 	source.ok("PUT", "rolled back", "", "good")
@@ -247,6 +252,7 @@ func TestCurrentVersionsAgreeWithoutDeleteReplication(t *testing.T) {
 }
 
 func TestAPromotedReplicaIsRestoredToAnEarlierTime(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn, deletesOn)
 	source.ok("PUT", "encrypted", "", "good")
 	source.ok("PUT", "deleted", "", "good")
@@ -272,6 +278,7 @@ func TestAPromotedReplicaIsRestoredToAnEarlierTime(t *testing.T) {
 }
 
 func TestAReplicaThatLosesVersionsGetsThemAgain(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, true, markersOn, deletesOn)
 	other := d.site
 	for i := range 1100 { // more than one page
@@ -305,6 +312,7 @@ func TestAReplicaThatLosesVersionsGetsThemAgain(t *testing.T) {
 }
 
 func TestAnotherServersResponseIsAnOutage(t *testing.T) {
+	testtier.Gate(t)
 	source, replica := replicated(t, true, markersOn, deletesOn)
 	copies := source.site.newSource("copies")
 	ordinary := source.site.addPartstore("copies", startSite(t, 1))
@@ -331,6 +339,7 @@ func TestAnotherServersResponseIsAnOutage(t *testing.T) {
 }
 
 func TestAReplicaFollowsVersioningAndIsNotListedWhole(t *testing.T) {
+	testtier.Gate(t)
 	source, d := replicated(t, false, markersOn, deletesOn)
 	for _, state := range []string{"Enabled", "Suspended", "Enabled"} {
 		source.ok("PUT", "", "versioning", strings.Replace(versioningOn, "Enabled", state, 1))

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -16,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -87,6 +86,7 @@ func eachDestination(t *testing.T, test func(t *testing.T, source bucketClient, 
 
 // The object changes at the source before each request reaches the destination.
 func TestAnObjectThatNeverRestsIsReplicated(t *testing.T) {
+	testtier.Gate(t)
 	eachDestination(t, func(t *testing.T, source bucketClient, d *destination, link fault) {
 		for key, appends := range map[string]bool{"appended": true, "overwritten": false} {
 			var mu sync.Mutex
@@ -130,6 +130,7 @@ func TestAnObjectThatNeverRestsIsReplicated(t *testing.T) {
 }
 
 func TestTheOldKeyStaysUntilTheNewOneIsCopied(t *testing.T) {
+	testtier.Gate(t)
 	eachDestination(t, func(t *testing.T, source bucketClient, d *destination, link fault) {
 		renames := map[string]func(from, to string){
 			"s3": func(from, to string) { source.renameTo(to, from) },
@@ -184,6 +185,7 @@ func TestTheOldKeyStaysUntilTheNewOneIsCopied(t *testing.T) {
 }
 
 func TestAMoveToAnotherBucketKeepsTheOldKeyUntilItIsCopied(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	from, to := s.newSource("from"), s.newSource("into")
@@ -205,6 +207,7 @@ func TestAMoveToAnotherBucketKeepsTheOldKeyUntilItIsCopied(t *testing.T) {
 }
 
 func TestAChainOfReplicasGetsOnlyNewData(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, middle := startSite(t, 1), startSite(t, 1)
 	source, second := s.newSource("first"), s.addReplica("second", middle)
@@ -266,6 +269,7 @@ func TestAChainOfReplicasGetsOnlyNewData(t *testing.T) {
 
 // The encrypted copy has another ETag, and is never sent, because the nodes lack its key.
 func TestTheOldKeyStaysIfItsCopyIsEncrypted(t *testing.T) {
+	testtier.Gate(t)
 	eachDestination(t, func(t *testing.T, source bucketClient, d *destination, _ fault) {
 		source.ok("PUT", "old", "", "plain text")
 		source.awaitIdle()

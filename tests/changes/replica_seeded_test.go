@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -20,6 +18,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -88,6 +87,7 @@ type accidentRun struct {
 // loses its leader or a node that carries bytes. Idle and the lag must always be true, and
 // only an operator may cause the loss of what the replica alone has.
 func TestAccidentsOfAReplicatedBucket(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	seed, more := testrand.Seed(t), testrand.More(t)
 	for nodes, runs := range map[int]uint64{1: 2, 3: 1} {

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/remote"
 )
@@ -78,6 +77,7 @@ func (b bucketClient) awaitSameHistory(when string, replica *destination) (versi
 func versionOf(r testnodes.Response) string { return "versionId=" + r.Header.Get("X-Amz-Version-Id") }
 
 func TestReplicaIsExact(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for from, to := range map[int]int{1: 6, 6: 1} {
 		t.Run(fmt.Sprintf("from %d nodes to %d", from, to), func(t *testing.T) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -16,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -31,6 +30,7 @@ func (b bucketClient) wantIdleAndEqual(when string, d *destination) {
 }
 
 func TestAScanDestroysNothingInAnOrdinaryBucket(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	source, d := s.newSource("photos"), s.addPartstore("photos", startSite(t, 1))
@@ -68,6 +68,7 @@ func TestAScanDestroysNothingInAnOrdinaryBucket(t *testing.T) {
 }
 
 func TestChangesToOldVersionsDoNotReplaceANewerCopy(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	plain, toPlain := s.newSource("plain"), s.addPartstore("plain", other)
@@ -123,6 +124,7 @@ func TestChangesToOldVersionsDoNotReplaceANewerCopy(t *testing.T) {
 }
 
 func TestKeysThatLifecycleRulesExpireAreNoDifference(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	source, d := s.newSource("photos"), s.addIndependent("photos")
@@ -143,6 +145,7 @@ func TestKeysThatLifecycleRulesExpireAreNoDifference(t *testing.T) {
 }
 
 func TestAnOrdinaryBucketThatLosesCopiesGetsThemAgain(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	source, d := s.newSource("photos"), s.addPartstore("photos", other)
@@ -212,6 +215,7 @@ func peculiar(uploads *atomic.Int64) fault {
 }
 
 func TestReplicationToAPeculiarStore(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	source, d := s.newSource("source"), s.addPartstore("peculiar", s)

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -10,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/remote"
 )
 
 func TestReplicationSettings(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	user, err := s.Admin(1).CreateUser(t.Context(), "", "delegate")

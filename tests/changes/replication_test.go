@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -14,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -53,6 +52,7 @@ func (b bucketClient) settle() {
 }
 
 func TestReplicationConvergesAfterFaults(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 6} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -168,6 +168,7 @@ func killLeaderDuringCopy(source bucketClient, all []*destination) {
 
 // The subtests share two sites, and each has its own buckets.
 func TestReplicationToAnyStore(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	other := startSite(t, 1)
 	first := startSite(t, 1)
@@ -469,6 +470,7 @@ func aDeletedBucketDrains(t *testing.T, s, other site, name string) {
 }
 
 func TestTheDailyScanRepairsTheDestination(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1, func(c *node.Config) { c.ReplicationScanInterval = 100 * time.Millisecond })
 	source, d := s.newSource("source"), s.addIndependent("independent")

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -14,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -28,6 +27,7 @@ func (s site) subscribeHook(bucket string) {
 }
 
 func TestTargetInUseKeepsItsBacklogAndItsSecrets(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	ctx, log := t.Context(), &support.Log{}
 	s := startSite(t, 1, func(c *node.Config) { c.RecentLog, c.Logger = log, slog.New(log.Handler()) })
@@ -70,6 +70,7 @@ func TestTargetInUseKeepsItsBacklogAndItsSecrets(t *testing.T) {
 }
 
 func TestTargetSecretsFollowKeyRotation(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	ctx := t.Context()
 	old, fresh := datadir.NewSecrets().SealingKeys, datadir.NewSecrets().SealingKeys

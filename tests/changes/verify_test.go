@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -16,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -114,6 +113,7 @@ func numbered(format string, n int) (keys []string) {
 }
 
 func TestVerify(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	for name, test := range map[string]func(*testing.T, site, site){
@@ -352,6 +352,7 @@ func (s site) overwriteOnDrive(text string) {
 }
 
 func TestVerifyFindsDamageOnBothSides(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	q := admin.VerifyRequest{Bucket: "photos", Target: "photos"}

@@ -1,5 +1,3 @@
-//go:build system
-
 package changes
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -34,6 +33,7 @@ func (s site) temporaryKey(name string) admin.TargetRequest {
 }
 
 func TestCopiesUseVirtualHostsAndSessionTokens(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s, other := startSite(t, 1), startSite(t, 1)
 	other.ok("PUT", "/hosted", "")

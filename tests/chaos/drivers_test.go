@@ -1,5 +1,3 @@
-//go:build system
-
 package main
 
 import (
@@ -20,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -29,6 +28,7 @@ var project = flag.String("project", "", "hurt this `project` of scripts/chaos, 
 var errIsolate = errors.New("the test is of containers")
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	if flag.Parse(); *project == "" {
 		errIsolate = lan.Isolate()
 	}
@@ -81,6 +81,7 @@ func (l look) gone() bool {
 
 // Every kind of fault shows in its own way, and the node is well after it.
 func TestEveryFaultTakesEffectAndIsUndone(t *testing.T) {
+	testtier.Slow(t)
 	c := open(t)
 	client, err := admin.NewClient(c.Nodes[victim-1].Admin, c.AdminToken)
 	must(t, err)
@@ -128,6 +129,7 @@ func TestEveryFaultTakesEffectAndIsUndone(t *testing.T) {
 }
 
 func TestALargeDriveIsNotFilled(t *testing.T) {
+	testtier.Slow(t)
 	needIsolation(t)
 	dir := t.TempDir()
 	unmount, err := lan.Mount(dir, 17<<30)

@@ -145,7 +145,7 @@ func TestS3Programs(t *testing.T) {
 		t.Run(p.name, func(t *testing.T) {
 			p.require(t)
 			for i, url := range []string{plain, proxy.URL} {
-				if i == 0 || !testing.Short() && !p.noTLS {
+				if i == 0 || !p.noTLS {
 					p.run(t, c, url, fmt.Sprint(p.name, "-", i))
 				}
 			}

@@ -41,22 +41,18 @@ func TestRcloneSuites(t *testing.T) {
 	for _, s := range []struct {
 		pkg   string
 		least int
-		slow  bool
 		skip  []string
 	}{
 		// A copy made in the second of its source has the source's time, as HTTP
 		// tells time, and is taken for the same object. Over a network that needs
 		// 50 ms for an answer the test passes.
 		{pkg: "backend/qingstor", least: 90, skip: []string{"^TestIntegration$/^FsMkdir$/^FsPutFiles$/^FsCopy$"}},
-		{pkg: "fs/operations", least: 160, slow: true},
-		{pkg: "fs/sync", least: 100, slow: true},
-		{pkg: "vfs", least: 280, slow: true},
-		{pkg: "cmd/bisync", least: 6, slow: true},
+		{pkg: "fs/operations", least: 160},
+		{pkg: "fs/sync", least: 100},
+		{pkg: "vfs", least: 280},
+		{pkg: "cmd/bisync", least: 6},
 	} {
 		t.Run(s.pkg, func(t *testing.T) {
-			if s.slow && testing.Short() {
-				t.Skip("not with -short: takes minutes")
-			}
 			suite{
 				dir: dir, pkg: s.pkg, env: env, skip: s.skip, least: s.least,
 				args: []string{"-remote", "TestQingStor:", fmt.Sprintf("-test.timeout=%v", suiteTimeout)},

@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/tests/clients/devcluster"
 )
 
-var filesFlag = flag.Int("files", 0, "files of rclone's tree; 0 for 2000, or 120 with -short")
+var filesFlag = flag.Int("files", 2000, "files of rclone's tree")
 
 // rcloneTimeout bounds one command, most of which take a second.
 const rcloneTimeout = 10 * time.Minute
@@ -228,11 +228,6 @@ func (r *rclone) plant(dir string) {
 		`back\slash`, "*", "<>|:", "[x]{y}", "~", "trailing.", "bl  anks", " leading", strings.Repeat("長", 60),
 	}
 	count := *filesFlag
-	if count == 0 && testing.Short() {
-		count = 120
-	} else if count == 0 {
-		count = 2000
-	}
 	for i := range count {
 		name := fmt.Sprint("file", i)
 		if i < 2*len(odd) || r.rng.IntN(4) == 0 {

@@ -19,7 +19,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "seed of the round trip; 0 picks one")
-	partsFlag = flag.Int("parts", 0, "parts of the round trip; 0 for 10000, or 200 with -short")
+	partsFlag = flag.Int("parts", 10_000, "parts of the round trip")
 	partdFlag = flag.String("partd", "", "the partd program; empty builds it")
 )
 
@@ -70,7 +70,7 @@ func TestEveryPartComesBackByteExact(t *testing.T) {
 	if err := devcluster.CreateBucket(trip.nodes[0]); err != nil {
 		t.Fatal(err)
 	}
-	trip.left.Store(int64(partCount()))
+	trip.left.Store(int64(*partsFlag))
 	var wg sync.WaitGroup
 	for range workers {
 		wg.Go(func() {
@@ -83,16 +83,6 @@ func TestEveryPartComesBackByteExact(t *testing.T) {
 	}
 	wg.Wait()
 	t.Logf("%d objects, %d parts, %d bytes", trip.serial.Load(), trip.parts.Load(), trip.bytes.Load())
-}
-
-func partCount() int {
-	switch {
-	case *partsFlag > 0:
-		return *partsFlag
-	case testing.Short():
-		return 200
-	}
-	return 10_000
 }
 
 // roundTrip is the shared state of the workers.

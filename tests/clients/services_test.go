@@ -21,9 +21,6 @@ const servicesModule = "services"
 
 // Services that keep their data in an object store are set up as the manual says. They are expensive to build.
 func TestS3Services(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: takes minutes")
-	}
 	download := exec.CommandContext(t.Context(), "go", "mod", "download")
 	download.Dir = servicesModule
 	if out, err := download.CombinedOutput(); err != nil {

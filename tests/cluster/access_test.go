@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/dialect"
@@ -23,6 +22,7 @@ import (
 // working on every node once it is disabled or deleted, no later than a second
 // after that was decided.
 func TestAccessKeysOnEveryNode(t *testing.T) {
+	testtier.Gate(t)
 	logs := t.TempDir()
 	c := startNodes(t, 3, layout.Scheme{Data: 1, Parity: 2}, func(cfg *node.Config) {
 		cfg.AdminToken = "sesame"

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestTheAdminTokenIsReloaded(t *testing.T) {
+	testtier.Gate(t)
 	const first, second = "the-first-token-of-the-test", "the-second-token-of-the-test"
 	path := filepath.Join(t.TempDir(), "token")
 	write := func(token string) {

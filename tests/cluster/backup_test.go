@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -10,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -17,6 +16,7 @@ import (
 
 // One node makes backups, and another one is asked about them.
 func TestANodeBacksTheRegistryUpByItself(t *testing.T) {
+	testtier.Gate(t)
 	dir := filepath.Join(t.TempDir(), "backups")
 	if err := os.WriteFile(dir, []byte("in the way"), 0o600); err != nil {
 		t.Fatal(err)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -106,6 +105,7 @@ func fillForBackup(t *testing.T, c *testcluster.Cluster, count int) map[string][
 }
 
 func TestANodeThatWasOfflineKeepsAndServesWhatABackupNeeds(t *testing.T) {
+	testtier.Gate(t)
 	keyOf := func(i int) string { return base64.StdEncoding.EncodeToString(payload(uint64(i), 32)) }
 	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, forBackups, func(cfg *node.Config) {
 		cfg.SealingKeys += "," + keyOf(testcluster.Number(cfg))
@@ -149,6 +149,7 @@ func TestANodeThatWasOfflineKeepsAndServesWhatABackupNeeds(t *testing.T) {
 
 // Nothing moves the chunks of a deleted part, and no record says on which drive they have stayed.
 func TestABackupFindsDeletedPartsWhoseSlotsHaveMoved(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 4, layout.Scheme{Data: 1, Parity: 1}, forBackups)
 	objects := fillForBackup(t, c, 3)
 	s := takeSnapshot(c, 1)
@@ -167,6 +168,7 @@ func TestABackupFindsDeletedPartsWhoseSlotsHaveMoved(t *testing.T) {
 }
 
 func TestABackupTellsLostPartsFromUnreachableOnes(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, twoPlusOne, forBackups)
 	objects := fillForBackup(t, c, 3)
 	s := takeSnapshot(c, 1)
@@ -201,6 +203,7 @@ func TestABackupTellsLostPartsFromUnreachableOnes(t *testing.T) {
 }
 
 func TestBackupRoutesNeedTheTokenWhereOthersDoNot(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 1, layout.Scheme{})
 	ctx, local := t.Context(), c.Admin(1)
 	c.Must(local.RegistryBackup(ctx, io.Discard))
@@ -222,6 +225,7 @@ func TestBackupRoutesNeedTheTokenWhereOthersDoNot(t *testing.T) {
 }
 
 func TestABackupContinuesAPartFromItsNewChunks(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, forBackups)
 	ctx, want := t.Context(), uploadWhole(t, c, []int{1}, "large", 1, 32<<20) // more than the sockets buffer
 	s := takeSnapshot(c, 1)
@@ -243,6 +247,7 @@ func TestABackupContinuesAPartFromItsNewChunks(t *testing.T) {
 }
 
 func TestABackupLosesAPartToDamagedDataButNotToDamagedLabels(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 2, layout.Scheme{Data: 1, Parity: 1}, forBackups)
 	objects := fillForBackup(t, c, 2)
 	s := takeSnapshot(c, 1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/iam"
@@ -33,6 +32,7 @@ func (c filteredConn) Write(b []byte) (int, error) {
 
 // Only a new cluster gives its root key the admin policy, and that needs the newest version.
 func TestANewClusterWaitsForSlowNodesToAcceptItsVersion(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	firstTry := sync.OnceValue(time.Now)
 	rejects := func(b []byte) bool {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -23,6 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -104,6 +103,7 @@ func lastStamp(ctx context.Context, c *testcluster.Cluster) time.Time {
 // Consecutive writes go through nodes whose clocks differ by far more than a write takes, so the
 // order of their clocks is not the order of the writes.
 func TestBucketRestoreUnderSkewedClocksAndLeaderKills(t *testing.T) {
+	testtier.Gate(t)
 	const nodes, skew = 6, 400 * time.Millisecond
 	c := startNodes(t, nodes, scheme, func(cfg *node.Config) {
 		// Nodes would correct a constant offset. With noise, each arrives at another cluster time.
@@ -198,6 +198,7 @@ func TestBucketRestoreUnderSkewedClocksAndLeaderKills(t *testing.T) {
 
 // The restore is held halfway by an object whose key-encryption key the node lacks.
 func TestBucketRestoreResumesFromARegistryBackup(t *testing.T) {
+	testtier.Gate(t)
 	var otherKeys atomic.Bool
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		if otherKeys.Load() {

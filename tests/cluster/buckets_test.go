@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -10,12 +8,14 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Six nodes start together with the same list of buckets.
 func TestBucketsFromSettingsAndOperators(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	buckets := []string{"private", "public:download"}
 	c := testcluster.Start(t, 6, layout.Scheme{Data: 4, Parity: 2}, func(cfg *node.Config) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -28,6 +27,7 @@ func (unequalDrives) Space(dir string) (vfs.Space, error) {
 
 // A small second drive limits a mirror, and status says so. Scheme 1+0 uses both drives.
 func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		cfg.StoreFS, cfg.StoreDirs = unequalDrives{}, []string{driveOf(cfg.DataDir)}
 		if err := os.MkdirAll(cfg.StoreDirs[0], 0o700); err != nil {

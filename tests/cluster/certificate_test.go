@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -20,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -75,6 +74,7 @@ func writeAndRead(t *testing.T, client *qsclient.Client, key string) (stop func(
 }
 
 func TestACertificateIsRenewedUnderLoad(t *testing.T) {
+	testtier.Gate(t)
 	dir, old, renewed := t.TempDir(), testcert.New(t, 10*24*time.Hour), testcert.New(t, testcert.Life/2)
 	c := startWithCertificate(t, old, dir)
 	both := testcert.Trusting(old, renewed)
@@ -102,6 +102,7 @@ func TestACertificateIsRenewedUnderLoad(t *testing.T) {
 }
 
 func TestBothDialectsKnowOfTLS(t *testing.T) {
+	testtier.Gate(t)
 	pair := testcert.New(t, time.Hour)
 	c := startWithCertificate(t, pair, t.TempDir())
 	client := clientByTLS(c, &http.Transport{TLSClientConfig: testcert.Trusting(pair), ForceAttemptHTTP2: true})
@@ -146,6 +147,7 @@ func expectDoctorFailure(c *testcluster.Cluster, operator *admin.Client, text st
 }
 
 func TestTheCertificateChainIsChecked(t *testing.T) {
+	testtier.Gate(t)
 	root, ca, server := testcert.NewSubject(t, "root"), testcert.NewSubject(t, "ca"), testcert.NewSubject(t, "localhost")
 	dir, leaf, expired := t.TempDir(), ca.Issue(server, -10, 80), root.Issue(ca, -90, -1)
 	cert, key := server.Pair(leaf, expired).Write(t, dir)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -101,6 +100,7 @@ func chunksOn(c *testcluster.Cluster, i int) (ids []layout.ChunkID) {
 // When a node is permanently lost, its slots are reassigned to the other nodes, which rebuild its chunks. The
 // cluster reports that it is healthy only once it can lose two more nodes.
 func TestNodeGoneForGoodIsReplaced(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := startSpare(t, testcluster.ShortGrace)
 	objects := fill(t, c)

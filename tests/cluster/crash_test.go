@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -19,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )
@@ -110,6 +109,7 @@ func metric(c *testcluster.Cluster, i int, name string) (value int, err error) {
 // their records, the chunks stay as long as it could still propose the records,
 // go afterwards, and no chunk that a record names goes with them.
 func TestCrashesBetweenChunksAndRecord(t *testing.T) {
+	testtier.Gate(t)
 	const together = 2                             // crashes
 	const puts = 20                                // under way with each crash
 	narrowest := layout.Scheme{Data: 2, Parity: 2} // of a part that is taken while a store or two are avoided

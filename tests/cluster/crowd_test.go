@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
@@ -20,6 +19,7 @@ import (
 // back when they are refused, get no other client refused: not one with the same key, and
 // not while they would have several times the memory that there is.
 func TestSlowClientsHaveNobodyRefused(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) { cfg.PayloadMemory = 16 })
 	body := payload(1, 100_000)
 	long := payload(2, 16<<20)

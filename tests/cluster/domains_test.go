@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -20,6 +19,7 @@ import (
 // Nobody binds the name of any node, the operator sees what is bound, and a name
 // that he takes away leads to the bucket on no node any more.
 func TestDomainsOfUsersAndNodes(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, layout.Scheme{Data: 1, Parity: 2}, func(cfg *node.Config) {
 		cfg.AdminToken = "sesame"
 		cfg.CustomDomains = []string{"example.com"}

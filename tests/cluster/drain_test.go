@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -32,6 +31,7 @@ func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) admin
 // A drive that was drained may be destroyed at the moment when the cluster says
 // that nothing is on it that is needed, and two more nodes lost once it says so.
 func TestDrainedDriveMayBeDestroyed(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := startSpare(t, time.Hour) // nothing is done because of absence
 	objects := fill(t, c)
@@ -81,6 +81,7 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 // A PUT that outlasts the move of one of its slots has its chunk on the wrong store. The right
 // one makes it at once, not with its next pass.
 func TestAPartThatWasUnderWayDuringADrainIsHealedAtOnce(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 7, scheme, func(cfg *node.Config) { cfg.HealInterval, cfg.StallTimeout = time.Hour, time.Hour })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	body, drained := payload(1, 2<<20), make(chan struct{})

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,12 +10,14 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 // The registry's index lists neither a lost segment nor an orphan. The drive audit finds both,
 // and frees nothing else.
 func TestDriveAuditFindsALostSegmentAndAnOrphan(t *testing.T) {
+	testtier.Gate(t)
 	const damaged = 2
 	c := start(t, func(cfg *node.Config) {
 		cfg.HealInterval, cfg.OrphanInterval = 100*time.Millisecond, 100*time.Millisecond

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -20,6 +18,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -157,6 +156,7 @@ func quickRepair(cfg *node.Config) {
 // A working drive, a fenced one and one that has vanished are replaced in turn. The scheme has two parity
 // chunks, because with one, an upload needs every drive that it has begun with.
 func TestDrivesAreReplacedUnderLoad(t *testing.T) {
+	testtier.Slow(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, "-nodes"), func(t *testing.T) {
 			var failing atomic.Pointer[string]
@@ -233,6 +233,7 @@ func TestDrivesAreReplacedUnderLoad(t *testing.T) {
 }
 
 func TestADirectoryThatIsNoNewDriveIsRefused(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, time.Hour)
 	own, id := driveOf(c.Dir(2)), nodeNamed(c, 1, 2).ID
 	old, root := driveIn(c, 2, own), t.TempDir()
@@ -278,6 +279,7 @@ func TestADirectoryThatIsNoNewDriveIsRefused(t *testing.T) {
 
 // The second drive of a single node gets a copy of everything, and is found again whether or not store_dirs lists it.
 func TestASingleNodeGetsASecondDrive(t *testing.T) {
+	testtier.Gate(t)
 	var listed []string
 	c := startNodes(t, 1, layout.Scheme{}, quickRepair, func(cfg *node.Config) { cfg.StoreDirs = listed })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
@@ -303,6 +305,7 @@ func TestASingleNodeGetsASecondDrive(t *testing.T) {
 }
 
 func TestANodeRejoinsWithADriveThatWasAdded(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme, testcluster.DefaultProbe, quickRepair)
 	id, dir := nodeNamed(c, 1, 2).ID, emptyDir(c, driveOf(c.Dir(2)))
 	added, err := admin.AddDrive.Call(t.Context(), c.Admin(1), admin.DriveAddition{Node: id, Path: dir})
@@ -321,6 +324,7 @@ func TestANodeRejoinsWithADriveThatWasAdded(t *testing.T) {
 
 // A drive that hangs is replaced at its own mount point, and the node stops without waiting for it.
 func TestAHungDriveIsReplaced(t *testing.T) {
+	testtier.Gate(t)
 	var hangs atomic.Pointer[string]
 	released := make(chan struct{})
 	defer close(released)

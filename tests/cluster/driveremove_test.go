@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -46,6 +45,7 @@ func beginRemoval(c *testcluster.Cluster, id layout.StoreID, state string) {
 }
 
 func TestDrivesAreRemoved(t *testing.T) {
+	testtier.Slow(t)
 	c := startDrives(t, time.Hour)
 	objects := map[string][]byte{"object": uploadWhole(t, c, others(3), "object", 1, 300_000)}
 	awaitClean(c)
@@ -82,6 +82,7 @@ func TestDrivesAreRemoved(t *testing.T) {
 }
 
 func TestAMissingDriveKeepsItsSerialNumber(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, time.Hour)
 	drive := driveIn(c, 2, driveOf(c.Dir(2)))
 	volume, err := vfs.VolumeOf(drive.Dir)

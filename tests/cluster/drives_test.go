@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -78,6 +77,7 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 // for a new drive, and rebuilds the chunks. A replacement drive is filled. The cluster still tolerates the failure
 // of whole nodes.
 func TestADriveIsLostAndReplaced(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{}
 	for i, sizes := range [][]int{{1}, {64<<10 + 1}, {1 << 20}, {4 << 20, 100_000}} {
@@ -149,6 +149,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 // A drive that goes away under a running node is missed like one that was not there when
 // it started, and is used again once it is back.
 func TestADriveGoesAwayAndComesBack(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{"object": uploadWhole(t, c, others(3), "object", 1, 4<<20, 100_000)}
 	drive, away := driveOf(c.Dir(2)), driveOf(c.Dir(2))+"-away"
@@ -227,6 +228,7 @@ func restartNode(c *testcluster.Cluster, i int) {
 // A drive that was declared lost by mistake is there after a restart: while others
 // still need what it has, and when it was taken back.
 func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, time.Hour)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)
@@ -254,6 +256,7 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 
 // Earlier releases could drop a drive from the node's identity. The node learns from the registry that it is its own.
 func TestAForgottenDriveIsFoundAgain(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, testcluster.ShortGrace)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -10,12 +8,14 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 )
 
 // A copy of a node's directory is refused while the node runs, and the node goes on.
 func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	rnd := testrand.New(t)
 	c := testcluster.Start(t, 3, smallScheme)
@@ -52,6 +52,7 @@ func TestADirectoryStartedTwiceIsRefused(t *testing.T) {
 
 // An operator's word makes a new cluster of nodes that all miss their drives.
 func TestAClusterIsFoundedByHand(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
 	before, err := c.Admin(1).Status(t.Context())

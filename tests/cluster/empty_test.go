@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,11 +7,14 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // TestAnEmptyNodeTakesLittleSpace checks how much of its drive a node uses before it stores anything. Its reserves
 // grow with the stored data.
 func TestAnEmptyNodeTakesLittleSpace(t *testing.T) {
+	testtier.Gate(t)
 	const nodes = 3
 	c := startNodes(t, nodes, smallScheme)
 	const most = 32 << 20

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,12 +15,14 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 // What comes with a customer's key is read back whole and by range on every
 // node, and neither it nor the key is in any file of any node.
 func TestCustomerKeysLeaveNothingInTheClear(t *testing.T) {
+	testtier.Gate(t)
 	var dirs []string
 	c := startNodes(t, 4, layout.Scheme{Data: 2, Parity: 2}, func(cfg *node.Config) { dirs = append(dirs, cfg.DataDir) })
 	ctx := t.Context()

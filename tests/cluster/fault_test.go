@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -21,6 +20,7 @@ import (
 // others go on and say what is the matter. Once the disk takes writes again,
 // the node is a member as before, with the copy it had and in the same process.
 func TestADiskFaultOfTheRegistryPasses(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)

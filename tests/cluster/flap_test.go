@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -65,6 +64,7 @@ func slotsOf(c *testcluster.Cluster, through int) map[string]admin.Store {
 // and nobody data: no store is given up, no slot changes hands. An operator hears
 // of one thing that is wrong, and not of everything that follows from it.
 func TestAFlappingNodeMovesNothing(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	grace := 10 * time.Minute
 	if *flapFor > 0 {

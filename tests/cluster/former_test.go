@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -117,6 +116,7 @@ func (v *volumes) minioServers() int {
 }
 
 func TestFormerIdentitiesAreRetired(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for nodes, scheme := range map[int]layout.Scheme{2: {Data: 1, Parity: 1}, 4: {Data: 2, Parity: 2}, 6: {Data: 4, Parity: 2}} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -133,6 +133,7 @@ func TestFormerIdentitiesAreRetired(t *testing.T) {
 }
 
 func TestAnUnmountedDriveReturnsBeforeRetirement(t *testing.T) {
+	testtier.Slow(t)
 	v := startVolumes(t, 3, smallScheme)
 	i := others(3, v.via)[0]
 	id := nodeNamed(v.Cluster, v.via, i).ID
@@ -152,6 +153,7 @@ func TestAnUnmountedDriveReturnsBeforeRetirement(t *testing.T) {
 }
 
 func TestAnUnmountedDriveReturnsAfterRetirement(t *testing.T) {
+	testtier.Slow(t)
 	v := startVolumes(t, 3, smallScheme)
 	i := others(3, v.via)[0]
 	old := v.swap(i, nil)
@@ -174,6 +176,7 @@ func TestAnUnmountedDriveReturnsAfterRetirement(t *testing.T) {
 }
 
 func TestARestoreHoldDelaysRetirement(t *testing.T) {
+	testtier.Slow(t)
 	v := startVolumes(t, 3, smallScheme)
 	followers := others(3, v.via)
 	held := followers[0]

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -109,6 +108,7 @@ func stored(c *testcluster.Cluster) map[layout.ChunkID]bool {
 // What was deleted, replaced and aborted is freed, on a node that was away too,
 // and nothing else.
 func TestSpaceComesBack(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, eagerly)
 	changeRepair(c, 1, metadata.RepairPause) // re-encoding would replace the chunks that are counted below
@@ -174,6 +174,7 @@ func TestSpaceComesBack(t *testing.T) {
 // A reader of an object that is replaced and freed under its feet gets the old
 // bytes, or is cut off.
 func TestReaderOfWhatIsFreedGetsOldBytesOrIsCutOff(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, eagerly)
 	const key = "object"
 	body, err := upload(t.Context(), c, others(6), key, 1, 8<<20, 8<<20, 8<<20)
@@ -201,6 +202,7 @@ func TestReaderOfWhatIsFreedGetsOldBytesOrIsCutOff(t *testing.T) {
 // The orphans that a coordinator left behind are freed once it has restarted. Chunks that it may still be writing
 // are not freed.
 func TestOrphansOfAnEndedIncarnationAreFreed(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) { cfg.OrphanInterval = 50 * time.Millisecond })
 	body, err := upload(t.Context(), c, []int{2}, "object", 1, 4<<20, 100_000)
 	c.Must(err)

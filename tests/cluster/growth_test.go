@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -20,6 +19,7 @@ import (
 // Where nobody named a scheme, it follows the drives: parts of a lone node are copies, and are
 // cut up and coded over three nodes when these have been there for a while.
 func TestTheSchemeFollowsTheDrives(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		cfg.HealInterval, cfg.GCGrace, cfg.OutGrace = 300*time.Millisecond, 100*time.Millisecond, testcluster.ShortGrace

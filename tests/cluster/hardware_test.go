@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -29,6 +28,7 @@ func (d growingDrives) Space(dir string) (vfs.Space, error) {
 }
 
 func TestADriveThatGrowsGetsMoreSlots(t *testing.T) {
+	testtier.Gate(t)
 	drives := growingDrives{second: new(atomic.Int64)}
 	drives.second.Store(1 << 30)
 	c := startNodes(t, 1, layout.Scheme{Data: 1, Parity: 1}, func(cfg *node.Config) {
@@ -55,6 +55,7 @@ func TestADriveThatGrowsGetsMoreSlots(t *testing.T) {
 }
 
 func TestNodesOnOneDiskAreHealthyWithoutFaultTolerance(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) { cfg.IgnoreSharedHardware = false })
 	const disk = 1 << 40 // see testcluster.Drive
 	s := c.AwaitStatus(1, "health is ok", func(s admin.Status) bool { return s.Health == admin.HealthOK && len(s.Voters) == 3 })

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package cluster tests the whole system in one process, with real nodes, disks and sockets, on a
 // network that can be partitioned.
 package cluster

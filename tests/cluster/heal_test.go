@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )
@@ -32,6 +31,7 @@ func waitUntilWhole(c *testcluster.Cluster, through int, objects map[string][]by
 // Chunks taken off the drives of as many nodes as the scheme survives, one after
 // the other, come back; the data is then safe without the others.
 func TestMissingChunksAreHealed(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, func(cfg *node.Config) { cfg.HealInterval = 50 * time.Millisecond })
 	objects := fill(t, c)
@@ -106,6 +106,7 @@ func flip(t *testing.T, c *testcluster.Cluster, rnd *rand.Rand, node int) {
 // Bytes that changed on the drives of as many nodes as the scheme survives are
 // found and healed without anybody reading the objects.
 func TestDamagedChunksAreHealed(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, func(cfg *node.Config) {
 		cfg.ScrubPeriod, cfg.HealInterval = 100*time.Millisecond, 100*time.Millisecond
@@ -137,6 +138,7 @@ func TestDamagedChunksAreHealed(t *testing.T) {
 // Stores that are told to read themselves in full find such bytes too, however long
 // their scrubs may take, and nothing the next time.
 func TestStoresAreReadWhenAsked(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond }) // for labels that changed
 	objects := fill(t, c)
@@ -206,6 +208,7 @@ func changeRepair(c *testcluster.Cluster, through int, verb metadata.RepairVerb)
 // records: by the node that has the chunk, unless an operator paused healing on
 // all nodes, which the registry's events tell.
 func TestReadersHaveDamageHealed(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -46,6 +45,7 @@ func errorUnless(ok bool) error {
 }
 
 func TestHealingBacksOffForTheClientsOfAnotherNode(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	const objects, size = 150, 40 << 10
 	var delay atomic.Int64

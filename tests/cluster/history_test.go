@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -64,6 +63,7 @@ func absent(c *testcluster.Cluster, i, status int) error {
 // the two is taken back to yesterday's copy, and goes on with the third. The one
 // that knows better says so, its copy stays, and an operator may choose either.
 func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme, eagerly)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")

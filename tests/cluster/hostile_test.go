@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -20,6 +18,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 )
@@ -57,6 +56,7 @@ func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 // node nothing once they are gone, and meanwhile it serves the others. The test
 // runs alone, for it counts goroutines.
 func TestHostileClientsLeaveNothing(t *testing.T) {
+	testtier.Slow(t)
 	c := testcluster.Start(t, 6, scheme, func(cfg *node.Config) { cfg.StallTimeout = 5 * time.Second })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")
 	body := payload(1, 300_000)

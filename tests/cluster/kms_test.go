@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -22,6 +20,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -43,6 +42,7 @@ func createKMSKeys(t testing.TB, c *testcluster.Cluster, vault *transittest.Serv
 }
 
 func TestAnExternalKeyStaysOutsideAndItsOutageCostsOnlyItsObjects(t *testing.T) {
+	testtier.Gate(t)
 	vault := transittest.New(t)
 	login := vault.AppRoleConfig()
 	c := startNodes(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) { cfg.Vault = login })

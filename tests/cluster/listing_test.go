@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // listings walks lists of objects, uploads and parts, each page through another
@@ -36,6 +35,7 @@ type listings struct {
 // What is there throughout is in every list once and in order, whatever comes
 // and goes beside it.
 func TestListingsAreCompleteUnderWrites(t *testing.T) {
+	testtier.Gate(t)
 	l := &listings{Cluster: start(t), uploads: map[string][]string{}, parts: 40}
 	l.plant()
 	ctx, stop := context.WithCancel(t.Context())

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,9 +7,11 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestComplianceLockOutlastsClocksAYearAhead(t *testing.T) {
+	testtier.Gate(t)
 	c := startOldVersions(t, 1, layout.Scheme{})
 	inDays := func(n int) string { return c.now().AddDate(0, 0, n).UTC().Format(time.RFC3339) }
 	locked := c.put("locked", http.Header{"X-Amz-Object-Lock-Mode": {"COMPLIANCE"}, "X-Amz-Object-Lock-Retain-Until-Date": {inDays(30)}})
@@ -41,6 +41,7 @@ func TestComplianceLockOutlastsClocksAYearAhead(t *testing.T) {
 }
 
 func TestLocksAfterDowntime(t *testing.T) {
+	testtier.Gate(t)
 	c := startOldVersions(t, 1, layout.Scheme{})
 	lock := func(mode string, days int) string {
 		until := c.now().AddDate(0, 0, days).UTC().Format(time.RFC3339)

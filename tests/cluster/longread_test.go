@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -28,6 +27,7 @@ func smallWindow(ctx context.Context, network, addr string) (net.Conn, error) {
 }
 
 func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, eagerly, func(cfg *node.Config) {
 		cfg.SealingKeys = base64.StdEncoding.EncodeToString(payload(1, 32))
 	})

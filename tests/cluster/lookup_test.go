@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
@@ -107,6 +106,7 @@ func endedUploads(c *testcluster.Cluster) []string {
 }
 
 func TestUnknownUploadsAre404FromEveryNodeAlways(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	known, err := c.Client(3).Initiate(t.Context(), bucket, "key")
 	c.Must(err)
@@ -128,6 +128,7 @@ func TestUnknownUploadsAre404FromEveryNodeAlways(t *testing.T) {
 }
 
 func TestANodeCutOffAdmitsThatItCannotKnow(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) { cfg.RegistryTimeout = time.Second })
 	var known string
 	c.Await("an upload", func() (err error) { // a second is short for a busy machine
@@ -166,6 +167,7 @@ func TestANodeCutOffAdmitsThatItCannotKnow(t *testing.T) {
 }
 
 func TestAKilledLeaderIsAPauseNotAnError(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	victim := leader(c)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -121,6 +120,7 @@ func remove(t *testing.T, c *testcluster.Cluster, node int) (undo func()) {
 }
 
 func TestAnyTwoStoresMayBeDamaged(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)
@@ -145,6 +145,7 @@ func TestAnyTwoStoresMayBeDamaged(t *testing.T) {
 }
 
 func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)
@@ -162,6 +163,7 @@ func TestAnyTwoStoresMayBeRemoved(t *testing.T) {
 }
 
 func TestAnyTwoNodesMayStop(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)
@@ -186,6 +188,7 @@ func TestAnyTwoNodesMayStop(t *testing.T) {
 // With a third node gone, some clusters have lost the majority of their voters
 // and some have not; either way the answer is 503, or right.
 func TestThreeNodesDownIsAClear503(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) { cfg.RegistryTimeout = time.Second })
 	objects := fill(t, c)
 	for _, down := range [][]int{{1, 2, 3}, {2, 4, 6}} {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -59,6 +58,7 @@ func canDownload(c *testcluster.Cluster, key string) bool {
 }
 
 func TestLostObjectsAreListedUntilTheyAreReplaced(t *testing.T) {
+	testtier.Gate(t)
 	c, ctx := startNodes(t, 1, layout.Scheme{}), t.Context()
 	c.Must(c.Client(1).CreateBucket(ctx, bucket))
 	putText(c, "photo", "a holiday photo")
@@ -100,6 +100,7 @@ func TestLostObjectsAreListedUntilTheyAreReplaced(t *testing.T) {
 }
 
 func TestAnOfflineNodeNeitherCausesNorClearsALoss(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, layout.Scheme{Data: 1, Parity: 2}, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })
 	const text = "a holiday photo"
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))

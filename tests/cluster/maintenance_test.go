@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -22,6 +21,7 @@ func announce(c *testcluster.Cluster, through int, q admin.MaintenanceRequest) (
 }
 
 func TestOnlyOneOfThreeNodesEntersMaintenance(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	ids := []layout.NodeID{nodeNamed(c, 1, 1).ID, nodeNamed(c, 1, 2).ID, nodeNamed(c, 1, 3).ID}
 	for i, id := range ids {
@@ -79,6 +79,7 @@ func TestOnlyOneOfThreeNodesEntersMaintenance(t *testing.T) {
 }
 
 func TestMaintenanceOutlastsTheLeaderAndExpires(t *testing.T) {
+	testtier.Gate(t)
 	const grace = 2 * time.Second
 	c := startNodes(t, 4, smallScheme, func(cfg *node.Config) { cfg.OutGrace = grace })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -54,6 +53,7 @@ func putSome(t *testing.T, c *testcluster.Cluster, prefix string, objects map[st
 }
 
 func TestOneNodeWith64Drives(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) { giveDrives(t, cfg, 64) })
 	awaitDrives(c, 1, 64, 64)
 	for _, s := range nodeNamed(c, 1, 1).Stores {
@@ -77,6 +77,7 @@ func TestOneNodeWith64Drives(t *testing.T) {
 var manyDrives = flag.Int("many-drives", 16, "drives of the large node in TestANodeWithManyDrivesJoinsAndLosesOne, from 13 to 64")
 
 func TestANodeWithManyDrivesJoinsAndLosesOne(t *testing.T) {
+	testtier.Slow(t)
 	const large = 4
 	drives := *manyDrives
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {

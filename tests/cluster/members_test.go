@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -62,6 +61,7 @@ func member(t *testing.T, l admin.MemberList, name string) admin.Member {
 // A voter is replaced and the leader leaves; clients of the others notice
 // nothing, and the one that left stays away after a restart.
 func TestMembersLeaveWithoutAnErrorToClients(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	client := c.Admin(1)
 	var list admin.MemberList

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -10,12 +8,14 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 // TestFullMemoryIsAnswered503 lets one client hold all the memory a node has for
 // payloads: others are told to come back, and are served once it has gone.
 func TestFullMemoryIsAnswered503(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) { cfg.PayloadMemory, cfg.QueueTimeout = 1, time.Second })
 	client := c.Client(1)
 	id, err := client.Initiate(t.Context(), bucket, "key")

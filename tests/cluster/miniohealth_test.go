@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -33,6 +32,7 @@ func awaitMinIOHealth(c *testcluster.Cluster, i int, want ...string) {
 }
 
 func TestMinIOHealthReportsUnreadableGroups(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	var taken atomic.Int64
 	c := testcluster.Start(t, 5, layout.Scheme{Data: 4, Parity: 1}, func(cfg *node.Config) { cfg.StoreFS = testcluster.Drive{Taken: &taken} })
@@ -49,6 +49,7 @@ func TestMinIOHealthReportsUnreadableGroups(t *testing.T) {
 }
 
 func TestMinIOHealthReportsRefusedWrites(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	c := testcluster.Start(t, 2, layout.Scheme{Data: 1, Parity: 1})
 	voter, other := 1, 2

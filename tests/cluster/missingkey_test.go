@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -8,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -15,6 +14,7 @@ import (
 
 // One node has another key-encryption key. That matters only while an object needs the other one.
 func TestAMissingEncryptionKeyFailsHealthAndDoctor(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 2, layout.Scheme{}, func(cfg *node.Config) {
 		if cfg.Name == "node2" {
 			cfg.SealingKeys = datadir.NewSecrets().SealingKeys

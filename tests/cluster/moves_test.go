@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -19,6 +17,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -160,6 +159,7 @@ func (l *fleet) killLeader() {
 // A node returns while its slots are being rebuilt. It gets them back with its own chunks, and with those
 // that were written meanwhile, although the leader is killed in between.
 func TestAReturningNodeTakesItsSlotsBack(t *testing.T) {
+	testtier.Slow(t)
 	l := startFleet(t, twoPlusOne, []int64{1024, 1024, 1024})
 	l.putMany(1, 40)
 	awaitHealthy(l.Cluster, 1)
@@ -190,6 +190,7 @@ func TestAReturningNodeTakesItsSlotsBack(t *testing.T) {
 }
 
 func TestADriveThatVanishesIsRebuiltUntilItReturns(t *testing.T) {
+	testtier.Gate(t)
 	l := startFleet(t, twoPlusOne, []int64{1024, 1024, 1024})
 	l.putMany(1, 20)
 	awaitHealthy(l.Cluster, 1)
@@ -216,6 +217,7 @@ func TestADriveThatVanishesIsRebuiltUntilItReturns(t *testing.T) {
 // Another program fills the drives of a new node while slots are moving to them. The moves are undone,
 // also across a change of leader, and begin again once there is space.
 func TestMovesThatCannotFinishAreUndone(t *testing.T) {
+	testtier.Slow(t)
 	l := startFleet(t, twoPlusOne, []int64{1024, 1024, 1024, 1024})
 	l.putMany(1, 120)
 	changeRepair(l.Cluster, 1, metadata.RepairPause)
@@ -237,6 +239,7 @@ func TestMovesThatCannotFinishAreUndone(t *testing.T) {
 // One node is three times as large as the others. Status says what fits, the full cluster has all its
 // chunks, and a new node opens it early.
 func TestAFullClusterHealsAndReopens(t *testing.T) {
+	testtier.Slow(t)
 	l := startFleet(t, twoPlusOne, []int64{24, 24, 72, 48})
 	promised := statusAt(t, l.Cluster, 1).Usable.FreeBytes
 	l.fillUp()
@@ -262,6 +265,7 @@ func TestAFullClusterHealsAndReopens(t *testing.T) {
 
 // All slots of a drive go to the other drive of its node, so that node's bandwidth decides.
 func TestTheTimeOfARebuildFollowsTheBusiestNode(t *testing.T) {
+	testtier.Gate(t)
 	const bandwidth = 1 << 20
 	l := startFleet(t, twoPlusOne, []int64{1024, 1024, 1024}, func(cfg *node.Config) { cfg.HealBandwidth = bandwidth })
 	l.putMany(1, 100)
@@ -281,6 +285,7 @@ func TestTheTimeOfARebuildFollowsTheBusiestNode(t *testing.T) {
 
 // The drives have enough free space in total, but not the small ones that every new group needs.
 func TestAReencodingThatDoesNotFitIsRefused(t *testing.T) {
+	testtier.Gate(t)
 	l := startFleet(t, layout.Scheme{Data: 1, Parity: 1}, []int64{1024, 1024, 4})
 	l.putMany(1, 80)
 	plan, err := l.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: twoPlusOne, DryRun: true})

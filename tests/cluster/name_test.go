@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
@@ -38,6 +37,7 @@ func awaitUniqueNames(c *testcluster.Cluster, nodes int) (names []string) {
 
 // All nodes of this cluster have one host name, and the first three start at the same time.
 func TestNodesOfOneHostGetUniqueNamesAndKeepThem(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) { cfg.Name = "" })
 	awaitUniqueNames(c, 3)
 	c.Add()
@@ -66,6 +66,7 @@ func TestNodesOfOneHostGetUniqueNamesAndKeepThem(t *testing.T) {
 // another member. The node learns of the first when it asks to join, and of the second from the
 // registry.
 func TestAHostNameThatGossipDoesNotShowIsStillTaken(t *testing.T) {
+	testtier.Gate(t)
 	var host string
 	var cluster layout.ClusterID
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {

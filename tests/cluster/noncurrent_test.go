@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -226,6 +225,7 @@ func (c *oldVersions) deletesOnlyAfterRelease(v oldVersion) {
 }
 
 func TestNoncurrentVersionsSurviveMaintenanceOfOneNode(t *testing.T) {
+	testtier.Gate(t)
 	c := startOldVersions(t, 1, layout.Scheme{})
 	c.collectGarbage()
 
@@ -248,6 +248,7 @@ func TestNoncurrentVersionsSurviveMaintenanceOfOneNode(t *testing.T) {
 }
 
 func TestNoncurrentVersionsSurviveMaintenanceOfSixNodes(t *testing.T) {
+	testtier.Slow(t)
 	c := startOldVersions(t, 6, smallScheme)
 	c.collectGarbage()
 

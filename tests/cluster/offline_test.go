@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -16,6 +15,7 @@ import (
 // The address, drives and last-seen time of a dead node come from a node that joined later, and
 // from a lone survivor after a restart.
 func TestADeadNodeCanBeLocated(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	alive := nodeNamed(c, 1, 3)
 	saved := func(want func(datadir.Peer) bool) bool {

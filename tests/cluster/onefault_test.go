@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -19,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
@@ -70,6 +69,7 @@ func (s *spanning) hit(t *testing.T, d *faultyDrive, uploads map[string]func(str
 }
 
 func TestRunningUploadsOutliveOneFault(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	hang := func(_ *spanning, d *faultyDrive) { d.setDelay(time.Hour) }
 	for name, tc := range map[string]struct {
@@ -91,6 +91,7 @@ func TestRunningUploadsOutliveOneFault(t *testing.T) {
 }
 
 func TestManyUploadsAreStoredAgainAtOnce(t *testing.T) {
+	testtier.Gate(t)
 	d := &faultyDrive{node: 3}
 	s := startSpanning(t, 3, twoPlusOne, d.configure)
 	s.body = s.body[:600<<10]
@@ -111,6 +112,7 @@ func schemeOfUpload(c *testcluster.Cluster, key string, body io.Reader, size int
 }
 
 func TestAStoppingNodeFinishesOpenChunksAndTakesNoNewOnes(t *testing.T) {
+	testtier.Gate(t)
 	d := &faultyDrive{node: 3}
 	c := startWithBucket(t, 3, twoPlusOne, d.configure, func(cfg *node.Config) { cfg.DrainTimeout, cfg.StallTimeout = testwait.Timeout, testwait.Timeout })
 	body, stopping := payload(1, 1<<20), c.Node(3)
@@ -152,6 +154,7 @@ func namesDrive(s admin.Status, code, dir string) bool {
 }
 
 func TestASlowDriveIsAvoidedAndNamedUntilItRecovers(t *testing.T) {
+	testtier.Slow(t)
 	d := &faultyDrive{node: 3}
 	c := startWithBucket(t, 3, twoPlusOne, d.configure, func(cfg *node.Config) { cfg.OutGrace = time.Second })
 	body := payload(1, 256<<10)
@@ -171,6 +174,7 @@ func TestASlowDriveIsAvoidedAndNamedUntilItRecovers(t *testing.T) {
 }
 
 func TestAHungDriveGoesOfflineAndIsRebuilt(t *testing.T) {
+	testtier.Slow(t)
 	d := &faultyDrive{node: 3}
 	c := startWithBucket(t, 3, twoPlusOne, d.configure, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.StoreDirs = time.Second, []string{driveOf(cfg.DataDir)}
@@ -203,6 +207,7 @@ func TestAHungDriveGoesOfflineAndIsRebuilt(t *testing.T) {
 }
 
 func TestAFrozenDriveThatIsNeededStillServesReads(t *testing.T) {
+	testtier.Slow(t)
 	d := &faultyDrive{node: 1, readsWork: true}
 	c := startWithBucket(t, 1, layout.Scheme{}, d.configure)
 	body := payload(1, 100<<10)
@@ -219,6 +224,7 @@ func TestAFrozenDriveThatIsNeededStillServesReads(t *testing.T) {
 }
 
 func TestOnlyTheNodeOfAnIdleHungDriveMayStopAndItDoes(t *testing.T) {
+	testtier.Gate(t)
 	d := &faultyDrive{node: 3}
 	c := startWithBucket(t, 3, twoPlusOne, d.configure)
 	other, owner := nodeNamed(c, 1, 2).ID, nodeNamed(c, 1, 3).ID

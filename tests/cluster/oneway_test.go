@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -83,7 +82,8 @@ func allServe(c *testcluster.Cluster, nodes []int) func(context.Context) error {
 // A firewall cuts off the leader in one direction or both. The majority serves after 10 s, the
 // node that cannot serve says so, and every node serves 5 s after the repair.
 func TestTheMajorityServesWhenAFirewallCutsOffTheLeader(t *testing.T) {
-	t.Parallel()
+	testtier.Slow(t)
+	// Not parallel: it compares the product with the clock, so no other test may run beside it.
 	for name, tc := range map[string]struct {
 		inbound, outbound bool
 		says              string

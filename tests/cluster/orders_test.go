@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -25,6 +23,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -42,6 +41,7 @@ var (
 // must never be two clusters, and never a 404 for what exists; and once every drive is
 // back, so is everything.
 func TestAnyOrderKeepsOneCluster(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	var mu sync.Mutex
 	begun, end := 0, time.Now().Add(*orderFor)

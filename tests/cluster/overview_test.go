@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -56,6 +55,7 @@ func awaitSameWork(c *testcluster.Cluster, a, b int) {
 }
 
 func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
+	testtier.Slow(t)
 	c := startNodes(t, 4, smallScheme, func(cfg *node.Config) { cfg.HealInterval = 300 * time.Millisecond })
 	ctx, operator := t.Context(), c.Admin(1)
 	c.Must(c.Client(1).CreateBucket(ctx, bucket))
@@ -105,6 +105,7 @@ func TestOperatorsFollowRequestsAndBackgroundWork(t *testing.T) {
 
 // All nodes are up and all records in order, so only the healers know.
 func TestHealthTellsOfChunksThatCannotBeHealed(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) { cfg.HealInterval = 300 * time.Millisecond })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	uploadWhole(t, c, []int{1}, "doomed", 1, 1<<20)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -32,6 +31,7 @@ buckets:
 `
 
 func TestProvisionedTargetsCanStartLater(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for nodes, scheme := range map[int]layout.Scheme{1: {}, 3: smallScheme} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {

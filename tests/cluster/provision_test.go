@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -32,6 +31,7 @@ func provisioning(revision int) admin.Provisioning {
 }
 
 func TestProvisioningConvergesOnSixNodes(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	random := testrand.New(t)
 	revisions := map[string]int{"node1": 1, "node2": 2, "node3": 1, "node4": 1, "node5": 2, "node6": 1}

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -23,6 +21,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
@@ -56,6 +55,7 @@ type pause time.Duration
 func (p pause) Read([]byte) (int, error) { time.Sleep(time.Duration(p)); return 0, io.EOF }
 
 func TestPartsAndCopiesQueueForMemory(t *testing.T) {
+	testtier.Gate(t)
 	const count = 60 // fewer than twenty fit in the memory
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory = 4 })
 	ctx, client, body := t.Context(), c.Client(1), payload(1, 1200_000)
@@ -93,6 +93,7 @@ func holdMemory(c *testcluster.Cluster, i int) (release func()) {
 }
 
 func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.PayloadMemory, cfg.QueueTimeout = 1, time.Second })
 	ctx, source := t.Context(), "/"+bucket+"/source"
 	_, err := c.S3(2).OK(ctx, "PUT", "/"+bucket+"/source", string(payload(1, 1<<20)))
@@ -135,6 +136,7 @@ func TestAQueuedCopyIsKeptAliveAndShown(t *testing.T) {
 }
 
 func TestARefusalReachesAClientThatDoesNotWaitForContinue(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 1, layout.Scheme{})
 	for _, addr := range []string{c.Addrs(1).S3, c.Addrs(1).Client} {
 		conn, err := net.Dial("tcp", addr)
@@ -152,6 +154,7 @@ func TestARefusalReachesAClientThatDoesNotWaitForContinue(t *testing.T) {
 }
 
 func TestTheFirstUploadFollowsTheFirstBucket(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	c := testcluster.Launch(t, t.TempDir(), 1, layout.Scheme{})
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
@@ -164,6 +167,7 @@ func TestTheFirstUploadFollowsTheFirstBucket(t *testing.T) {
 
 // After one failed write, the only drive is too slow for the usual trials.
 func TestUploadsWaitForADriveThatIsOnlySlow(t *testing.T) {
+	testtier.Gate(t)
 	var failing, slow atomic.Bool
 	c := startWithBucket(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		cfg.StoreFS = &vfs.Fault{FS: cfg.StoreFS, Before: func(op vfs.Op) error {
@@ -189,6 +193,7 @@ func TestUploadsWaitForADriveThatIsOnlySlow(t *testing.T) {
 }
 
 func TestABusyNodeWaitsLongerForTheRegistry(t *testing.T) {
+	testtier.Gate(t)
 	const timeout, uploads = 2 * time.Second, 30
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.RegistryTimeout = timeout })
 	ctx, leave := context.WithCancel(t.Context())

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -42,6 +41,7 @@ type quotaRace struct {
 type openUpload struct{ bucket, key, id string }
 
 func TestWritersNeverExceedAQuota(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for nodes, scheme := range map[int]layout.Scheme{1: {}, 6: scheme} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {

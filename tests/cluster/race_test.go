@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestOneOfTwoPutsOfAPartWinsWhole(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	for round := range 30 {
 		key := fmt.Sprintf("key-%d", round)
@@ -40,6 +40,7 @@ func TestOneOfTwoPutsOfAPartWinsWhole(t *testing.T) {
 }
 
 func TestCompleteRacesAbortAndPut(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	for round := range 40 {
 		key := fmt.Sprintf("key-%d", round)

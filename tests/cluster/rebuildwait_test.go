@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -45,6 +44,7 @@ func fillAndPauseRepair(c *testcluster.Cluster) {
 }
 
 func TestAPodWithANewVolumeIsReadyAfterTheRebuild(t *testing.T) {
+	testtier.Gate(t)
 	volume := t.TempDir()
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {
 		if cfg.OutGrace = testcluster.ShortGrace; testcluster.Number(cfg) == 3 {
@@ -64,6 +64,7 @@ func TestAPodWithANewVolumeIsReadyAfterTheRebuild(t *testing.T) {
 }
 
 func TestTheWaitForOneOfSeveralVolumesCanBeSkipped(t *testing.T) {
+	testtier.Gate(t)
 	volume := filepath.Join(t.TempDir(), "drive1")
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {
 		if testcluster.Number(cfg) == 3 {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -84,6 +83,7 @@ func keepUploading(c *testcluster.Cluster, ledger map[string][]byte) (stop func(
 // A node keeps its ID and its disk when it loses its data directory twice, is killed while it rejoins,
 // and the leader is killed too. Then the first data directory comes back.
 func TestANodeRejoinsWithItsDiskWhileNodesAreKilled(t *testing.T) {
+	testtier.Slow(t)
 	c, ledger := startWithDisks(t, false)
 	was, before := awaitIdentity(c, 3), len(ledger)
 	c.Must(c.Stop(3))
@@ -129,6 +129,7 @@ func TestANodeRejoinsWithItsDiskWhileNodesAreKilled(t *testing.T) {
 
 // In the default layout, the drive in the data directory is lost with it, and the disk is not.
 func TestANodeRejoinsWithoutTheDriveInItsDataDirectory(t *testing.T) {
+	testtier.Gate(t)
 	c, objects := startWithDisks(t, true)
 	was := awaitIdentity(c, 3)
 	loseDataDir(c, 3)
@@ -160,6 +161,7 @@ func TestANodeRejoinsWithoutTheDriveInItsDataDirectory(t *testing.T) {
 
 // Two of three data directories are lost. Both nodes wait, and rejoin the restored cluster under its hold.
 func TestNodesRejoinARestoredClusterWithTheirDisks(t *testing.T) {
+	testtier.Gate(t)
 	c, objects := startWithDisks(t, false)
 	var backup bytes.Buffer
 	c.Must(c.Admin(1).RegistryBackup(t.Context(), &backup))

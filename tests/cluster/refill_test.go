@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -8,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
 // What is left of the registry does not say whether other voters exist, so the node keeps it
 // until a leader agrees to refill it.
 func TestARegistryWithNothingIntactIsRefilled(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	want := uploadWhole(t, c, others(3), "object", 1, 100_000)

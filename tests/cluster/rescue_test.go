@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,12 +7,14 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 // Right after growth the first node has a slot in every group; without rebalancing it stays so.
 // When it dies, no upload to the other two fails, long before out_grace.
 func TestUploadsContinueWithoutTheFirstNodeAfterGrowth(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := startNodes(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.Rebalance = "off" })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket), "create bucket")

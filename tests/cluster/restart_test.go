@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,10 +11,12 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestAllNodesKilledAtOnceLoseNothing(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)
@@ -44,6 +44,7 @@ func TestAllNodesKilledAtOnceLoseNothing(t *testing.T) {
 // A node without its drive waits for it, and goes on once it is there, without a
 // command. Once the old store is given up it is a new node.
 func TestANodeWithoutItsDriveWaits(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	objects := fill(t, c)
@@ -94,6 +95,7 @@ func TestANodeWithoutItsDriveWaits(t *testing.T) {
 }
 
 func TestSwappedDirectoriesAreRefused(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	one, two := c.Dir(1), c.Dir(2)
 	c.Must(c.Stop(1))
@@ -110,6 +112,7 @@ func TestSwappedDirectoriesAreRefused(t *testing.T) {
 }
 
 func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
+	testtier.Slow(t)
 	c := start(t)
 	other := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Stop(1))
@@ -131,6 +134,7 @@ func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestANodeWithoutItsRegistryOrStoreIsRefused(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t)
 	for node, part := range map[int]string{2: "registry", 3: "store"} {
 		c.Must(c.Stop(node))

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -68,6 +67,7 @@ func succeed(c *testcluster.Cluster, backup []byte) {
 // that the restored registry has for it. What was deleted since is lost, and holds
 // nothing up.
 func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := startNodes(t, 6, smallScheme, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace, cfg.GCInterval = time.Hour, 300*time.Millisecond, 100*time.Millisecond, 100*time.Millisecond
@@ -132,6 +132,7 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 // part is salvaged from the chunks that exist, although no record references them and every drive scans for
 // orphans continuously.
 func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := start(t, eagerly, func(cfg *node.Config) {
 		cfg.HealInterval, cfg.OrphanInterval = 100*time.Millisecond, 100*time.Millisecond

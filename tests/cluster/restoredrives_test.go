@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -75,6 +74,7 @@ func (o *outdated) finish(t *testing.T) {
 
 // Node 2 knows its new drive. Node 3 has a node.json from before the backup.
 func TestARestoreFindsDrivesThatReplacedOthers(t *testing.T) {
+	testtier.Slow(t)
 	var before datadir.Identity
 	o := replaceAfterBackup(t, func(c *testcluster.Cluster) { before = awaitIdentity(c, 3) }, 2, 3)
 	c := o.Cluster
@@ -91,6 +91,7 @@ func TestARestoreFindsDrivesThatReplacedOthers(t *testing.T) {
 
 // All data directories are lost. The backup knows the drive of node 1, but not those of the others.
 func TestNodesJoinARestoredClusterWithDrivesThatItLacks(t *testing.T) {
+	testtier.Slow(t)
 	o := replaceAfterBackup(t, func(*testcluster.Cluster) {}, 2, 3)
 	c := o.Cluster
 	was := awaitIdentity(c, 1)
@@ -130,6 +131,7 @@ func addDriveTo(c *testcluster.Cluster, i int, dir string) (admin.AddedDrive, er
 
 // Two drives were added after the backup. One is lost, and node.json has forgotten the other.
 func TestDrivesThatARestoredRegistryLacks(t *testing.T) {
+	testtier.Gate(t)
 	c, objects := startWithDisks(t, false)
 	var backup bytes.Buffer
 	c.Must(c.Admin(1).RegistryBackup(t.Context(), &backup))
@@ -157,6 +159,7 @@ func TestDrivesThatARestoredRegistryLacks(t *testing.T) {
 }
 
 func TestTheRegistryBackupIsKeptOnEnoughDrives(t *testing.T) {
+	testtier.Gate(t)
 	disk, err := os.MkdirTemp("/dev/shm", "partstore-disk-") //nolint:usetesting // the copies need another file system
 	if err != nil || !datadir.OnOtherDrive(disk, t.TempDir()) {
 		t.Skip("SKIPPED: there is no second file system: ", err)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -7,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
 
 func TestHealthWaitsForTheVoteOfAResyncedNode(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, layout.Scheme{Data: 2, Parity: 1})
 	healthy := func(s admin.Status) bool { return s.Health == admin.HealthOK }
 	c.AwaitStatus(3, "three voters", func(s admin.Status) bool { return healthy(s) && len(s.Voters) == 3 })

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -15,6 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -48,6 +47,7 @@ func cleanOn(c *testcluster.Cluster, at int) func() error {
 }
 
 func TestADriveThatIsRolledBackHoldsUpARollingRestart(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) { cfg.HealInterval = time.Hour })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	drive, older := filepath.Join(c.Dir(2), "store"), filepath.Join(t.TempDir(), "older")
@@ -91,6 +91,7 @@ func TestADriveThatIsRolledBackHoldsUpARollingRestart(t *testing.T) {
 }
 
 func TestADriveThatReappearsIsChecked(t *testing.T) {
+	testtier.Gate(t)
 	c := startDrives(t, time.Hour)
 	drive, away := driveOf(c.Dir(2)), driveOf(c.Dir(2))+"-away"
 	uploadWhole(t, c, []int{1}, "object", 1, 200_000)

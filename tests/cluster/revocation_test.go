@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -24,6 +22,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -165,6 +164,7 @@ func isRefused(u keyUse) string { return u.refusal }
 // Each kind of revocation reaches keys, sessions and presigned URLs on every node in time. A node
 // that cannot learn of it refuses to decide.
 func TestRevocationReachesEveryNode(t *testing.T) {
+	testtier.Slow(t)
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) { cfg.RegistryTimeout = 8 * time.Second })
 	storeReport(c)
 	revokeWhileConnected(t, c)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -135,6 +134,7 @@ func (r *rolling) checkRedundancy(through int, objects []string) {
 // stopped. No operation may fail for a client that retries on a second node. Every part must still survive the
 // loss of one more drive, whether it was stored before the restart or while the node was down.
 func TestRollingRestartFailsNobody(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	r := &rolling{Cluster: start(t, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,12 +9,14 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // The root key of the settings is replaced while the nodes run, and stays refused after a
 // restart. The root user always keeps a key.
 func TestTheRootKeyIsReplaced(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	ctx, operator := t.Context(), c.Admin(1)
 	c.Must(c.Client(1).CreateBucket(ctx, bucket), "create bucket")

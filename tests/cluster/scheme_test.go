@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -85,6 +84,7 @@ func (l *ledger) write(stop <-chan struct{}) {
 // The scheme changes and goes back while clients write and nodes are killed: nothing that
 // was acknowledged is lost. In peace no more bytes are moved than it takes.
 func TestTheSchemeChangesUnderLoad(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c, objects := startNarrow(t)
 	plan, err := c.Admin(2).ChangeScheme(t.Context(), admin.SchemeChange{To: scheme, DryRun: true})
@@ -126,6 +126,7 @@ func TestTheSchemeChangesUnderLoad(t *testing.T) {
 // A backup from before a change of scheme names chunks of which none is left, and does not
 // know the groups of the others.
 func TestBackupOlderThanTheSchemeLosesNothing(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c, objects := startNarrow(t)
 	var backup bytes.Buffer

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 )
@@ -21,6 +20,7 @@ var healParts = flag.Int("heal.parts", 200, "parts of TestASecondLossDuringTheHe
 // returns the right bytes meanwhile. When the cluster reports that it is healthy, every part is complete, and two
 // more nodes can fail.
 func TestASecondLossDuringTheHeal(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := startNodes(t, 8, scheme, func(cfg *node.Config) {
 		cfg.OutGrace, cfg.HealInterval, cfg.GCGrace = testcluster.ShortGrace, 300*time.Millisecond, 100*time.Millisecond

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/support"
 	"github.com/partstore/partstore/node/traffic"
@@ -23,6 +22,7 @@ import (
 
 // Operators see where a session came from, and never its token or secret.
 func TestSessionsAreLoggedWithoutTheirSecrets(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	ctx, logPath := t.Context(), filepath.Join(t.TempDir(), "access.log")
 	c := testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) {

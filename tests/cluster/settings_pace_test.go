@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -24,6 +22,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -57,6 +56,7 @@ var paceRows = [][]paceRow{{
 }}
 
 func TestEachPaceSettingAppliesOnEveryNode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for _, rows := range paceRows {
 		t.Run(rows[0].key, func(t *testing.T) {
@@ -81,6 +81,7 @@ func TestEachPaceSettingAppliesOnEveryNode(t *testing.T) {
 }
 
 func TestAReturningNodeKeepsBackupsByTheValueThatItMissed(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	first, returning := paceNode{c, 1}, paceNode{c, 3}
 	newest := returning.newestBackup()
@@ -327,6 +328,7 @@ func (n paceNode) healsSlowlyUnlessThrottled() {
 }
 
 func TestEachClusterSettingHasARow(t *testing.T) {
+	testtier.Gate(t)
 	for _, setting := range clustersettings.All() {
 		_, forClients := clientRows[setting.Key]
 		forPace := slices.ContainsFunc(slices.Concat(paceRows...), func(row paceRow) bool { return row.key == setting.Key })

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -13,12 +11,14 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Each setting changes what three nodes do, and one that joins later. tests/released covers mixed releases.
 func TestEachClientSettingAppliesOnEveryNode(t *testing.T) {
+	testtier.Slow(t)
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.WebsiteListen, cfg.PayloadMemory = "127.0.0.1:0", 1 })
 	prepareClientRows(c)
 	keys := slices.Sorted(maps.Keys(clientRows))
@@ -75,6 +75,7 @@ func checkFirstAnswer(c *testcluster.Cluster, i int, want string) {
 }
 
 func TestClusterSettingsOutlastALostQuorum(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.RegistryTimeout = 2 * time.Second })
 	const key = "cors_origins" // a node answers its row without the registry
 	row := clientRows[key]
@@ -97,6 +98,7 @@ func TestClusterSettingsOutlastALostQuorum(t *testing.T) {
 }
 
 func TestANodeWithoutKeysBlocksDefaultEncryption(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) {
 		if cfg.Name == "node3" {
 			cfg.SealingKeys = ""
@@ -111,6 +113,7 @@ func TestANodeWithoutKeysBlocksDefaultEncryption(t *testing.T) {
 }
 
 func TestAnUploadThatWaitsOutAPartitionUsesTheNewSettings(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.RegistryTimeout = 2 * time.Second })
 	prepareClientRows(c)
 	awaitAnswer(c, "base_domains", "NoSuchBucket", 3)
@@ -138,6 +141,7 @@ func TestAnUploadThatWaitsOutAPartitionUsesTheNewSettings(t *testing.T) {
 }
 
 func TestANodeThatJoinsBySeedsGetsTheSoleNodesSettings(t *testing.T) {
+	testtier.Gate(t)
 	c := startWithBucket(t, 1, layout.Scheme{}, func(cfg *node.Config) {
 		if cfg.Name == "node1" {
 			cfg.DefaultEncryption, cfg.S3Region = true, "own"

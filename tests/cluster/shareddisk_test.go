@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -8,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
 
 func TestASecondDirectoryOfADiskCostsNoRedundancy(t *testing.T) {
+	testtier.Gate(t)
 	disk, err := os.MkdirTemp("/dev/shm", "partstore-disk-") //nolint:usetesting // t.TempDir is on the first disk
 	if err != nil {
 		t.Skip("SKIPPED: no second file system:", err)

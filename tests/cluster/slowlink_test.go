@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testlink"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -46,6 +45,7 @@ func startLinked(t *testing.T, scheme layout.Scheme) (*testcluster.Cluster, func
 
 // With 2+1 a write needs every chunk, and the client does not retry.
 func TestUploadHealAndDrainOnFullLinks(t *testing.T) {
+	testtier.Slow(t)
 	c, link := startLinked(t, layout.Scheme{Data: 2, Parity: 1})
 	for _, i := range others(4) {
 		link(i).Rate.Store(1 << 20)
@@ -87,6 +87,7 @@ func TestUploadHealAndDrainOnFullLinks(t *testing.T) {
 }
 
 func TestNodeListNamesASlowPeer(t *testing.T) {
+	testtier.Gate(t)
 	c, link := startLinked(t, layout.Scheme{Data: 2, Parity: 2})
 	body, slow := payload(1, 2<<20), nodeNamed(c, 2, 3).ID
 	link(3).Rate.Store(384 << 10)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -49,6 +48,7 @@ func diskBytes(c *testcluster.Cluster, attempt layout.AttemptID) (taken int64) {
 // Node 1 stores parts of up to 64 KiB as copies, as earlier releases do, and the others use the
 // default limit. Both forms stay as they are, are healed, and follow a change of scheme.
 func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
+	testtier.Gate(t)
 	c := start(t, func(cfg *node.Config) {
 		cfg.HealInterval = 100 * time.Millisecond
 		if cfg.Name == "node1" {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -235,6 +234,7 @@ func (s *spanning) awaitStatus(what string, ok func(admin.Status) bool) {
 }
 
 func TestUploadsThatSpanTheArrivalOfANodeHaveTwoCopies(t *testing.T) {
+	testtier.Gate(t)
 	s := startSpanning(t, 1, layout.Scheme{})
 	s.across(t, s.streaming(), func() {
 		s.Add()
@@ -243,6 +243,7 @@ func TestUploadsThatSpanTheArrivalOfANodeHaveTwoCopies(t *testing.T) {
 }
 
 func TestUploadsThatSpanASchemeChangeHaveItsParity(t *testing.T) {
+	testtier.Gate(t)
 	s := startSpanning(t, 3, twoCopies)
 	uploads, threeCopies := s.streaming(), layout.Scheme{Data: 1, Parity: 2}
 	for key, upload := range s.completing() {
@@ -257,6 +258,7 @@ func TestUploadsThatSpanASchemeChangeHaveItsParity(t *testing.T) {
 // Parts that were acknowledged on one drive get their second copy when the upload is completed or
 // the object is copied. Status claims no fault tolerance while another part still has one copy.
 func TestEarlierPartsGetTheirCopyOnANewDrive(t *testing.T) {
+	testtier.Gate(t)
 	var dirs []string
 	s := startSpanning(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.StoreDirs = dirs })
 	uploads := s.completing()

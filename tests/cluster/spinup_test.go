@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -11,11 +9,13 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 )
 
 func TestRequestsWaitForDrivesThatSpinUp(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {

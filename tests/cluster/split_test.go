@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -25,6 +24,7 @@ import (
 // A cluster grows from 3 to 13 drives while clients write and read, which splits its groups
 // twice. Then it loses a drive, and changes its scheme. Every acknowledged object stays whole.
 func TestGroupsSplitAsTheClusterGrows(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	var growing atomic.Bool
 	c := startNodes(t, 3, smallScheme, func(cfg *node.Config) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -22,6 +21,7 @@ import (
 // The backup knows neither the new drives nor the split, and the chunks of one of its slots are now
 // on several drives. Every chunk is found again, although all drives look for orphans all the time.
 func TestBackupOlderThanASplitLosesNothing(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	var growing atomic.Bool
 	c := startNodes(t, 3, smallScheme, eagerly, func(cfg *node.Config) {

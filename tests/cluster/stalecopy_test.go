@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -8,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -23,6 +22,7 @@ func refilled(c *testcluster.Cluster, i int) error {
 // A node that starts from a stale copy of its directory while the others run is detected before it can vote, and
 // its registry resyncs.
 func TestAnOldDirectoryIsFilledWhileOthersRun(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Stop(2))
@@ -46,6 +46,7 @@ func TestAnOldDirectoryIsFilledWhileOthersRun(t *testing.T) {
 // comes back from yesterday's copy. The third knows how far that node was when it last
 // started, so nobody answers until the one comes that has everything.
 func TestAnOldDirectoryWaitsForWhoKnows(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))

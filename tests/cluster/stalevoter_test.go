@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -19,6 +18,7 @@ import (
 // The only voter of two nodes comes back from a copy that is one write old. It denies nothing
 // and accepts nothing, and the other node's copy has everything.
 func TestAStaleCopyOfTheOnlyVoterDoesNotServe(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 2, layout.Scheme{Data: 1, Parity: 1}, func(cfg *node.Config) { cfg.RegistryTimeout = 5 * time.Second })
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	voter := leader(c)

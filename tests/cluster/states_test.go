@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/repeats"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -98,6 +97,7 @@ func (s *states) put(through int, key string, body []byte) error {
 // TestStatesSayWhatIs takes a cluster through states that look alike from afar, and asks
 // operators' and clients' sides what they are.
 func TestStatesSayWhatIs(t *testing.T) {
+	testtier.Gate(t)
 	s := startStates(t)
 	s.is(1, admin.HealthDegraded, admin.ReasonStoreDown) // a drive that was never there is missed
 	s.Must(os.Mkdir(driveOf(s.Dir(6)), 0o700))

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -12,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -20,6 +19,7 @@ import (
 // A part that was taken without one of its chunks survives the loss of fewer
 // nodes until that is healed, and status and ok-to-stop say so. Healing does not wait for heal_interval.
 func TestStoppingWaitsForChunksToBeHealed(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	var none atomic.Pointer[string] // address of the peer that gets no chunks
 	c := start(t, func(cfg *node.Config) {

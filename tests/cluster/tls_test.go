@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -7,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 // TestAClusterSpeaksTLS takes a cluster whose nodes encrypt everything through
 // its formation, the death of its leader and of another node, and their return.
 func TestAClusterSpeaksTLS(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, func(cfg *node.Config) { cfg.PeerTLS = "on" })
 	resp, err := http.Get("http://" + c.Addrs(1).Peer)

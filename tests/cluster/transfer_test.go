@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -9,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // Leadership goes where an operator wants it, whichever node is asked, but not to a node
 // that cannot lead.
 func TestLeadershipIsTransferred(t *testing.T) {
+	testtier.Gate(t)
 	c := startNodes(t, 3, smallScheme)
 	id := func(i int) layout.NodeID { return statusAt(t, c, i).Node.ID }
 	transfer := func(through int, to layout.NodeID) (is admin.Leadership) {

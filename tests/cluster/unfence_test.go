@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
@@ -96,6 +95,7 @@ func (l *fenceLab) checkInService() {
 }
 
 func TestTheOnlyDriveStaysFencedUntilItWorks(t *testing.T) {
+	testtier.Gate(t)
 	l := startFenced(t, 1, layout.Scheme{})
 	segments := filepath.Join(l.dir, "segments")
 	for _, op := range []vfs.Op{{Kind: vfs.OpSync, Name: l.dir}, {Kind: vfs.OpRead, Name: segments}, {Kind: vfs.OpWrite, Name: segments}} {
@@ -117,6 +117,7 @@ func TestTheOnlyDriveStaysFencedUntilItWorks(t *testing.T) {
 }
 
 func TestAFencedDriveIsHealedBeforeItReturns(t *testing.T) {
+	testtier.Gate(t)
 	l := startFenced(t, 3, layout.Scheme{Data: 2, Parity: 1})
 	l.failing.Store(nil)
 	changeRepair(l.Cluster, l.Nodes, metadata.RepairPause)
@@ -146,6 +147,7 @@ func TestAFencedDriveIsHealedBeforeItReturns(t *testing.T) {
 }
 
 func TestAFencedDriveReturnsAfterItWasClosed(t *testing.T) {
+	testtier.Slow(t)
 	for _, state := range []string{"out", "dead"} {
 		t.Run(state, func(t *testing.T) {
 			l := startFenced(t, 4, layout.Scheme{Data: 2, Parity: 1})

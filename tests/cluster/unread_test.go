@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -86,6 +85,7 @@ func (l *unreadLab) awaitDiscarded() {
 }
 
 func TestAnUnreadSegmentIsReadAgainWithoutARestart(t *testing.T) {
+	testtier.Gate(t)
 	l := startUnread(t, 1, layout.Scheme{}, func(*testcluster.Cluster) {})
 	l.failing.Store(nil)
 	l.awaitReadable("old", "new")
@@ -96,6 +96,7 @@ func TestAnUnreadSegmentIsReadAgainWithoutARestart(t *testing.T) {
 }
 
 func TestAnUnreadSegmentGoesOnceItsChunksAreHealed(t *testing.T) {
+	testtier.Gate(t)
 	l := startUnread(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(c *testcluster.Cluster) { changeRepair(c, 1, metadata.RepairPause) })
 	changeRepair(l.Cluster, 1, metadata.RepairResume)
 	l.awaitDiscarded()
@@ -105,6 +106,7 @@ func TestAnUnreadSegmentGoesOnceItsChunksAreHealed(t *testing.T) {
 }
 
 func TestOnlyAnOperatorDiscardsAnUnreadOnlyCopy(t *testing.T) {
+	testtier.Gate(t)
 	l := startUnread(t, 1, layout.Scheme{}, func(*testcluster.Cluster) {})
 	request := admin.UnreadDiscard{Store: l.drive().ID}
 	if _, err := admin.DiscardUnread.Call(t.Context(), l.Admin(1), request); !errors.Is(err, admin.ErrMargin) {

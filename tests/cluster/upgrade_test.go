@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -22,6 +21,7 @@ import (
 // node that was downgraded to a binary below its minimum version stays up, serves its drives and reports what it
 // needs. With the right binary, it continues with its existing copy of the registry.
 func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	rnd := testrand.New(t)
 	c := testcluster.Start(t, 3, smallScheme)

@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -142,6 +141,7 @@ func (s *narrowParts) heals() (narrow, widened int) {
 // something, gets the full scheme once they are back: the bytes and ETags stay, the
 // chunks it had are freed, and any two stores may be removed.
 func TestPartsTakenWithoutTwoNodesAreWidened(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t, eagerly)
 	// Without a grace period, a healer may rebuild a chunk that was just freed, which leaves an orphan.

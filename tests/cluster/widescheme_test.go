@@ -1,5 +1,3 @@
-//go:build system
-
 package cluster
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
@@ -70,6 +69,7 @@ func awaitSizedParts(c *testcluster.Cluster, objects map[string][]byte) {
 }
 
 func TestANewClusterOfSixteenDrivesUsesAWideScheme(t *testing.T) {
+	testtier.Gate(t)
 	c, objects := startFourByFour(t, layout.Scheme{}), map[string][]byte{}
 	if s, err := c.Admin(1).Scheme(t.Context()); err != nil || s.Scheme != eightPlusThree || s.Suggestion != nil {
 		t.Fatalf("%+v, %v; want 8+3 and no suggestion", s, err)
@@ -111,6 +111,7 @@ func TestANewClusterOfSixteenDrivesUsesAWideScheme(t *testing.T) {
 }
 
 func TestAnExistingClusterIsOnlyToldOfAWideScheme(t *testing.T) {
+	testtier.Gate(t)
 	c, objects := startFourByFour(t, scheme), map[string][]byte{}
 	putSizes(c, "object-", objects)
 	awaitHealthy(c, 1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -8,9 +6,12 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestABackupRestoresTheVolumesAndTheSecrets(t *testing.T) {
+	testtier.Slow(t)
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: only root can remove the backup afterwards")
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const startCluster = "docker compose up -d; docker compose exec -T node1 partctl wait"
@@ -29,6 +28,7 @@ func (c clusterCopy) storeObject() (check func()) {
 }
 
 func TestContainersCanBeCreatedAndStartedLater(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run("PROMETHEUS_IMAGE=" + c.name() + " GRAFANA_IMAGE=" + c.name() + " docker compose --profile monitoring up --no-start")
 	c.run("docker compose --profile monitoring rm --force prometheus grafana")
@@ -36,6 +36,7 @@ func TestContainersCanBeCreatedAndStartedLater(t *testing.T) {
 }
 
 func TestNoContainerExitsDuringTheFirstStart(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run(`docker compose up --abort-on-container-exit >up.log 2>&1 &
 		until docker compose exec -T node1 partctl wait; do kill -0 $! || { cat up.log; exit 1; }; sleep 1; done
@@ -50,6 +51,7 @@ func TestNoContainerExitsDuringTheFirstStart(t *testing.T) {
 }
 
 func TestMonitoringStartsAfterItsSecretsExist(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	// In place of Prometheus, partd prints the file that is mounted for it.
 	c.run(`cat >docker-compose.override.yml <<END
@@ -64,6 +66,7 @@ END`)
 }
 
 func TestBuildingOneNodeReplacesItsImage(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run(`scripts/make-env; printf 'FROM partstore:local\nLABEL rebuilt=yes\n' >Dockerfile`)
 	for _, node := range []string{"node1", "node5"} {
@@ -76,6 +79,7 @@ func TestBuildingOneNodeReplacesItsImage(t *testing.T) {
 }
 
 func TestAnOlderClusterKeepsItsDataAndCanLoseNode1(t *testing.T) {
+	testtier.Slow(t)
 	loseNode1 := manual.Read(t, "guides/compose.md#lose-a-nodes-drive").Commands()[0].Script
 	for _, release := range []struct{ name, commit, prepare string }{
 		{"0.4", "69d3fa33", "scripts/make-env"},
@@ -104,6 +108,7 @@ func TestAnOlderClusterKeepsItsDataAndCanLoseNode1(t *testing.T) {
 }
 
 func TestLostSecretsAreNotReplaced(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run(startCluster)
 	checkObject := c.storeObject()
@@ -121,6 +126,7 @@ func TestLostSecretsAreNotReplaced(t *testing.T) {
 }
 
 func TestThreeNodesAreRefusedForAClusterOfSix(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	for _, before := range []string{startCluster, "docker compose down"} {
 		c.run(before)
@@ -132,6 +138,7 @@ func TestThreeNodesAreRefusedForAClusterOfSix(t *testing.T) {
 }
 
 func TestPartloadWritesItsFilesForTheOwnerOfTheClone(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run(`[ "$UID" != 0 ] || chown 1234:1234 .; chmod 700 .`)
 	c.run(startCluster)

@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -10,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // fetch returns the body of a successful response. The token may be empty.
@@ -42,6 +42,7 @@ func signIn(t *testing.T, console, keyID, secret string) string {
 
 // Compose publishes the S3 API under other port numbers, which the links must use.
 func TestEachConsoleSharesLinksThatTheHostCanOpen(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}

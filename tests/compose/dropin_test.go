@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -12,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -32,6 +31,7 @@ func withOurImage(file string) string {
 }
 
 func TestOnlyTheImageNameChanges(t *testing.T) {
+	testtier.Slow(t)
 	needMinIOImage(t)
 	ownKey := signature.Signer{AccessKeyID: "minio", Secret: "minio123", Region: "us-east-1"}
 	defaultKey := signature.Signer{AccessKeyID: "minioadmin", Secret: "minioadmin", Region: "us-east-1"}
@@ -93,6 +93,7 @@ func TestOnlyTheImageNameChanges(t *testing.T) {
 
 // Each set-up runs twice, as it does when its services restart.
 func TestSetUpsWithMCNeedOnlyAnotherImageName(t *testing.T) {
+	testtier.Slow(t)
 	needMinIOImage(t)
 	key := signature.Signer{AccessKeyID: "minio", Secret: "minio123", Region: "us-east-1"}
 	files := t.TempDir()
@@ -158,6 +159,7 @@ func sendSigned(t *testing.T, key signature.Signer, method, url, body string) st
 }
 
 func TestTheMinIOImageHasToolsAndTheirLicences(t *testing.T) {
+	testtier.Slow(t)
 	needMinIOImage(t)
 	docker(t, "run", "--rm", "--network", "none", minioImage, "sh", "-exc", `
 		test "$(whoami)" = root

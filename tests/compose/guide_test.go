@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -11,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // The commands run as written, except for the name of the bucket. The cluster is already up, so
 // starting it must also be safe to repeat.
 func TestTheComposeGuide(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}

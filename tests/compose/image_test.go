@@ -1,14 +1,15 @@
-//go:build system
-
 package compose
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // The image has no file but the programs and two empty directories.
 func TestDevRunsInTheImage(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -45,6 +44,7 @@ func composeProject(t *testing.T, file string) func(args ...string) string {
 
 // The block runs as written, except that Docker chooses the host ports.
 func TestTheGuideReplacesMinIO(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}

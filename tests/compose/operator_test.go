@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -9,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestTheHostReachesTheAdminAPIWithItsTokens(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
@@ -45,6 +46,7 @@ func TestTheHostReachesTheAdminAPIWithItsTokens(t *testing.T) {
 }
 
 func TestAnOlderEnvGainsTokensAndKeepsTheRest(t *testing.T) {
+	testtier.Slow(t)
 	const older = "PARTSTORE_ACCESS_KEY_ID=id\nPARTSTORE_CLUSTER_SECRET=that-of-the-volumes"
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, ".env"), []byte(older), 0o600))

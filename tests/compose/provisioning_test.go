@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -12,10 +10,12 @@ import (
 
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // The blocks run as written, except for the host port and the directory of the files.
 func TestTheGuideProvisionsInCompose(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the image; run it with scripts/smoke")
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -8,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // The commands run as printed, except that the engine chooses the ports. Ports and measured figures may differ in the output.
 func TestTheReadmeStory(t *testing.T) {
+	testtier.Slow(t)
 	c := newClusterCopy(t)
 	c.run(`cp "$root/LICENSE" .; touch session`)
 	const keepSession = "source ./session; trap '{ declare -f qs; declare -p id; } >session 2>/dev/null || true' EXIT\n"

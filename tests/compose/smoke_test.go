@@ -1,5 +1,3 @@
-//go:build system
-
 package compose
 
 import (
@@ -18,6 +16,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
@@ -32,6 +31,7 @@ const (
 )
 
 func TestKilledNodeCostsNothing(t *testing.T) {
+	testtier.Gate(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}
@@ -86,6 +86,7 @@ func TestKilledNodeCostsNothing(t *testing.T) {
 
 // Whoever may ask the engine about a container learns no secret by that.
 func TestTheEngineKnowsNoSecret(t *testing.T) {
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}

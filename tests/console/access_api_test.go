@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -80,6 +79,7 @@ func accessRoutes() map[string]string {
 }
 
 func TestAccessRoutesNeedTheirAction(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s, allowedBy := startSite(t, 1), accessRoutes()
 	page, err := os.ReadFile("../../docs/reference/admin-api.md") // a test in node/admin keeps it complete
@@ -132,6 +132,7 @@ func TestAccessRoutesNeedTheirAction(t *testing.T) {
 }
 
 func TestAccessToOwnKeysOnly(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startSite(t, 6)
 	s.s3("PUT", "/photos", "")

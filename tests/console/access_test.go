@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -9,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 const accessMarkup = `<img src=x onerror=alert(1)>"'&amp;`
 
 func TestAccessViews(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	s.s3("PUT", "/photos", "")

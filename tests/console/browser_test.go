@@ -1,5 +1,3 @@
-//go:build system
-
 // Package console tests the console and the status page in Chromium. The console runs on real nodes.
 // The status page is served by its real handler with simulated cluster data.
 package console

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -8,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestBucketList(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b := startBrowser(t)
 	s := startSite(t, 1, func(c *node.Config) {
@@ -78,6 +78,7 @@ func TestBucketList(t *testing.T) {
 }
 
 func TestBucketSummaries(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startSite(t, 1, func(c *node.Config) { c.Buckets = []string{"open:download", "blocked:download", "shared", "denied"} })
 	s.s3("PUT", "/open/a", "text")

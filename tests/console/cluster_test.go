@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -12,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestClusterViewOfSixNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 6)
 	s.s3("PUT", "/photos", "")
@@ -47,6 +47,7 @@ func TestClusterViewOfSixNodes(t *testing.T) {
 }
 
 func TestClusterView(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	b.run("one node", func(b *browser) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -11,11 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestNotificationAndReplicationSettings(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })
 	var down atomic.Bool

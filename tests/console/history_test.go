@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -25,6 +24,7 @@ func moment() string {
 }
 
 func TestHistoryAndRestore(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1)
 	expect := func(contents map[string]string) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -22,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -35,6 +34,7 @@ type incompletePage struct {
 }
 
 func TestIncompleteUploads(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	b.runIncomplete(s, "both-apis", incompletePage.testBothAPIs)
@@ -45,6 +45,7 @@ func TestIncompleteUploads(t *testing.T) {
 }
 
 func TestIncompleteUploadsOnThreeNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 3, func(cfg *node.Config) { cfg.RegistryTimeout = 8 * time.Second })
 	b.runIncomplete(s, "both-apis", incompletePage.testBothAPIs)

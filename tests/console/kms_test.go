@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -9,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestKMS(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, vault := startBrowser(t), transittest.New(t)
 	s := startSite(t, 1, func(c *node.Config) { c.Vault = vault.Config() })

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -10,10 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestMoveAndUndelete(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 3)
 	b.signIn(s.console(2), rootKey)

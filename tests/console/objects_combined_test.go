@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -8,11 +6,13 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // TestFileFeaturesCombined covers the places where one feature of the file browser meets another.
 func TestFileFeaturesCombined(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	for _, part := range []struct {

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -11,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // pdfViewer is the origin of Chromium's built-in viewer.
@@ -51,6 +51,7 @@ func (b *browser) checkZIP(button, wantName string, entries ...string) {
 }
 
 func TestZIPAndPDFAndPublicURL(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1)
 	s.s3("PUT", "/files", "")

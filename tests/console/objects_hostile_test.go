@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -12,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	attacks "github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // objectsPayload leaves a mark in the storage of the origin that it runs in.
@@ -53,6 +52,7 @@ func (b *browser) runsAsScript(address, kind string) bool {
 }
 
 func TestUploadedContentNeverRuns(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	s.s3("PUT", "/active", "")

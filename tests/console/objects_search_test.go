@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -7,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -32,6 +31,7 @@ func (b *browser) holdSecondBatch() {
 }
 
 func TestSearchAndSort(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1)
 	s.s3("PUT", "/many", "")

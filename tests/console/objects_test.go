@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -13,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const objectsVersioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -66,6 +66,7 @@ func (b *browser) awaitDetails(texts ...string) {
 }
 
 func TestObjectFromUploadToUndelete(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	b := startBrowser(t)
 	const name = "summer 100% + more.png"
@@ -123,6 +124,7 @@ func TestObjectFromUploadToUndelete(t *testing.T) {
 }
 
 func TestObjectBrowser(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startSite(t, 1)
 	b.signIn(s.console(1), rootKey)

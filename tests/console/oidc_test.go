@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -18,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -79,6 +78,7 @@ func startOIDCSite(t *testing.T) (s *site, consoleURL string) {
 }
 
 func TestSingleSignOn(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, idp := startBrowser(t), startOIDCProvider(t)
 	s, consoleURL := startOIDCSite(t)
@@ -176,6 +176,7 @@ func TestSingleSignOn(t *testing.T) {
 }
 
 func TestFailedSingleSignOnsAreLimited(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	idp, s := startOIDCProvider(t), startSite(t, 1, func(cfg *node.Config) { cfg.ConsoleURL = "http://" + cfg.ConsoleListen })
 	_, err := s.admin.PutProvider(t.Context(), admin.ProviderSettings{Name: "sso", Issuer: idp.URL, ClientID: "console", AllowHTTP: true})

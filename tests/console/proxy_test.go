@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -7,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestBehindProxy(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1, func(cfg *node.Config) { cfg.ConsoleURL = "http://" + consoleHost + proxyPath })
 	s.s3("PUT", "/docs", "")

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -18,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var readmePictures = flag.String("readme-pictures", "", "write the README's screenshots into this `directory`")
@@ -33,6 +33,7 @@ func requirePictures(t *testing.T) {
 
 // TestReadmeScreenshotOfCluster takes the README's picture of six nodes.
 func TestReadmeScreenshotOfCluster(t *testing.T) {
+	testtier.Slow(t)
 	requirePictures(t)
 	b, s := startBrowser(t), startSite(t, 6)
 	s.s3("PUT", "/media", "")
@@ -60,6 +61,7 @@ func TestReadmeScreenshotOfCluster(t *testing.T) {
 
 // TestReadmeScreenshot takes the pictures of the file browser and of a bucket restore.
 func TestReadmeScreenshot(t *testing.T) {
+	testtier.Slow(t)
 	requirePictures(t)
 	b, s := startBrowser(t), startSite(t, 3)
 	put := func(bucket, key, content string) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -8,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -23,6 +22,7 @@ type settingsPage struct {
 }
 
 func TestBucketSettings(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b := startBrowser(t)
 	s := startSite(t, 1, func(c *node.Config) { c.Buckets = []string{"downloads:download"} })

@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -9,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 )
 
 const signInPage = "document.title === 'Sign in · Partstore' && !document.querySelector('nav') && sessionStorage.length === 0"
 
 func TestShell(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	var ahead atomic.Int64
 	b, s := startBrowser(t), startSite(t, 1, func(cfg *node.Config) {

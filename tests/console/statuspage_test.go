@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -13,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // One browser serves all: its start takes longer than they do.
 func TestStatusPage(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b := startBrowser(t)
 	for name, try := range map[string]func(*browser){

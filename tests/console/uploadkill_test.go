@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -10,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var uploadMiB = flag.Int("upload-mib", 256, "size of the upload that survives a reload and killed nodes, in `MiB`; at least 256")
@@ -28,6 +27,7 @@ func startPartdProcesses(b *browser) (*testprocess.Cluster, string) {
 }
 
 func TestUploadSurvivesReloadAndKilledNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b := startBrowser(t)
 	cluster, console := startPartdProcesses(b)

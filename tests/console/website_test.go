@@ -1,5 +1,3 @@
-//go:build system
-
 package console
 
 import (
@@ -10,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -41,6 +40,7 @@ func (b *browser) awaitPage(address, status, text string) {
 }
 
 func TestWebsites(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	b, s := startBrowser(t), startProxiedSite(t, 1, serveWebsites)
 	b.run("settings", func(b *browser) { settingsPage{b, s, "app"}.testWebsite() })

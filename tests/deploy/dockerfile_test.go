@@ -75,9 +75,6 @@ func releasedMinIOImage(t *testing.T) string {
 }
 
 func TestDockerIsEnough(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds both images in containers")
-	}
 	need(t, "docker", "info")
 	need(t, "apt-get", "--version")
 	name := "partstore-" + strings.TrimPrefix(version, "v0.0.0-")

@@ -79,9 +79,6 @@ func TestTheInstallGuide(t *testing.T) {
 }
 
 func TestLintianHasNoWarning(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: takes a quarter of a minute")
-	}
 	need(t, "lintian", "--version")
 	run(t, "lintian", "--fail-on", "error,warning", packaged(t, ".deb"))
 }

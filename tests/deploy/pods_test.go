@@ -79,19 +79,15 @@ func (k *kubelet) checkStatus(scheme string) {
 	}
 }
 
-// previousImage builds the image of release 0.6. With -short, it gives the current image another tag.
-func previousImage(t *testing.T, current string) string {
+// previousImage builds the image of release 0.6.
+func previousImage(t *testing.T) string {
 	const commit = "06733bcf"
 	tag := strings.Replace(version, "test", "previous", 1)
-	if testing.Short() {
-		run(t, "docker", "tag", current, "partstore:"+tag)
-	} else {
-		need(t, "git", "cat-file", "-e", commit)
-		dir := t.TempDir()
-		run(t, "sh", "-c", `git -C "$0" archive "$1" | tar -xC "$2"`, root, commit, dir)
-		run(t, "env", "PACKAGE_VERSION="+tag, "SOURCE_DATE_EPOCH=1700000000", dir+"/scripts/package", "-o", dir, runtime.GOARCH)
-		run(t, "docker", "load", "--input", fmt.Sprintf("%s/partstore_%s_%s.image.tar.gz", dir, tag[1:], runtime.GOARCH))
-	}
+	need(t, "git", "cat-file", "-e", commit)
+	dir := t.TempDir()
+	run(t, "sh", "-c", `git -C "$0" archive "$1" | tar -xC "$2"`, root, commit, dir)
+	run(t, "env", "PACKAGE_VERSION="+tag, "SOURCE_DATE_EPOCH=1700000000", dir+"/scripts/package", "-o", dir, runtime.GOARCH)
+	run(t, "docker", "load", "--input", fmt.Sprintf("%s/partstore_%s_%s.image.tar.gz", dir, tag[1:], runtime.GOARCH))
 	t.Cleanup(func() { run(t, "docker", "rmi", "partstore:"+tag) })
 	return "partstore:" + tag
 }
@@ -103,7 +99,7 @@ func imageValues(image string) string {
 
 func TestThePodsKeepTheirDataThroughAnUpgrade(t *testing.T) {
 	current := loaded(t)
-	previous := previousImage(t, current)
+	previous := previousImage(t)
 	for name, upgrade := range map[string]func(t *testing.T, from, to string){
 		"one node":          upgradeOneNode,
 		"three nodes":       upgradeThreeNodes,
@@ -135,10 +131,8 @@ func upgradeOneNode(t *testing.T, from, to string) {
 	*k.nodes.Spec.Replicas = 2
 	k.apply(k.manifests)
 	check()
-	if !testing.Short() {
-		k.apply(rendered(t, values, imageValues(to), "replicas: 3"))
-		check()
-	}
+	k.apply(rendered(t, values, imageValues(to), "replicas: 3"))
+	check()
 }
 
 func upgradeThreeNodes(t *testing.T, from, to string) {
@@ -163,9 +157,6 @@ func upgradeThreeNodes(t *testing.T, from, to string) {
 }
 
 func upgradeReleasedManifest(t *testing.T, from, to string) {
-	if testing.Short() {
-		t.Skip("not with -short: six nodes take minutes")
-	}
 	k := newKubelet(t)
 	apply := func(file, image string) {
 		m := readManifests(t, file)

@@ -26,9 +26,6 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds everything twice, for three systems")
-	}
 	need(t, "apt-get", "--version")
 	t.Setenv("PACKAGE_VERSION", version)
 	t.Setenv("DEBIAN_PACKAGES", t.TempDir())

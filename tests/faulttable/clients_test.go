@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -52,7 +50,7 @@ type stream struct {
 func streams() []stream {
 	const slow = 10 * time.Second
 	end := beforeFault + afterFault()
-	long := afterFault() * 3 / 4 // outlasts drain_timeout, except with -short
+	long := afterFault() * 3 / 4 // outlasts drain_timeout, except in the gate
 	return []stream{
 		{name: fastParts, api: "s3", workload: "upload", size: fastPartBytes, every: time.Second, until: end},
 		{name: slowParts, api: "qingstor", workload: "upload", size: partBytes, every: 8 * time.Second, until: end - slow, takes: slow},

@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // exception allows 503 responses in some cells, for at most longestOutage.
@@ -61,6 +60,7 @@ func checkOutage(failures requests, faultBegan time.Time) error {
 }
 
 func TestAnExceptionAllowsOnlyAShortOutage(t *testing.T) {
+	testtier.Slow(t)
 	unavailable := &qsclient.Error{Status: http.StatusServiceUnavailable}
 	for name, tc := range map[string]struct {
 		failures requests

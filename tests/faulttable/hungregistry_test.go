@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -9,10 +7,12 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestAVoterWhoseRegistryHangsDoesNotCount(t *testing.T) {
+	testtier.Slow(t)
 	if errIsolate != nil {
 		t.Skip("SKIPPED: the test needs network namespaces:", errIsolate)
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -8,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var update = flag.Bool("update", false, "write the saved results into the design notes and the benchmarks page")
@@ -67,6 +67,7 @@ func readAroundTable(t *testing.T, page string) (before, after string) {
 
 // A mistake here would otherwise show only at the end of a whole run.
 func TestThePagesCanTakeTheResults(t *testing.T) {
+	testtier.Slow(t)
 	readAroundTable(t, tablePage)
 	readAroundTable(t, summaryPage)
 	for _, f := range allFaults {

@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 type request struct {
@@ -84,6 +83,7 @@ func timed(sent, ended int64, err error) request {
 }
 
 func TestAPauseLastsUntilASuccess(t *testing.T) {
+	testtier.Slow(t)
 	for name, rs := range map[string]requests{
 		"idle client":      {timed(0, 1, nil), timed(20, 23, nil)},
 		"one slow request": {timed(2, 3, nil), timed(0, 9, nil)},

@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -9,10 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestAnIdleDriveWhoseFileSystemShutsDownIsReported(t *testing.T) {
+	testtier.Slow(t)
 	if errIsolate != nil {
 		t.Skip("SKIPPED: the test needs network namespaces:", errIsolate)
 	}

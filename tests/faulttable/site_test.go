@@ -1,5 +1,3 @@
-//go:build system
-
 package faulttable
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -47,7 +46,7 @@ func must(t testing.TB, err error) {
 var starting sync.Mutex
 
 func startSite(t *testing.T, c cell, partd string) *site {
-	if !testing.Short() { // the gate has few cells and little time
+	if testtier.Full() { // the gate has few cells and little time
 		starting.Lock()
 		defer starting.Unlock()
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package faulttable injects every single fault into every common shape of cluster, under the load of partload's
 // engine. See "The fault table" in docs/design/testing.md.
 package faulttable
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -23,6 +22,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	errIsolate = lan.Isolate()
 	os.Exit(m.Run())
 }
@@ -62,10 +62,15 @@ func (c cell) exists() bool {
 	return c.shape.nodes > 1 || c.fault.target == dataDrive && c.role == leader
 }
 
+// inGate reports whether CI runs the cell.
+func (c cell) inGate() bool {
+	return c.shape == shape{3, 1} && (c.fault.name == "stop" || c.fault.name == "kill")
+}
+
 // dir is where the cell runs, and keeps its result and logs.
 func (c cell) dir() string {
 	name := strings.ReplaceAll(c.String(), "/", "-")
-	if testing.Short() {
+	if !testtier.Full() {
 		name += "-short" // must not replace a full result
 	}
 	return filepath.Join(*resultsDir, name)
@@ -92,22 +97,26 @@ const (
 
 // afterFault is how long the load continues after the fault.
 func afterFault() time.Duration {
-	if testing.Short() {
+	if !testtier.Full() {
 		return 12 * time.Second
 	}
 	return settleTime + 10*time.Second
 }
 
 func TestFaultTable(t *testing.T) {
+	testtier.Gate(t)
 	if errIsolate != nil {
 		t.Skip("SKIPPED: the fault table needs network namespaces:", errIsolate)
 	}
-	if !testing.Short() {
+	if testtier.Full() {
 		t.Cleanup(func() { publish(t) })
 	}
 	partd := testbin.Path(t, "partd")
 	for _, c := range cells() {
 		t.Run(c.String(), func(t *testing.T) {
+			if !c.inGate() {
+				testtier.Slow(t)
+			}
 			t.Parallel()
 			runCell(t, c, partd)
 		})

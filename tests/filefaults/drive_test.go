@@ -1,5 +1,3 @@
-//go:build system
-
 package filefaults
 
 import (
@@ -12,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestADriveOpensWithABadSectorInItsOwnFiles(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		for _, file := range []string{"store", "tombstones", "segments/00000001.segment"} {
@@ -30,6 +30,7 @@ func TestADriveOpensWithABadSectorInItsOwnFiles(t *testing.T) {
 }
 
 func TestTheGuideDiscardsWhatADriveCannotRead(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		s.must(n.set("only-copy", "content"))
@@ -55,6 +56,7 @@ func TestTheGuideDiscardsWhatADriveCannotRead(t *testing.T) {
 }
 
 func TestTheAdviceForAnUnreadableMirrorWorks(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		reports := func(text string) bool {

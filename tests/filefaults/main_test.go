@@ -1,5 +1,3 @@
-//go:build system
-
 // Package filefaults runs partd and partctl while their file operations fail, and checks that nothing is lost and
 // nothing is stuck afterwards. It covers the data directory, its mirror and backups. Package chunkstore does the
 // same for drives.
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var programs = flag.String("programs", "", "directory with the partd and partctl to test, instead of those of this checkout")
@@ -32,6 +31,7 @@ func TestMain(m *testing.M) {
 		panic(launch(os.Args[1:]))
 	}
 	flag.Parse()
+	testtier.ExitIfQuick(m)
 	if os.Getenv(childEnv) != "" {
 		notIsolated = lan.Isolate()
 	}

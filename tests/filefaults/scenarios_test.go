@@ -1,5 +1,3 @@
-//go:build system
-
 package filefaults
 
 import (
@@ -13,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // reading fails the reads of the matching files.
@@ -43,6 +43,7 @@ func (n *node) hasDiscarded() bool {
 }
 
 func TestRegistriesOutlastReadErrorsOnAllNodes(t *testing.T) {
+	testtier.Gate(t)
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			isolated(t, func(s *site) {
@@ -78,6 +79,7 @@ func TestRegistriesOutlastReadErrorsOnAllNodes(t *testing.T) {
 }
 
 func TestARegistryWithABadSectorIsReplaced(t *testing.T) {
+	testtier.Gate(t)
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			isolated(t, func(s *site) {
@@ -92,6 +94,7 @@ func TestARegistryWithABadSectorIsReplaced(t *testing.T) {
 }
 
 func TestRecoveryDoesNotPassOverAnUnreadableMirror(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		n.awaitMirror()
@@ -111,6 +114,7 @@ func TestRecoveryDoesNotPassOverAnUnreadableMirror(t *testing.T) {
 
 // Each file is unreadable during one backup, and then permanently.
 func TestUnreadableFilesOfBackups(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		b := s.newBackups(1)
 		step := b.creating()
@@ -134,6 +138,7 @@ func TestUnreadableFilesOfBackups(t *testing.T) {
 }
 
 func TestUnreadableBackupsAreNotPushedOutByAnotherCluster(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		b := s.newBackups(1)
 		b.spare.start(nil)
@@ -145,6 +150,7 @@ func TestUnreadableBackupsAreNotPushedOutByAnotherCluster(t *testing.T) {
 }
 
 func TestABackupWithoutAnUnreadableNoteIsIncomplete(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.newNode(1)
 		n.start(reading(`/\.webhooks$`))
@@ -158,6 +164,7 @@ func TestABackupWithoutAnUnreadableNoteIsIncomplete(t *testing.T) {
 }
 
 func TestBackupsContinueAfterAFailedSync(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		s.newBackups(1).creating()(func(op operation) bool { return op.name == "sync" && strings.HasSuffix(op.path, ".segment") })
 	})
@@ -165,6 +172,7 @@ func TestBackupsContinueAfterAFailedSync(t *testing.T) {
 
 // Pebble panics if it cannot sync a directory after it has moved a marker file.
 func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		n := s.startCluster(1)[0]
 		n.stop(syscall.SIGKILL)
@@ -186,6 +194,7 @@ func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
 }
 
 func TestARebuiltRegistryOutlastsAFailedFirstAppend(t *testing.T) {
+	testtier.Gate(t)
 	isolated(t, func(s *site) {
 		var mirrored, failed atomic.Bool
 		rebuildRegistry(s)(func(op operation) bool {

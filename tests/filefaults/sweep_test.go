@@ -1,5 +1,3 @@
-//go:build system
-
 package filefaults
 
 import (
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -24,6 +23,7 @@ var (
 type procedure func(*site) (step func(fault))
 
 func TestSweep(t *testing.T) {
+	testtier.Gate(t)
 	shards := 1
 	if *all {
 		shards = 4 // a step spends most of its time waiting

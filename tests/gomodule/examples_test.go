@@ -1,5 +1,3 @@
-//go:build system
-
 package gomodule
 
 import (
@@ -10,15 +8,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var exampleLink = regexp.MustCompile(`\]\(\.\./\.\./([\w/]+/example_test\.go)\)`)
 
 // The test builds the examples that the reference links to, and runs those that state their output.
 func TestExamplesWorkInAnotherModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: compiles the server as a dependency")
-	}
+	testtier.Slow(t)
 	checkout, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

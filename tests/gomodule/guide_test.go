@@ -1,5 +1,3 @@
-//go:build system
-
 // Package gomodule tests that a module outside this repository can use the packages that are meant for users.
 package gomodule
 
@@ -12,12 +10,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestAnotherModuleFollowsTheGuide(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: compiles the server as a dependency")
-	}
+	testtier.Slow(t)
 	var code, script string
 	for _, ref := range []string{"guides/go-tests.md#write-a-test", "guides/go-tests.md#stop-and-start-nodes"} {
 		for _, block := range manual.Read(t, ref).Blocks {

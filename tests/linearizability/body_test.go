@@ -1,5 +1,3 @@
-//go:build system
-
 package linearizability
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/history"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Bodies say what they are, so that a reader of an object can tell which parts
@@ -64,6 +63,7 @@ func splitBodies(b []byte) (parts []history.Part, err error) {
 }
 
 func TestBodiesTellWhatTheyAre(t *testing.T) {
+	testtier.Gate(t)
 	a, b := newBody(1, 100), newBody(2, bodyHeader)
 	whole := append(append([]byte{}, a...), b...)
 	parts, err := splitBodies(whole)

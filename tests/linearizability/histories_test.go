@@ -1,5 +1,3 @@
-//go:build system
-
 package linearizability
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/history"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const (
@@ -65,9 +64,8 @@ type tally struct {
 }
 
 func TestHistoriesAreLinearizable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: takes minutes")
-	}
+	testtier.Gate(t)
+	testtier.Slow(t)
 	seed, more := testrand.Seed(t), testrand.More(t)
 	available := slices.Clone(kinds)
 	if noNetwork != nil {

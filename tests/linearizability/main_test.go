@@ -1,5 +1,3 @@
-//go:build system
-
 // Package linearizability runs partd processes in separate network namespaces, injects process and
 // network faults, and checks that all client responses are linearizable.
 //
@@ -36,6 +34,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -59,6 +58,7 @@ var partd string
 var noNetwork error
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	noNetwork = lan.Isolate()
 	os.Exit(run(m))
 }

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -14,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // apiDir holds the API of each release in COMMIT.txt. To add a release, or to regenerate a file
@@ -42,6 +42,7 @@ var releasedBreaks = []string{
 }
 
 func TestReleasedAPIIsKept(t *testing.T) {
+	testtier.Gate(t)
 	if *updateAPI != "" {
 		writeAPI(t, *updateAPI)
 	}

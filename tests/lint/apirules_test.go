@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -10,10 +8,13 @@ import (
 	"go/types"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Each fixture is the source of package p, after that of an internal package "in" and "---" if it has one.
 func TestAPICheckRules(t *testing.T) {
+	testtier.Gate(t)
 	const (
 		aliased  = "type T struct{ F Row }; type Row struct{ N int }; func (*T) M() {} --- type T = in.T"
 		isSealed = "type I interface{ m() }; type T int; func (T) m() {}"
@@ -69,6 +70,7 @@ func TestAPICheckRules(t *testing.T) {
 }
 
 func TestChangingConstantsKeepTheirType(t *testing.T) {
+	testtier.Gate(t)
 	release := []string{"metadata.Known const int", "metadata.Known value 7"}
 	p := types.NewPackage("m/metadata", "metadata")
 	p.Scope().Insert(types.NewConst(token.NoPos, p, "Known", types.Typ[types.Uint], constant.MakeInt64(8)))

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const catalogDir = "metadata/internal/catalog"
@@ -26,6 +26,7 @@ var pebbleWrites = map[string]int{
 
 // A row that is written past Machine.Put and Machine.Delete would be missing from the index.
 func TestCatalogWritesThroughPutAndDelete(t *testing.T) {
+	testtier.Gate(t)
 	allowed := 0
 	for _, s := range sources(t) {
 		if !strings.HasPrefix(s.dir, catalogDir) || s.test {

@@ -1,14 +1,15 @@
-//go:build system
-
 package lint
 
 import (
 	"go/ast"
 	"regexp"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestEveryPackageSaysWhatItKeepsTrue(t *testing.T) {
+	testtier.Gate(t)
 	documented := map[string]bool{}
 	for _, s := range sources(t) {
 		if s.test {
@@ -27,6 +28,7 @@ func TestEveryPackageSaysWhatItKeepsTrue(t *testing.T) {
 var badNames = regexp.MustCompile(`(^|/)(utils?|common|helpers?|misc|types|consts?|constants)(_test)?(\.go|/)`)
 
 func TestFilesAreNamedForTheirStory(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		if badNames.MatchString(s.path) {
 			t.Errorf("%s: the name tells nothing", s.path)
@@ -37,6 +39,7 @@ func TestFilesAreNamedForTheirStory(t *testing.T) {
 var unfinished = regexp.MustCompile(`\b(TODO|FIXME|XXX|HACK)\b`)
 
 func TestCommentsMarkNoUnfinishedWork(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		for _, comment := range s.file.Comments {
 			if marker := unfinished.FindString(comment.Text()); marker != "" {
@@ -47,6 +50,7 @@ func TestCommentsMarkNoUnfinishedWork(t *testing.T) {
 }
 
 func TestNothingRunsBeforeMain(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		for _, d := range s.file.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" {

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -8,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // belowDialects are the packages that serve every dialect alike, with those inside them.
@@ -19,6 +19,7 @@ const keptNames = "node/object/attributes.go"
 // What lies below the dialects has none of their words: no headers of their own, no
 // documents, no status codes.
 func TestDialectsStayOnTop(t *testing.T) {
+	testtier.Gate(t)
 	found := 0
 	for _, s := range sources(t) {
 		if s.test || !slices.ContainsFunc(belowDialects, func(dir string) bool { return strings.HasPrefix(s.dir+"/", dir+"/") }) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -8,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // looked are texts that operators see and look up, as the code declares them, and the
@@ -21,6 +21,7 @@ var looked = []struct {
 }
 
 func TestOperatorsFindWhatTheySee(t *testing.T) {
+	testtier.Gate(t)
 	all := sources(t)
 	for _, l := range looked {
 		page, err := os.ReadFile(filepath.Join(root, "docs", l.page))
@@ -53,6 +54,7 @@ var sourceName = regexp.MustCompile("`([a-z0-9_/]+\\.go)`")
 
 // A file is named from the root, or from the page's own directory.
 func TestDocumentsNameFilesThatExist(t *testing.T) {
+	testtier.Gate(t)
 	for path, text := range textFiles(t, `\.md$`) {
 		for _, m := range sourceName.FindAllStringSubmatch(text, -1) {
 			_, fromRoot := os.Stat(filepath.Join(root, m[1]))

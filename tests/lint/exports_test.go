@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // userPackages are meant for other modules. All other importable packages are kept for compatibility.
@@ -23,6 +23,7 @@ const (
 func isInternal(path string) bool { return strings.Contains("/"+path+"/", "/internal/") }
 
 func TestImportablePackagesAreLabelled(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		if s.test || s.file.Doc == nil || s.file.Name.Name == "main" || isInternal(s.dir) || strings.HasPrefix(s.dir, "tests/") {
 			continue
@@ -39,6 +40,7 @@ func TestImportablePackagesAreLabelled(t *testing.T) {
 
 // This is the quick check. tests/gomodule builds the examples in another module.
 func TestUserPackagesHaveExamplesWithoutInternalImports(t *testing.T) {
+	testtier.Gate(t)
 	all := sources(t)
 	for _, dir := range userPackages {
 		path := dir + "/example_test.go"
@@ -56,6 +58,7 @@ func TestUserPackagesHaveExamplesWithoutInternalImports(t *testing.T) {
 }
 
 func TestNewExportsAreListed(t *testing.T) {
+	testtier.Gate(t)
 	sources(t) // read them, so that "go test" does not use a cached result after they change
 	var released []string
 	for _, lines := range releasedAPIs(t) {
@@ -102,6 +105,7 @@ func checkExports(module string, packages []*types.Package, released, listed []s
 }
 
 func TestNewExportsAreRecognized(t *testing.T) {
+	testtier.Gate(t)
 	const before = "type T struct{}"
 	released := listAPI("m/", apiFixture(t, before), nil).sorted()
 	for _, c := range []struct{ name, after, newPackage, listed, unlisted, stale string }{

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -16,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var notTested = regexp.MustCompile(`<!-- Not tested: needs \S`)
@@ -23,6 +22,7 @@ var notTested = regexp.MustCompile(`<!-- Not tested: needs \S`)
 // A section with commands is run by a test that names it, or says what CI lacks to run it.
 // A mark below the title covers the page.
 func TestEveryGuideIsRunByATest(t *testing.T) {
+	testtier.Gate(t)
 	packages, used := map[string][]string{}, map[string]bool{}
 	for name, text := range textFiles(t, `^tests/.*_test\.go$`) {
 		packages[path.Dir(name)] = append(packages[path.Dir(name)], text)
@@ -44,6 +44,7 @@ func TestEveryGuideIsRunByATest(t *testing.T) {
 }
 
 func TestOnlyUsedReferencesToGuidesCount(t *testing.T) {
+	testtier.Gate(t)
 	for code, want := range map[string]bool{
 		`func TestA() { follow("ref") }`:                                        true,
 		`func TestA() { const a, b = "other", "ref"; follow(b) }`:               true,

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // layers orders the packages from the bottom up. A package may import from its own layer and from
@@ -117,6 +117,7 @@ var owner = map[string][]string{
 }
 
 func TestImportsRunDownwards(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		for _, imp := range importsOf(s.file) {
 			if dep, ours := strings.CutPrefix(imp, module); ours && !s.test {
@@ -129,6 +130,7 @@ func TestImportsRunDownwards(t *testing.T) {
 }
 
 func TestWrongImportsAreRecognized(t *testing.T) {
+	testtier.Gate(t)
 	for pkg, dep := range map[string]string{
 		"chunkstore":        "metadata",
 		"metadata":          "node/peer",
@@ -150,6 +152,7 @@ func TestWrongImportsAreRecognized(t *testing.T) {
 }
 
 func TestThirdPartyModulesHaveOneOwner(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		for _, imp := range importsOf(s.file) {
 			for mod, owners := range owner {
@@ -164,6 +167,7 @@ func TestThirdPartyModulesHaveOneOwner(t *testing.T) {
 
 // The state machine runs without Raft. The layers keep out journal, link and snapshot.
 func TestCatalogDoesNotImportRaft(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		for _, imp := range importsOf(s.file) {
 			if strings.HasPrefix(s.dir, catalogDir) && strings.HasPrefix(imp, "github.com/hashicorp/") {

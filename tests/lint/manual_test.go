@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // textFiles returns the content of the repository's files whose path matches a pattern.
@@ -72,6 +71,7 @@ func linkTarget(page string, link []string) string {
 }
 
 func TestLinksBetweenPages(t *testing.T) {
+	testtier.Gate(t)
 	for name, text := range textFiles(t, `\.md$`) {
 		for _, s := range manual.Parse(name, text) {
 			for _, m := range markdownLink.FindAllStringSubmatch(s.Prose, -1) {
@@ -85,6 +85,7 @@ var manualPath = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 
 // Alerts, help texts and comments name pages.
 func TestLinksIntoTheManual(t *testing.T) {
+	testtier.Gate(t)
 	for name, text := range textFiles(t, `^(deploy|scripts|\.ci)/|^Makefile$|\.(go|yml|js|html)$`) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -117,6 +118,7 @@ func movedLinks(t *testing.T) map[string]string {
 // works, or has its new place in the table of olderReleasesPage. There, "#CODE" stands for every
 // anchor that the new page has too.
 func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
+	testtier.Gate(t)
 	links, err := os.ReadFile("testdata/released-links.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -137,6 +139,7 @@ func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
 }
 
 func TestTheIndexListsEveryPage(t *testing.T) {
+	testtier.Gate(t)
 	index := textFiles(t, `^docs/README\.md$`)["docs/README.md"]
 	for name := range textFiles(t, `^docs/(guides|reference|design)/[^/]*\.md$`) {
 		if !strings.Contains(index, "("+strings.TrimPrefix(name, "docs/")+")") {
@@ -154,6 +157,7 @@ var (
 
 // The size of the manual is only reported, because a limit leads to cryptic sentences.
 func TestReportTheSizeOfTheManual(t *testing.T) {
+	testtier.Gate(t)
 	pages := textFiles(t, `^(docs/.*|README|CHANGELOG|CONTRIBUTING|SECURITY)\.md$`)
 	words := 0
 	for name, text := range pages {
@@ -177,6 +181,7 @@ func forbid(t *testing.T, pages map[string]string, pattern, advice string) {
 }
 
 func TestOnlyThePageOnOlderReleasesNamesClusterVersions(t *testing.T) {
+	testtier.Gate(t)
 	pages := textFiles(t, guides+`|^docs/reference/.*\.md$`)
 	delete(pages, olderReleasesPage)
 	forbid(t, pages, `(?i)cluster\s+versions?(\]\([^)]*\))?\s+\d+`, "describe the current release, and put what differs in CHANGELOG.md")
@@ -184,9 +189,11 @@ func TestOnlyThePageOnOlderReleasesNamesClusterVersions(t *testing.T) {
 
 // A setting that is appended twice keeps the node from starting.
 func TestNoGuideAppendsToTheSettingsFile(t *testing.T) {
+	testtier.Gate(t)
 	forbid(t, textFiles(t, guides), `(>>|\btee\s+(-a|--append))\s*\S*partstore\.ya?ml`, `use "partd config set"`)
 }
 
 func TestNoPageOnlyPointsToAnother(t *testing.T) {
+	testtier.Gate(t)
 	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and list its new place in "+olderReleasesPage)
 }

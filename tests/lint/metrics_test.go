@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var metricName = regexp.MustCompile(`\bpartstore_[a-z_]+`)
@@ -35,6 +35,7 @@ func named(t *testing.T, pattern string) (names []string) {
 
 // The manual explains every metric, and alerts are about metrics that there are.
 func TestMetricsAreExplainedAndExist(t *testing.T) {
+	testtier.Gate(t)
 	exported := named(t, "node/internal/ops/status/*.go")
 	explained := named(t, "docs/reference/metrics.md")
 	for _, name := range exported {
@@ -57,6 +58,7 @@ var (
 
 // Every shipped alert is in the manual, and its runbook is a heading there.
 func TestAlertsAreDocumentedAndTheirRunbooksExist(t *testing.T) {
+	testtier.Gate(t)
 	read := func(path string) string {
 		text, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -7,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Whoever passes the programs on passes their notices on, so a module without
 // a licence fails the script.
 func TestNoticesCanBePrinted(t *testing.T) {
+	testtier.Gate(t)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(root, "scripts", "notices")).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)

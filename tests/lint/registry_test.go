@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -14,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // apiPackages translate requests. Every rule about objects belongs to object.Service.
@@ -27,6 +27,7 @@ var registryReads = []string{"Bucket", "BucketRights", "Buckets", "Domains", "Ob
 var unauthorizedLookups = []string{"DeleteIf", "Open", "SetTags"}
 
 func TestAPIsWriteThroughTheObjectService(t *testing.T) {
+	testtier.Gate(t)
 	c := newRegistryCheck(t)
 	for _, dir := range apiPackages {
 		var files []*ast.File

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -7,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // userScripts matches the scripts that users run, and those that these source or call. They must work on
@@ -30,6 +30,7 @@ var notOnMacOS = map[string]string{
 }
 
 func TestUserScriptsWorkOnMacOS(t *testing.T) {
+	testtier.Gate(t)
 	scripts := textFiles(t, userScripts)
 	for name, text := range scripts {
 		scripts[name] = regexp.MustCompile(`(?m)(^|\s)#.*$`).ReplaceAllString(text, "")
@@ -56,6 +57,7 @@ func imageScript(t *testing.T, failing string, args ...string) (string, error) {
 }
 
 func TestTheImageScriptNeedsOnlyDocker(t *testing.T) {
+	testtier.Gate(t)
 	out, err := imageScript(t, "none")
 	for _, want := range []string{"GO_IMAGE --target standard --tag partstore:local --tag partstore ", "GO_IMAGE --target minio --tag partstore:minio "} {
 		if err != nil || !strings.Contains(out, want) {
@@ -65,6 +67,7 @@ func TestTheImageScriptNeedsOnlyDocker(t *testing.T) {
 }
 
 func TestTheImageScriptFailsIfAnImageIsNotBuilt(t *testing.T) {
+	testtier.Gate(t)
 	for _, target := range []string{"standard", "minio"} {
 		for _, args := range [][]string{nil, {target}} {
 			if out, err := imageScript(t, target, args...); err == nil || !strings.Contains(out, "could not build the "+target+" image") {

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // sectionScripts returns the scripts that decide which tests run, without their comments.
@@ -19,6 +19,7 @@ func sectionScripts(t *testing.T) string {
 }
 
 func TestEverySuiteIsInASection(t *testing.T) {
+	testtier.Gate(t)
 	scripts := sectionScripts(t)
 	for name := range textFiles(t, `^tests/.*_test\.go$`) {
 		if suite := strings.Split(name, "/")[1]; !regexp.MustCompile(`tests/` + suite + `\b`).MatchString(scripts) {
@@ -29,6 +30,7 @@ func TestEverySuiteIsInASection(t *testing.T) {
 
 // A renamed test would silently drop out of its section.
 func TestSectionsNameTestsThatExist(t *testing.T) {
+	testtier.Gate(t)
 	tests := slices.Collect(maps.Values(textFiles(t, `_test\.go$`)))
 	for _, name := range regexp.MustCompile(`\bTest[A-Z]\w*`).FindAllString(sectionScripts(t), -1) {
 		if !slices.ContainsFunc(tests, func(text string) bool { return strings.Contains(text, "\nfunc "+name+"(") }) {
@@ -37,30 +39,25 @@ func TestSectionsNameTestsThatExist(t *testing.T) {
 	}
 }
 
-// Without the tag, a suite would become part of "go test ./...".
-func TestSystemSuitesHaveTheirBuildTag(t *testing.T) {
+// Otherwise a test of these suites would become part of "go test ./...".
+func TestSystemTestsDeclareATier(t *testing.T) {
+	testtier.Gate(t)
+	test := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\) \{(\n\ttesttier\.(Gate|Slow)\()?`)
 	modules := textFiles(t, `^tests/[^/]+/go\.mod$`)
 	for name, text := range textFiles(t, `^tests/[^/]+/[^/]+_test\.go$`) {
-		_, ownModule := modules[path.Dir(name)+"/go.mod"]
-		if !ownModule && !strings.HasPrefix(text, "//go:build system\n") {
-			t.Errorf(`%s must start with "//go:build system"`, name)
+		if _, ownModule := modules[path.Dir(name)+"/go.mod"]; ownModule {
+			continue
+		}
+		for _, match := range test.FindAllStringSubmatch(text, -1) {
+			if match[2] == "" {
+				t.Errorf("%s: %s must begin with testtier.Gate(t) or testtier.Slow(t)", name, match[1])
+			}
 		}
 	}
 }
 
-// The gate sets the tag, so it would not notice an untagged test that needs a tagged file.
-func TestTheBuildTagCoversWholeTestPackages(t *testing.T) {
-	texts := textFiles(t, `_test\.go$`)
-	tagged := map[[2]string]bool{}
-	for _, s := range sources(t) {
-		if !s.test {
-			continue
-		}
-		pkg := [2]string{s.dir, s.file.Name.Name}
-		hasTag := strings.HasPrefix(texts[s.path], "//go:build system\n")
-		if others, seen := tagged[pkg]; seen && others != hasTag {
-			t.Errorf(`%s: all test files of package %s must have the build tag "system", or none`, s.path, s.file.Name.Name)
-		}
-		tagged[pkg] = hasTag
-	}
+// tests/tally cannot find a test that a build tag hides.
+func TestNoBuildTagSelectsTests(t *testing.T) {
+	testtier.Gate(t)
+	forbid(t, textFiles(t, `_test\.go$`), `(?m)^//go:build .*\b(system|integration|slow|gate|e2e|ignore)\b`, "declare a tier with testtier")
 }

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -9,10 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Go evaluates all arguments of errors.Join and cmp.Or, so a later one runs even if an earlier one has failed.
 func TestNothingIrreversibleFollowsAnUncheckedError(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		if s.test || exemptFromSequences.MatchString(s.path) {
 			continue
@@ -24,6 +25,7 @@ func TestNothingIrreversibleFollowsAnUncheckedError(t *testing.T) {
 }
 
 func TestUncheckedStepsAreRecognized(t *testing.T) {
+	testtier.Gate(t)
 	for code, want := range map[string]int{
 		"return errors.Join(syncDir(a), clearRegistry(b))":                  1,
 		"return cmp.Or(err, f.Sync(), wrap(os.Rename(a, b)))":               2,

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -10,9 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestProductSleepsWithTick(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
 		if s.test || s.dir == "internal/tick" || strings.HasPrefix(s.path, "tests/") {
 			continue
@@ -24,6 +25,7 @@ func TestProductSleepsWithTick(t *testing.T) {
 }
 
 func TestInlineSleepsAreRecognized(t *testing.T) {
+	testtier.Gate(t)
 	for cases, want := range map[string]int{
 		"case <-ctx.Done(): return; case <-time.After(d):":       1,
 		"case <-tick.EndOf(d): work(); case <-r.ctx.Done():":     1,

@@ -1,5 +1,3 @@
-//go:build system
-
 package lint
 
 import (
@@ -7,13 +5,17 @@ import (
 	"go/parser"
 	"go/types"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestTestsFollowTheRules(t *testing.T) {
+	testtier.Gate(t)
 	for _, s := range sources(t) {
-		if s.dir == "internal/test/testbubble" {
+		if slices.Contains([]string{"internal/test/testbubble", "internal/test/testtier", "internal/test/testrace"}, s.dir) {
 			continue
 		}
 		for _, mistake := range testMistakes(s.file) {
@@ -23,6 +25,7 @@ func TestTestsFollowTheRules(t *testing.T) {
 }
 
 func TestMistakesInTestsAreRecognized(t *testing.T) {
+	testtier.Gate(t)
 	for code, want := range map[string]int{
 		`t.Skip("no strace")`:               1,
 		`b.Skipf("%s", out)`:                1,
@@ -30,7 +33,9 @@ func TestMistakesInTestsAreRecognized(t *testing.T) {
 		`t.Skip()`:                          1,
 		`synctest.Test(t, f)`:               1,
 		`t.Skipf("SKIPPED: mount: %v", e)`:  0,
-		`t.Skip("not with -short: slow")`:   0,
+		`t.Skip("tier: slow")`:              1,
+		`testing.Short()`:                   1,
+		`testrace.Skip(t, "slow")`:          0,
 		`t.Skip("opt-in: run make alerts")`: 0,
 		`schedule.Skip()`:                   0,
 	} {
@@ -46,10 +51,10 @@ func TestMistakesInTestsAreRecognized(t *testing.T) {
 
 var (
 	skipCall   = regexp.MustCompile(`(^|\.)([tTbf]|tb)\.Skip(f|Now)?$`)
-	skipReason = regexp.MustCompile("^[\"`](SKIPPED|not with -short|opt-in|helper):")
+	skipReason = regexp.MustCompile("^[\"`](SKIPPED|opt-in|helper):")
 )
 
-// testMistakes finds skips that CI would hide, and bubbles that can crash the race detector.
+// testMistakes finds skips without a reason, uses of -short, and bubbles that can crash the race detector.
 func testMistakes(code ast.Node) (mistakes []string) {
 	for n := range ast.Preorder(code) {
 		call, ok := n.(*ast.CallExpr)
@@ -59,8 +64,10 @@ func testMistakes(code ast.Node) (mistakes []string) {
 		switch name := types.ExprString(call.Fun); {
 		case strings.HasSuffix(name, "synctest.Test"):
 			mistakes = append(mistakes, "use testbubble.Run instead of synctest.Test")
+		case name == "testing.Short":
+			mistakes = append(mistakes, "declare a tier with testtier instead of reading -short")
 		case skipCall.MatchString(name) && (len(call.Args) == 0 || !skipReason.MatchString(types.ExprString(call.Args[0]))):
-			mistakes = append(mistakes, types.ExprString(call)+` must start with "SKIPPED: ", "not with -short: ", "opt-in: " or "helper: "`)
+			mistakes = append(mistakes, types.ExprString(call)+` must start with "SKIPPED: ", "opt-in: " or "helper: "`)
 		}
 	}
 	return mistakes

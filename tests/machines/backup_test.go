@@ -1,13 +1,14 @@
-//go:build system
-
 package machines
 
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestScheduledBackups(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := install(t, *newPackage).startFirst().machines[0]
 	m.mountNewDisk("/mnt/backup")
@@ -34,6 +35,7 @@ func TestScheduledBackups(t *testing.T) {
 }
 
 func TestBackupsComeBackFromRestic(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	restic, err := exec.LookPath("restic")
 	must(t, err)

@@ -1,5 +1,3 @@
-//go:build system
-
 package machines
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const (
@@ -53,6 +52,7 @@ func (m *machine) invite() string {
 }
 
 func TestDrivesBesideTheDataDirectory(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *newPackage).startFirst().joinOthers()
 	m := c.machines[2]
@@ -90,6 +90,7 @@ func TestDrivesBesideTheDataDirectory(t *testing.T) {
 }
 
 func TestOnlyDriveOfANode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *newPackage).startFirst().joinOthers()
 	founder, second := c.machines[0], c.machines[1]
@@ -107,6 +108,7 @@ func TestOnlyDriveOfANode(t *testing.T) {
 }
 
 func TestMissingDrives(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	const outside = "/data"
 	c := install(t, *newPackage).bootstrap()
@@ -155,6 +157,7 @@ func TestMissingDrives(t *testing.T) {
 }
 
 func TestSingleNodeRecoversAndGrows(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *newPackage).startFirst()
 	m := c.machines[0]

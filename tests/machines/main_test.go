@@ -1,5 +1,3 @@
-//go:build system
-
 // Package machines follows the guides on machines with real systemd, and reboots them after every procedure. Run it with
 // scripts/machines.
 //
@@ -14,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -24,10 +23,11 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	flag.Parse()
 	if *debian == "" {
-		fmt.Println("SKIPPED: run these tests with scripts/machines")
-		return
+		fmt.Println("run these tests with scripts/machines")
+		os.Exit(2)
 	}
 	if err := lan.Isolate(); err != nil {
 		panic(err)

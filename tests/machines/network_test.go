@@ -1,13 +1,14 @@
-//go:build system
-
 package machines
 
 import (
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestNetworkAndPower(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *newPackage).startFirst().joinOthers()
 	founder, second := c.machines[0], c.machines[1]

@@ -1,5 +1,3 @@
-//go:build system
-
 package machines
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testproxy"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
@@ -25,6 +24,7 @@ const (
 var manualStep = regexp.MustCompile(`partctl node ok-to-stop node(\d) && .*`)
 
 func TestUpgradeFromTheLastRelease(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *oldPackage).bootstrap()
 	first := c.machines[0]
@@ -47,6 +47,7 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 }
 
 func TestRollingUpgradeBehindTheProxy(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := install(t, *newPackage).bootstrap()
 	first := c.machines[0]

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Node.js stands in for the browser. It does not enforce CORS, so curl sends the preflights.
 func TestBrowserUploads(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "node")
 	cors := manual.Read(t, "guides/browser-uploads.md#allow-your-site").Blocks

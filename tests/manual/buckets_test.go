@@ -1,10 +1,10 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // withRootKey returns a single node on which KEY and SECRET are the root key.
@@ -27,6 +27,7 @@ func withoutClient(t *testing.T) *machine {
 }
 
 func TestPublicBucket(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := withoutClient(t)
@@ -47,6 +48,7 @@ func TestPublicBucket(t *testing.T) {
 }
 
 func TestLifecycle(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := withRootKey(t)
 	m.follow("guides/lifecycle.md#add-lifecycle-rules")
@@ -64,6 +66,7 @@ func TestLifecycle(t *testing.T) {
 }
 
 func TestSignAQingStorRequest(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "openssl")
 	m := withRootKey(t)

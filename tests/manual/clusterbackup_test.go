@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestAClusterIsRestoredOnFreshlyInstalledMachines(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 2, 1)
@@ -48,6 +49,7 @@ func TestAClusterIsRestoredOnFreshlyInstalledMachines(t *testing.T) {
 }
 
 func TestLostObjectsAreRepairedFromABackup(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 2, 0)

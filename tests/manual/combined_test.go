@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -11,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 // One set of machines goes through the guides in the order in which an operator meets them.
 func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	const backups = "guides/back-up-and-restore.md"
@@ -82,6 +82,7 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 
 // A node of the last release is upgraded, restored while its cluster version is held, and grown.
 func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	const backups, upgrade = "guides/back-up-and-restore.md", "guides/upgrade.md#do-a-rolling-upgrade"

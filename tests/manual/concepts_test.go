@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -13,10 +11,12 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Each size in the table gets the scheme that it shows, and its placement tolerates exactly the failures that it shows.
 func TestWhatEachSizeSurvives(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	rows := regexp.MustCompile(`(?m)^\| (\d[^|]*) \| ([^|]*) \| (\S+) \| \S+ \| (\d) \| (\d) \|`).
 		FindAllStringSubmatch(manual.Read(t, "concepts.md#what-each-size-survives").Prose, -1)

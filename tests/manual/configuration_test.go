@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestChangeASettingOfTheService(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	const file = "/etc/partstore/partstore.yaml"
@@ -37,6 +38,7 @@ func TestChangeASettingOfTheService(t *testing.T) {
 }
 
 func TestChangeASettingWithAndWithoutThePackage(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := machines(t, 2)
 	service, binary := all[0], all[1]
@@ -61,6 +63,7 @@ func TestChangeASettingWithAndWithoutThePackage(t *testing.T) {
 }
 
 func TestConfigKeysFindsARunningNodeWithoutThePackage(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run(`rm -r /etc/partstore && partd config keys | grep -x "AWS_ACCESS_KEY_ID=$AWS_ACCESS_KEY_ID"`)

@@ -1,11 +1,11 @@
-//go:build system
-
 package manual
 
 import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -26,6 +26,7 @@ func (m *machine) signIn(console, printed string) {
 }
 
 func TestConsoleAdministrators(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	const console = "http://127.0.0.1:9001"
 	all := cluster(t, 1, 1, "console_url: https://console.example.com")
@@ -52,6 +53,7 @@ func TestConsoleAdministrators(t *testing.T) {
 }
 
 func TestConsoleBehindNginx(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "nginx")
 	need(t, "openssl")

@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := machines(t, 3)
@@ -28,6 +29,7 @@ func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
 }
 
 func TestBootstrapAClusterWithDNSNamesAndAProxy(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	const bootstrap = "guides/deploy-a-cluster.md#bootstrap-a-new-cluster"

@@ -1,11 +1,11 @@
-//go:build system
-
 package manual
 
 import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // uploadSamples stores a small and a large object, and keeps copies in /srv/samples.
@@ -43,6 +43,7 @@ func (m *machine) awaitSlots(drive, columns string) {
 
 // A single node survives the loss of each of its two drives in turn.
 func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]
@@ -99,6 +100,7 @@ func TestReplaceTheDrivesOfASingleNode(t *testing.T) {
 }
 
 func TestChangeTheDrivesOfACluster(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 0, "gc_grace: 1s", "gc_interval: 1s")
@@ -126,6 +128,7 @@ func TestChangeTheDrivesOfACluster(t *testing.T) {
 }
 
 func TestReplaceTheOnlyDriveOfANode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 0)

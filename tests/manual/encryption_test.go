@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestEncryption(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for _, program := range []string{"aws", "jq", "openssl"} {
 		need(t, program)

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var joinCommand = regexp.MustCompile(`(?m)^(partd join .*)$`)
@@ -22,6 +22,7 @@ func (m *machine) refusesWith(script, says string) string {
 }
 
 func TestNoRequestFailsWhileTheClusterGrows(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "curl")
 	all := cluster(t, 1, 2)
@@ -66,6 +67,7 @@ func TestNoRequestFailsWhileTheClusterGrows(t *testing.T) {
 }
 
 func TestJoinChangesNothingUnlessItCanSucceed(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 1)
 	first, m := all[0], all[1]
@@ -101,6 +103,7 @@ func TestJoinChangesNothingUnlessItCanSucceed(t *testing.T) {
 }
 
 func TestJoinKeepsAClusterThatTheServiceBootstrapped(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 1)
 	first, m := all[0], all[1]
@@ -117,6 +120,7 @@ func TestJoinKeepsAClusterThatTheServiceBootstrapped(t *testing.T) {
 }
 
 func TestJoinCanBeRepeatedAfterAFailure(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 2)
 	join := all[0].find(joinCommand, all[0].run("partctl node invite"))
@@ -143,6 +147,7 @@ func TestJoinCanBeRepeatedAfterAFailure(t *testing.T) {
 }
 
 func TestJoinWithoutSystemdRunsAsTheOwnerOfTheData(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 1)
 	m := all[1]

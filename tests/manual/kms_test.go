@@ -1,10 +1,13 @@
-//go:build system
-
 package manual
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
+)
 
 func TestKMS(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]

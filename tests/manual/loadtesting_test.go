@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -8,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestLoadTesting(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := withoutClient(t)
 	// Shorten the runs, do not depend on the speed of the machine, and print what a terminal gets.

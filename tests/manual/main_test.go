@@ -1,5 +1,3 @@
-//go:build system
-
 // Package manual runs the commands of the quick start and the guides, as they are printed.
 //
 // Each machine has its own network, mount, process and host name namespaces, and looks like a host
@@ -26,6 +24,7 @@ import (
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
@@ -35,6 +34,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	if noMachines = errors.New("this needs root"); os.Getuid() == 0 {
 		noMachines = lan.Isolate()
 	}

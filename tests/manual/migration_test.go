@@ -1,11 +1,14 @@
-//go:build system
-
 package manual
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
+)
 
 // A second Partstore stands in for MinIO.
 func TestMigrateFromMinIO(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 1)
 	m, old := all[0], all[1]

@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestMonitorANode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run("partctl user create archivist")
@@ -24,6 +25,7 @@ func TestMonitorANode(t *testing.T) {
 }
 
 func TestControlAdminAccess(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 1, "admin_local_access: open")
 	m, remote := all[0], all[1]

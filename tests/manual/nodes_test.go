@@ -1,16 +1,17 @@
-//go:build system
-
 package manual
 
 import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // A cluster of three is upgraded, grows to four nodes, changes its scheme and shrinks again.
 // tests/robustness runs the procedures for lost nodes, and tests/released upgrades real releases.
 func TestOperateACluster(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 1, "gc_grace: 1s", "gc_interval: 1s", "heal_interval: 2s")

@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestNotifications(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	need(t, "python3")

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // tests/compose runs the Compose file. This test takes the document and the secrets from that section.
 func TestProvisioning(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "openssl")
 	m := cluster(t, 1, 0)[0]

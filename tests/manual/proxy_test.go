@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -9,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // createProxyCertificate creates the files that the guides' proxies need, and returns the certificate.
@@ -47,6 +46,7 @@ func (m *machine) failures(times int, command string) (int, string) {
 
 // Each proxy of the manual serves a client that never retries, while one of its two nodes has failed.
 func TestProxiesFailOver(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for _, program := range []string{"nginx", "caddy", "openssl", "iptables"} {
 		need(t, program)

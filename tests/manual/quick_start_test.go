@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestQuickStart(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := machines(t, 2)
@@ -35,6 +35,7 @@ func TestQuickStart(t *testing.T) {
 }
 
 func TestTryAClusterOnOneMachine(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := machines(t, 1)[0]
 	dev := strings.TrimSpace(manual.Read(t, "quick-start.md#try-a-cluster-on-one-machine").Commands()[0].Script)

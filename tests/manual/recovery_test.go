@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -42,6 +41,7 @@ func (m *machine) previewRecovery(ref string, step int) {
 }
 
 func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 1, 1)
@@ -95,6 +95,7 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 }
 
 func TestTheRegistryOfAClusterIsRecovered(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 3, 0)
@@ -134,6 +135,7 @@ var (
 
 // A reader searches the page for the text of an error, so a reworded error must be reworded there too.
 func TestTroubleshootingQuotesRealMessages(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	var code strings.Builder
 	for _, dir := range []string{"chunkstore", "metadata", "node"} {
@@ -173,6 +175,7 @@ func (m *machine) copyBackupsTo(other *machine) {
 
 // The old machine has the ID and the secrets of the node that was restored from its backup.
 func TestTheOldMachineReturnsAfterARestore(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 2)
 	old, restored, third := all[0], all[1], all[2]

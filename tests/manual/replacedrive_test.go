@@ -1,11 +1,11 @@
-//go:build system
-
 package manual
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const (
@@ -59,6 +59,7 @@ func (m *machine) joinFlags() string {
 }
 
 func TestReplaceDriveRefusesWhatIsNoNewDisk(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.mount("/mnt/used", "1g")
@@ -82,6 +83,7 @@ func TestReplaceDriveRefusesWhatIsNoNewDisk(t *testing.T) {
 }
 
 func TestReplaceTheDrivesOfTwoNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 2, 0)
@@ -102,6 +104,7 @@ func TestReplaceTheDrivesOfTwoNodes(t *testing.T) {
 }
 
 func TestReplaceTheOnlyDriveOfTheVoterOfTwo(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 2, 0)
@@ -120,6 +123,7 @@ func TestReplaceTheOnlyDriveOfTheVoterOfTwo(t *testing.T) {
 }
 
 func TestReplaceDriveIgnoresTheMirrorOfAGrownCluster(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 1, 2)
 	m, others := all[0], all[1:]
@@ -153,6 +157,7 @@ func TestReplaceDriveIgnoresTheMirrorOfAGrownCluster(t *testing.T) {
 
 // Without the service, the command stops half-way, which is also what an interruption leaves.
 func TestReplaceDriveWithoutTheService(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := cluster(t, 3, 0)
 	first, m := all[0], all[2]
@@ -169,6 +174,7 @@ func TestReplaceDriveWithoutTheService(t *testing.T) {
 }
 
 func TestReplaceDriveWithSeeds(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	all := machines(t, 3)
 	for _, m := range all {
@@ -191,6 +197,7 @@ func TestReplaceDriveWithSeeds(t *testing.T) {
 }
 
 func TestReplaceTheOnlyDiskBesideAnSSD(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	all := cluster(t, 2, 1)
@@ -207,6 +214,7 @@ func TestReplaceTheOnlyDiskBesideAnSSD(t *testing.T) {
 }
 
 func TestReplaceDriveGivesUpNoData(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]

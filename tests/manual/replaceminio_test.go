@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,15 +5,18 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // The machine stands in for the container.
 func TestReplaceMinIO(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	replaceMinIO(t, "guides/replace-minio.md#free-the-old-files")
 }
 
 func TestReplaceMinIOAndFreeAsCopied(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	replaceMinIO(t, "guides/replace-minio.md#if-the-volume-is-more-than-half-full")
 }
@@ -37,6 +38,7 @@ func replaceMinIO(t *testing.T, howToFree string) {
 }
 
 func TestRecoverObjectsFromAPartlyFreedVolume(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m, w := machines(t, 1)[0], volumetest.New(t, volumetest.Options{})
 	w.Bucket("photos", volumetest.Settings{})

@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestSecondSite(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	const setUp = "guides/second-site.md#set-up-replication"
 	sites := machines(t, 2)

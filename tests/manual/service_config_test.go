@@ -1,14 +1,15 @@
-//go:build system
-
 package manual
 
 import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestConfigCommandsKnowTheService(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := machines(t, 1)[0]
 	m.run(`printf 'PARTSTORE_ACCESS_KEY_ID=fromunit\nPARTSTORE_SECRET_ACCESS_KEY=the-secret-of-the-unit\n' >/run/partstore.env`)
@@ -23,6 +24,7 @@ func TestConfigCommandsKnowTheService(t *testing.T) {
 }
 
 func TestConfigSetRefusesWhatWouldStopTheService(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run(`cp /etc/partstore/partstore.yaml before
@@ -58,6 +60,7 @@ func TestConfigSetRefusesWhatWouldStopTheService(t *testing.T) {
 
 // The unit's environment, which only root can read, names another data directory than the settings file.
 func TestOfflineCommandsKnowTheService(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := machines(t, 1)[0]
 	m.run(`systemctl start partstore && partctl wait --for healthy && systemctl stop partstore
@@ -73,6 +76,7 @@ func TestOfflineCommandsKnowTheService(t *testing.T) {
 }
 
 func TestCommandsFindANodeWithAnotherAdminAddress(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run(`mkdir -p /etc/systemd/system/partstore.service.d && echo certificate >/etc/site-ca.pem
@@ -94,6 +98,7 @@ func TestCommandsFindANodeWithAnotherAdminAddress(t *testing.T) {
 }
 
 func TestARestoreNamesTheAddressesOfTheOldMachine(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	m.run(`echo the-token-of-the-settings | tee token | partd config set admin_token=- advertise=10.0.0.1 s3_listen=10.0.0.1:9000
@@ -114,6 +119,7 @@ func TestARestoreNamesTheAddressesOfTheOldMachine(t *testing.T) {
 
 // The marker beside the mount point keeps a node whose drive is missing from bootstrapping a cluster.
 func TestARestoreCreatesTheMarkerThatTheUnitNames(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := machines(t, 1)[0]
 	m.mount("/mnt/data", "1g")
@@ -136,6 +142,7 @@ func TestARestoreCreatesTheMarkerThatTheUnitNames(t *testing.T) {
 }
 
 func TestConfigSetSaysWhenAllNodesMustStop(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 2, 0)[1]
 	for setting, all := range map[string]bool{"peer_tls off": true, "cluster_secret - <<<another-secret-of-the-cluster": true, "gc_grace 2h": false} {
@@ -146,6 +153,7 @@ func TestConfigSetSaysWhenAllNodesMustStop(t *testing.T) {
 }
 
 func TestTheServiceExplainsFilesThatRootLeft(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	m := cluster(t, 1, 0)[0]
 	const serve = "$PROGRAMS/partd serve --config /etc/partstore/partstore.yaml"

@@ -1,13 +1,14 @@
-//go:build system
-
 package manual
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestEnableTLSAndRenewTheCertificate(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	need(t, "openssl")

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -41,6 +40,7 @@ func (m *machine) wantStatus(want int, request, flags string) {
 }
 
 func TestKeysUsersAndPolicies(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	need(t, "jq")

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,11 +5,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var lastVersionID = regexp.MustCompile(`([0-9a-f]{32})\s*$`)
 
 func TestUndoADelete(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := withoutClient(t)
@@ -33,6 +34,7 @@ func TestUndoADelete(t *testing.T) {
 }
 
 func TestImmutableBackups(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := withRootKey(t)

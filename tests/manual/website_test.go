@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -7,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestWebsite(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	need(t, "hugo")

@@ -1,5 +1,3 @@
-//go:build system
-
 package manual
 
 import (
@@ -26,11 +24,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/test/manual"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var podVariable = regexp.MustCompile(`\{name: (AWS_\w+), value: (\S+)\}`)
 
 func TestKubernetesWorkloadIdentity(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	need(t, "aws")
 	m := cluster(t, 1, 0)[0]

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package monitoring tests the Prometheus rules and Grafana dashboards in deploy.
 package monitoring
 
@@ -10,10 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Every alert fires where it should, and not where it should not, by Prometheus' own tool.
 func TestAlertsFire(t *testing.T) {
+	testtier.Gate(t)
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("SKIPPED: there is no promtool; Debian has it in the package prometheus")
 	}

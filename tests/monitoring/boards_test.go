@@ -1,5 +1,3 @@
-//go:build system
-
 package monitoring
 
 import (
@@ -14,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var update = flag.Bool("update", false, "regenerate the Grafana dashboards and the metrics reference")
@@ -79,6 +79,7 @@ func (b board) forGrafana() object {
 }
 
 func TestTheBoardsAreWhatTheListSays(t *testing.T) {
+	testtier.Gate(t)
 	for _, b := range readBoards(t) {
 		var want bytes.Buffer
 		e := json.NewEncoder(&want)

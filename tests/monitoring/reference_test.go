@@ -1,5 +1,3 @@
-//go:build system
-
 package monitoring
 
 import (
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -89,6 +88,7 @@ func subscribe(c *testcluster.Cluster, bucket string) {
 // The reference is made of what a real node exports. Some metrics appear only with a finding, a
 // peer, a certificate, a backup directory, a quota, a change feed or a failed request.
 func TestTheMetricsReferenceIsCurrent(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	cert, key := testcert.New(t, testcert.Life/2).Write(t, t.TempDir())
 	backups := t.TempDir()

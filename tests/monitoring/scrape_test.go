@@ -1,5 +1,3 @@
-//go:build system
-
 package monitoring
 
 import (
@@ -20,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testprometheus"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -27,6 +26,7 @@ import (
 
 // A Prometheus that scrapes a cluster has an answer to every query of the boards.
 func TestEveryPanelShowsSomething(t *testing.T) {
+	testtier.Gate(t)
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		t.Skip("SKIPPED: there is no prometheus; Debian has it in the package of that name")
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package monitoring
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // maxSeries is what the manual promises of a node with one drive.
@@ -39,6 +38,7 @@ const subresources = `acl append&position=0 attributes cname cors delete encrypt
 // Whatever clients ask for, no word of theirs becomes a label, and the series stay few.
 // The exception is the usage of the largest buckets, which the leader reads periodically.
 func TestSeriesAreBounded(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	const word = "chosen"
 	c := testcluster.Start(t, 1, layout.Scheme{})

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package operator runs common tasks from the manual with the real binaries, and then checks that
 // no output contains a secret.
 package operator
@@ -24,6 +22,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -42,6 +41,7 @@ type site struct {
 }
 
 func TestANightOnCall(t *testing.T) {
+	testtier.Slow(t)
 	s := startSite(t)
 	s.furnish(t)
 	s.useAndMisuseSecrets(t)

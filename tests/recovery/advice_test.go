@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -18,6 +16,7 @@ import (
 	filler "github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -66,6 +65,7 @@ const shortGrace = 4 * time.Second
 
 // Property: after each fault, health names its cause, and doing what health prints leads to ok with every object intact.
 func TestFollowingTheAdvice(t *testing.T) {
+	testtier.Gate(t)
 	for _, top := range []topology{{"1x3", 1, 3}, {"3x1", 3, 1}, {"3x4", 3, 4}, {"4x2", 4, 2}} {
 		for _, tc := range adviceCases {
 			name := top.name + "/" + tc.name

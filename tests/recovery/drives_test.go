@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -12,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -85,6 +84,7 @@ func (c *cluster) settle() {
 // "Full drives": health warns first, uploads are refused while reads and deletes work, and
 // uploads resume automatically, but not before gc_grace has passed.
 func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		const grace = 3 * time.Second
 		c := startCluster(t, oneDrive, fmt.Sprint("PARTSTORE_GC_GRACE=", grace), "PARTSTORE_GC_INTERVAL=200ms")
@@ -121,6 +121,7 @@ func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 // "Drives": add a drive, let two drives change places, remove a drive that works, and move
 // it to another node.
 func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, twoNodes, "PARTSTORE_GC_GRACE=200ms")
 		c.store(smallObjects(20)...)
@@ -175,6 +176,7 @@ func (d *drive) swapContents(other *drive) {
 // "Replace a drive that is dead", on a node with two drives: the empty directory is left
 // alone until the old store is given up. Afterwards the new drive alone has everything.
 func TestADeadDriveIsReplaced(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, twoDrives)
 		c.store(smallObjects(20)...)
@@ -212,6 +214,7 @@ func (m *machine) awaitMirror() {
 // "The drive of the data directory": a node that is started from an old copy of its data
 // directory says so, and the operator can keep either the mirror or the old copy.
 func TestADataDirectoryThatIsOlderThanItsMirror(t *testing.T) {
+	testtier.Slow(t)
 	for name, choose := range map[string]func(m *machine){
 		"keep-the-mirror": func(m *machine) {
 			m.drives[0].replace()

@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -14,11 +12,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var allFaults = flag.Bool("all", false, "run every case of TestFaults and TestFollowingTheAdvice instead of a sample")
 
-// The sample of each topology. With -short, it is a third of this.
+// The sample of each topology. The gate takes a third of this.
 const (
 	sampledFileFaults     = 10
 	sampledHardwareFaults = 3
@@ -34,9 +33,13 @@ type fault struct {
 // programs name commands that succeed, after which only data without a surviving copy is
 // missing. In both cases every remaining node accepts uploads.
 func TestFaults(t *testing.T) {
+	testtier.Gate(t)
 	seed := testrand.Seed(t)
 	for _, top := range []topology{oneDrive, twoDrives, twoNodes, threeNodes} {
 		t.Run(top.name, func(t *testing.T) {
+			if top == twoNodes {
+				testtier.Slow(t)
+			}
 			t.Parallel()
 			switch task {
 			case "":
@@ -67,7 +70,7 @@ func sample(faults []fault, n int, rnd *rand.Rand) []fault {
 	if *allFaults {
 		return faults
 	}
-	if testing.Short() {
+	if !testtier.Full() {
 		n /= 3
 	}
 	rnd.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package recovery tests that small clusters recover from faults, and that the recovery
 // procedures of the manual work. It runs partd and partctl as an operator does: with
 // generated secrets and default ports, on machines and drives of their own.
@@ -18,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.
@@ -36,6 +35,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	if task != "" {
 		noNetwork = lan.Isolate()
 		os.Exit(m.Run())

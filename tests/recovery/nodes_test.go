@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -11,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -20,6 +19,7 @@ import (
 // "Replace a dead node" under its name: the new node joins after out_grace, or at once
 // after the old node's drives are marked dead.
 func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
+	testtier.Slow(t)
 	for name, grace := range map[string]time.Duration{"after-out-grace": 8 * time.Second, "after-store-replace": time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			isolated(t, func() {
@@ -52,6 +52,7 @@ func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
 // "Restore a backup" with --name: a new machine restores the backup, and the node that has
 // the chunks adopts the restored cluster.
 func TestABackupIsRestoredOnANewMachine(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, oneDrive)
 		c.store(smallObjects(10)...)
@@ -77,6 +78,7 @@ func TestABackupIsRestoredOnANewMachine(t *testing.T) {
 // "A directory that went back in time": the node with the newer history is lost
 // permanently, and "member remove" ends the state.
 func TestRemovingTheNodeWithAnotherHistoryEndsTheSplit(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, threeNodes)
 		c.store(smallObjects(3)...)

@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -10,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // A node with generated secrets loses the drives of its data directory and of its mirror. The operator has no
 // backup, and runs only the commands that the messages name.
 func TestBothDrivesOfTheRegistryAreLost(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, topology{"eight-drives", 1, 8}, "PARTSTORE_BACKUP_INTERVAL=2s")
 		m := c.node(1)

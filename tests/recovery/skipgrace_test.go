@@ -1,5 +1,3 @@
-//go:build system
-
 package recovery
 
 import (
@@ -7,10 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // "Full drives": clients and operators learn that space is coming, and the operator need not wait for it.
 func TestDeletedDataIsFreedOnRequest(t *testing.T) {
+	testtier.Slow(t)
 	isolated(t, func() {
 		c := startCluster(t, oneDrive, "PARTSTORE_GC_GRACE=1h")
 		m, large := c.node(1), object{Size: 2 << 20}

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -12,14 +10,13 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // An upgrade locks no local account out, on the old nodes or on one that joins later, until
 // the operator asks for it.
 func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	all := releases(t)
 	access := "auto"

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -15,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -37,6 +36,7 @@ type backedUp struct {
 // The current code verifies and restores a full and an incremental backup that a release made of a
 // single node, and adds a backup to the same directory.
 func TestBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[nodeBackupsSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {
@@ -101,6 +101,7 @@ func growAndBackUp(t *testing.T, backups string, newest int) {
 // The current partctl backs up a node of a release, in a format that the release extends. Once the directory has a
 // backup of a cluster, the release leaves it alone.
 func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
 		if r.Version < int(nodeBackupsSince) || r.Version >= int(clusterBackupsSince) {

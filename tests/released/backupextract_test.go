@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -11,9 +9,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestBackupDirectoriesOfReleasesAreExtracted(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	archives, err := filepath.Glob("testdata/*backups-*.tar.gz")
 	if err != nil || len(archives) < 4 {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -9,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 // Backups run at each stage of an upgrade from 0.5 or later, with its partctl and with today's.
 func TestBackupsDuringAnUpgrade(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
 		if r.Version < int(metadata.Version9) {

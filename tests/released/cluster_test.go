@@ -1,9 +1,7 @@
-//go:build system
-
 // Package released tests upgrades, using the data directories, nodes, admin commands and clients of
 // earlier releases.
 //
-// With -short, it checks the stored data and names of every release, and one rolling upgrade from the
+// In the gate, it checks the stored data and names of every release, and one rolling upgrade from the
 // last release, which is the only one that it builds. With -all, it builds and runs every release.
 package released
 
@@ -23,6 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -44,6 +43,7 @@ type programs struct {
 var today programs
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	dir, err := testbin.Dir()
 	if err != nil {
 		panic(err)
@@ -71,7 +71,7 @@ var deployed = []metadata.Version{
 // runsBinaries reports whether the tests build and run the binaries of a release. Its stored data
 // and names are checked either way.
 func runsBinaries(r released.Release) bool {
-	if testing.Short() {
+	if !testtier.Full() {
 		return r.Newest
 	}
 	return *allBinaries || r.Newest || slices.Contains(deployed, metadata.Version(r.Version))
@@ -102,9 +102,10 @@ func programsOf(t *testing.T, r released.Release) (p programs) {
 
 // Today's Go builds the releases. This test is not parallel, so that no build starves a running cluster.
 func TestReleasesBuild(t *testing.T) {
+	testtier.Gate(t)
 	for _, r := range runnableReleases(t) {
 		programsOf(t, r)
-		if testing.Short() {
+		if !testtier.Full() {
 			continue // no test uses the reader
 		}
 		if _, err := r.Build("reader", readerOf(t, r)); err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -18,6 +17,7 @@ const clusterBackupsSince = metadata.Version10
 // The current code verifies a full and an incremental backup that a release made of three nodes, restores each onto a
 // new node, and adds a backup to the same directory.
 func TestClusterBackupDirectoriesOfReleasesRestoreWhole(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[clusterBackupsSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -8,13 +6,12 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.6")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	own := map[int][]string{2: {"PARTSTORE_S3_REGION=own"}}
 	c := start(t, testprocess.Config{

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -45,6 +44,7 @@ const sameLists = 4
 // The data directories that a release left behind are opened by today's program, and
 // everything in them is as it was.
 func TestDirectoriesOfReleasesOpenWhole(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t) {
 		t.Run(r.String(), func(t *testing.T) {

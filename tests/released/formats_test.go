@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -13,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // readerOf is what is added to a release so that it answers what it makes of bytes, by
@@ -39,9 +38,7 @@ func readerOf(t *testing.T, r released.Release) map[string][]byte {
 // Releases decide and read what today's program writes for clusters of their versions.
 // The tests that compare are beside what they compare: all that begin with TestRelease.
 func TestReleasesReadAndDecideTheSame(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds a reader for each release, and the tests of five packages")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	var programs []string
 	for _, r := range runnableReleases(t) {

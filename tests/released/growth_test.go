@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -11,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -86,9 +85,7 @@ func (c *cluster) oneScheme(was *admin.Scheme) {
 // other does: it takes a node, and another scheme and the one before, while clients use it
 // and nodes are killed. Nothing that was acknowledged is lost.
 func TestAClusterOfTheFirstReleaseGrows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: re-encodes the data of seven nodes three times")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	dir, was := unpacked(t, releases(t)[0])
 	rnd := testrand.New(t)

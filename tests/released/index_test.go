@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -21,9 +20,7 @@ import (
 // A cluster of the last release without an index builds it while clients write and leaders are
 // killed. The result equals a recount on every node, and so does that of "registry reindex".
 func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	old := programsOf(t, releases(t)[5]) // 5c8c48c
 	t.Parallel()
 	u, rnd := startUpgrade(t, old, 3), testrand.New(t)

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -11,10 +9,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 func TestAnOlderReleaseIsToldThatItCannotJoin(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
 		if r.Version >= int(metadata.Version9) && r.Version < int(today.knows) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -12,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -52,9 +51,7 @@ func (c *cluster) putSmall(key string, want layout.Scheme) {
 // Beside nodes of version 6, an upgraded node uses 12 of its drives and stores 64 KiB as copies.
 // At version 7 it erasure codes them, and after a restart it uses all drives.
 func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	const drives = 14
 	var dirs []string

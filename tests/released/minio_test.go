@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -28,6 +26,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -210,10 +209,8 @@ var minioRows = map[string]func(*volume){
 }
 
 func TestMinIOConventionsLockNobodyOut(t *testing.T) {
+	testtier.Slow(t)
 	release := releases(t)[metadata.Version8-1]
-	if !runsBinaries(release) {
-		t.Skip("not with -short: builds release 0.4")
-	}
 	t.Parallel()
 	original := volume{t: t, dir: filepath.Join(t.TempDir(), "data")}
 	original.fill(programsOf(t, release))

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -9,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Whoever does not read the manual loses nothing either: nodes get today's program, or
@@ -16,9 +15,7 @@ import (
 // same time. Clients that go on trying find everything, always. It runs one round, and more for as
 // long as -for says.
 func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: one round takes minutes")
-	}
+	testtier.Slow(t)
 	more := testrand.More(t)
 	rnd := testrand.New(t)
 	starts, lives := 0, 0

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -22,6 +20,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // names are what scripts, files of settings and dashboards have of a release.
@@ -232,6 +231,7 @@ func readNames(t *testing.T, r released.Release) (n names) {
 // What a release is called with is still understood: every command and flag, every
 // setting, in the environment, and every operation of a client.
 func TestNamesOfReleasesStay(t *testing.T) {
+	testtier.Gate(t)
 	if *update == 0 { // otherwise it must finish first, because the directory tests read its file
 		t.Parallel()
 	}

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -26,6 +25,7 @@ const freesAsCopiedSince = metadata.Version10
 // The current code serves a MinIO volume that a release has partly freed, and frees the rest. It keeps the files of an
 // object that it cannot read until the operator gives that up.
 func TestDirectoriesOfAPartlyFreedVolumeAreCompleted(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[freesAsCopiedSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {

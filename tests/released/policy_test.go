@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -177,9 +176,7 @@ func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]testn
 // The release stores random policies and answers requests under them. Today's build then
 // answers the same requests from the same directory.
 func TestStoredPoliciesNeverAllowMore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release with the old policy format
 	rnd := testrand.New(t)

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -10,15 +8,14 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // A node with a provisioning document becomes ready beside a node of a release, and applies the
 // document once that node is upgraded too.
 func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	const secret = "secret-of-the-application"
 	var env []string

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -10,15 +8,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 // A node of release 0.4 loses its data directory. Today's release rejoins with its disk, although
 // only one other node has been upgraded.
 func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.4")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	disks := t.TempDir()
 	disk := func(i int) string { return filepath.Join(disks, fmt.Sprint(i)) }

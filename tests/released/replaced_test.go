@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -9,14 +7,13 @@ import (
 
 	"github.com/partstore/partstore/internal/load/faults/drive"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: rebuilds a node")
-	}
+	testtier.Slow(t)
 	all := releases(t)
 	old := programsOf(t, all[len(all)-1])
 	t.Parallel()
@@ -47,6 +44,7 @@ func TestAnUpgradeDoesNotWaitForAReplacedNode(t *testing.T) {
 }
 
 func TestAPartialReleaseSaysThatItEndedTheHold(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	u := startUpgrade(t, today, 3)
 	u.operate(1, "upgrade", "--hold")
@@ -73,6 +71,7 @@ func (u *upgrade) replaceThirdNode(t *testing.T) {
 }
 
 func TestAReplacedNodeKeepsTheHold(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	u := startUpgrade(t, today, 3)
 	u.operate(1, "upgrade", "--hold")

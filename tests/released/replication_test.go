@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -8,13 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // A source of each release that can replicate keeps a replica of the current code exact, and the other way round.
 func TestReplicationBetweenReleases(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds every release that can replicate")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	for _, r := range runnableReleases(t) {
 		if r.Version < int(targetsSince) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -19,6 +17,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/released"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -50,6 +49,7 @@ func newRecorded() recorded {
 // The current code opens the data directories of two sites of a release, and everything that was
 // configured there is still in effect.
 func TestDirectoriesOfTwoSitesKeepWorking(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[targetsSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {

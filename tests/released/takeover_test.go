@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -14,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -34,6 +33,7 @@ func uncopiedData() []byte { return text("uncopied", 4<<20) }
 
 // The current code finishes a takeover during which a release was killed, and keeps what clients have changed.
 func TestDirectoriesOfAnUnfinishedTakeoverAreCompleted(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[takeoversSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {

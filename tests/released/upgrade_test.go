@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -21,6 +19,7 @@ import (
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 )
@@ -292,6 +291,7 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 // client that tries a second node; all of today's features may be tried meanwhile. The
 // version of the cluster rises when the last one is upgraded, and not before.
 func TestRollingUpgradeFailsNobody(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	t.Run("earlier releases", besideEarlierReleases)
 	for _, r := range runnableReleases(t) {
@@ -307,9 +307,7 @@ const fullUpgradeSince = metadata.Version6
 
 func upgradeFrom(t *testing.T, r released.Release) {
 	t.Run(r.String()+", leader first, one taken back", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("not with -short: upgrades six nodes")
-		}
+		testtier.Slow(t)
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, r), 6), testrand.New(t)
 		u.under(rnd, func() {
@@ -354,9 +352,7 @@ func upgradeFrom(t *testing.T, r released.Release) {
 // through them all. They stop two versions below the current one, so the version also rises by more
 // than one.
 func besideEarlierReleases(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds the earlier releases")
-	}
+	testtier.Slow(t)
 	var earlier []programs
 	for _, r := range runnableReleases(t) {
 		if r.Version < int(today.knows)-1 {

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -134,9 +133,7 @@ func (u *upgrade) refusesVersioning(upgraded int) {
 // Releases stored SUSPENDED, through the QingStor API only, as a document without effect. After the
 // upgrade, a delete in such a bucket must still leave nothing behind.
 func TestStoredVersioningDocumentMakesNoBucketVersioned(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: builds release 0.2")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release without versioning
 	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})

@@ -1,5 +1,3 @@
-//go:build system
-
 package released
 
 import (
@@ -10,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -18,6 +17,7 @@ const wideSince = metadata.Version9
 
 // The current code reads the parts of all sizes that a release stored with 12+4, although four drives are missing.
 func TestDirectoriesWithAWideSchemeOpenWhole(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, r := range releases(t)[wideSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {

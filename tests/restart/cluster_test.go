@@ -1,5 +1,3 @@
-//go:build system
-
 // Package restart runs "partctl cluster restart" on real processes. It learns what happened from the nodes' logs.
 package restart
 

@@ -1,5 +1,3 @@
-//go:build system
-
 package restart
 
 import (
@@ -12,10 +10,12 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Both nodes have generated secrets. The first gives up root if it has it, and the second has a token in its arguments.
 func TestNodesStartedAsMinIOAndWithJoin(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	must(t, os.Chmod(filepath.Dir(dir), 0o755))

@@ -1,5 +1,3 @@
-//go:build system
-
 package restart
 
 import (
@@ -13,9 +11,11 @@ import (
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testproxy"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestNoRequestFailsBehindTheProxies(t *testing.T) {
+	testtier.Slow(t)
 	for _, shape := range []testprocess.Config{{Nodes: 3, Drives: 1}, {Nodes: 4, Drives: 4}} {
 		t.Run(fmt.Sprintf("%dx%d", shape.Nodes, shape.Drives), func(t *testing.T) {
 			c := start(t, shape)

@@ -1,5 +1,3 @@
-//go:build system
-
 package restart
 
 import (
@@ -12,10 +10,12 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestANodeThatDoesNotReturnStopsTheRestart(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := start(t, testprocess.Config{Nodes: 3})
 	leader, second := c.leader(), 3
@@ -39,6 +39,7 @@ func TestANodeThatDoesNotReturnStopsTheRestart(t *testing.T) {
 
 // Six nodes would tolerate the stop of two, so only the turn keeps them apart.
 func TestTwoAtOnceStopOneNodeAtATime(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := start(t, testprocess.Config{Nodes: 6})
 	progress, err := admin.ShowRestart.Call(t.Context(), c.Admin(1), admin.None{})
@@ -76,6 +77,7 @@ func TestTwoAtOnceStopOneNodeAtATime(t *testing.T) {
 }
 
 func TestProblemsAreFoundBeforeAnyNodeStops(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	file := t.TempDir() + "/settings.yaml"
 	must(t, os.WriteFile(file, []byte("log_format: text\n"), 0o600))
@@ -106,6 +108,7 @@ func TestProblemsAreFoundBeforeAnyNodeStops(t *testing.T) {
 }
 
 func TestSmallClustersNeedTheOverride(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	for nodes := 1; nodes <= 2; nodes++ {
 		c := start(t, testprocess.Config{Nodes: nodes})
@@ -121,6 +124,7 @@ func TestSmallClustersNeedTheOverride(t *testing.T) {
 }
 
 func TestASignalOverridesARestart(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := start(t, testprocess.Config{Nodes: 1})
 	p := c.partctl(1, "cluster restart --override allow-downtime")
@@ -129,6 +133,7 @@ func TestASignalOverridesARestart(t *testing.T) {
 }
 
 func TestADecommissionedNodeThatRunsIsLeftOut(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c := start(t, testprocess.Config{Nodes: 4})
 	c.want(0, "", "node drain node4 --wait 2m")

@@ -1,5 +1,3 @@
-//go:build system
-
 package restart
 
 import (
@@ -10,10 +8,12 @@ import (
 
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 )
 
 func TestUpgradeToANewerBuild(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	newer := t.TempDir() + "/partd"
 	const stamp = "-ldflags=-s -X github.com/partstore/partstore/internal/version.stamp=v9.0.0"
@@ -36,6 +36,7 @@ func TestUpgradeToANewerBuild(t *testing.T) {
 }
 
 func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	release, err := released.LastBefore(int(metadata.Version11))
 	must(t, err)

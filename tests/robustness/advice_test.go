@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -50,7 +49,8 @@ func (s *small) checkAdvice(outage func() error, later string) {
 }
 
 func TestHealthAdvisesHarmlessStepsFirst(t *testing.T) {
-	t.Parallel()
+	testtier.Slow(t)
+	// Not parallel: it compares the product with the clock, so no other test may run beside it.
 	grace := fmt.Sprint("PARTSTORE_OUT_GRACE=", adviceGrace)
 	for name, tc := range map[string]struct {
 		nodes int

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -13,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -35,6 +34,7 @@ type costs struct {
 // Nodes join, the scheme changes, and a node is drained. No change may move over 10% more data than necessary, or
 // leave a part with less redundancy than its old or new scheme provides.
 func TestWhatChangesCost(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	c, joining, env := &costs{}, 1, []string{"PARTSTORE_SCHEME=2+1"}
 	startCluster := run

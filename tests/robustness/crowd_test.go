@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -16,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -29,6 +28,7 @@ const crowdHosts = 4
 // TestACrowdOfSlowClients prints what other clients of a node notice of very many slow
 // ones, and what the node needs for them. None of the others may be refused.
 func TestACrowdOfSlowClients(t *testing.T) {
+	testtier.Slow(t)
 	if *crowd == 0 {
 		t.Skip("opt-in: a measurement; run it with -crowd 500")
 	}

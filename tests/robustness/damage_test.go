@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -9,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -17,6 +16,7 @@ import (
 // it, fetches another and is a member again: in the same process, without an operator,
 // and nothing that was acknowledged is lost.
 func TestADamagedRegistryIsReplacedWithoutAnOperator(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	underUploads(t, c, rnd, func(progress func()) {

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Property: after every copy of the registry is gone, a backup makes a
@@ -23,6 +22,7 @@ import (
 // stores; what the backup does not have is 404; and a node that has not followed
 // does not start, and says why.
 func TestARestoredClusterHasEveryPartOfTheBackup(t *testing.T) {
+	testtier.Slow(t)
 	c := start(t)
 	kept, resumed := c.upload(3), c.begin("resumed")
 	old := c.id(1)
@@ -69,6 +69,7 @@ func TestARestoredClusterHasEveryPartOfTheBackup(t *testing.T) {
 // successor cluster with every acknowledged part, on the same nodes and stores.
 // It is refused as long as there is a quorum, or could be one.
 func TestARecoveredClusterHasEveryAcknowledgedPart(t *testing.T) {
+	testtier.Slow(t)
 	c := start(t)
 	kept, resumed := c.upload(3), c.begin("resumed")
 	old := c.id(1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -25,6 +24,7 @@ var drains = flag.Int("drains", 1, "how often TestADrainGoesOnWhateverIsKilled d
 // that it is done, the node's drive may be destroyed, and the node is taken out of
 // the cluster.
 func TestADrainGoesOnWhateverIsKilled(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	rnd := testrand.New(t)
 	for run := range *drains {

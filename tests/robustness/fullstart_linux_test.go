@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -14,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // A node is killed, and started while another program's file fills its volume. It says what it
 // waits for, stops on SIGTERM, and serves everything once there is space again.
 func TestANodeStartsOnAFullVolume(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	cfg := testprocess.Config{Dir: t.TempDir(), Nodes: 1}
 	volume := cfg.DataDir(1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -19,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -49,6 +48,7 @@ type stage struct {
 // A cluster begins on one drive, grows and changes its scheme, while clients use it and nodes
 // are killed at random moments. After each step every byte is there.
 func TestAClusterGrows(t *testing.T) {
+	testtier.Slow(t)
 	j := beginJourney(t)
 	stages := []stage{
 		{1, layout.Scheme{Data: 1, Parity: 1}, layout.LevelDrive}, // a second drive

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package robustness tests real processes that are killed (SIGKILL) or frozen (SIGSTOP) at
 // arbitrary times.
 package robustness
@@ -17,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const (
@@ -31,6 +30,7 @@ const (
 var partd, partctl string
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	dir, err := testbin.Dir()
 	if err != nil {
 		panic(err)
@@ -125,6 +125,7 @@ func underUploads(t *testing.T, c *cluster, rnd *rand.Rand, f func(progress func
 }
 
 func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	underUploads(t, c, rnd, func(progress func()) {
@@ -139,6 +140,7 @@ func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
 }
 
 func TestSIGKILLOfAllNodesLosesNothing(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := start(t)
 	underUploads(t, c, rnd, func(progress func()) {
@@ -153,6 +155,7 @@ func TestSIGKILLOfAllNodesLosesNothing(t *testing.T) {
 }
 
 func TestAFrozenNodeLosesNothingAndStopsNobody(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	rnd := testrand.New(t)
 	c := runWithDefaultProbe(t, testprocess.Config{})

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -12,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -38,6 +37,7 @@ func otherDrive(t *testing.T, dir string) string {
 // directory lose nothing that was acknowledged: "partd recover" makes the directory again,
 // with the registry and who the node is.
 func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
+	testtier.Gate(t)
 	other := otherDrive(t, t.TempDir())
 	c := startNodes(t, 1, "PARTSTORE_STORE_DIRS="+other)
 	c.AwaitStatus(1, "a mirror", func(s admin.Status) bool { return s.Mirror != "" })

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -10,9 +8,11 @@ import (
 
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestPartloadStartsNodesWithSeveralDrives(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	cmd := exec.Command(testbin.Path(t, "partload"), "--start", "1", "--drives", "3", "--partd", partd, "--dir", dir,
@@ -31,6 +31,7 @@ func TestPartloadStartsNodesWithSeveralDrives(t *testing.T) {
 // The proof in small: partload starts nodes, kills their leader under load, verifies its
 // ledger and leaves nothing behind.
 func TestPartloadTakesItsOwnClusterThroughAPlan(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	dir, scratch := t.TempDir(), t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "plan"), []byte("faults: [{at: 2s, do: kill, node: leader, for: 1s}]"), 0o600); err != nil {

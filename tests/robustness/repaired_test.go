@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -56,6 +55,7 @@ func (c *cluster) awaitListening(node int) {
 //
 // The deadline holds only for nodes that get CPU time. So the test is not parallel.
 func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
+	testtier.Slow(t)
 	for nodes, fault := range map[int]faults.Kind{2: faults.Kill, 3: faults.Freeze} {
 		t.Run(fmt.Sprint(fault, " one of ", nodes), func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -9,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var restObjects = flag.Int("rest.objects", 0, "how many objects TestAtRest stores; without, it does not run")
@@ -20,6 +19,7 @@ const (
 
 // TestAtRest prints what idle nodes take, empty and with objects, and how long one takes to start.
 func TestAtRest(t *testing.T) {
+	testtier.Slow(t)
 	if *restObjects == 0 {
 		t.Skip("opt-in: a measurement; run it with -rest.objects 100000")
 	}

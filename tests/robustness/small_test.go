@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -16,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -188,6 +187,7 @@ func startGrown(t *testing.T, own func(i int) []string, env ...string) *small {
 const singleCopy = "partctl scheme set 1+0 --override allow-data-loss"
 
 func TestGoBackToOneNode(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	steps := procedure(t, "guides/nodes.md#go-back-to-one-node", 3)
 	t.Run("the second node runs", func(t *testing.T) {
@@ -233,6 +233,7 @@ func TestGoBackToOneNode(t *testing.T) {
 }
 
 func TestReplaceOneOfTwoNodes(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	steps := procedure(t, "guides/nodes.md#replace-one-of-two-nodes", 4)
 	for _, voterLost := range []bool{true, false} {
@@ -273,6 +274,7 @@ func TestReplaceOneOfTwoNodes(t *testing.T) {
 }
 
 func TestReplaceADeadNode(t *testing.T) {
+	testtier.Slow(t)
 	steps := procedure(t, "guides/nodes.md#replace-a-dead-node", 3)
 	s := startSmall(t, 3, nil)
 	s.name(3, s.DataDir(3))
@@ -290,6 +292,7 @@ func TestReplaceADeadNode(t *testing.T) {
 // With a mirror on the voter, uploads continue without the other node, and are spread over both
 // nodes again when it returns.
 func TestUploadsContinueOnAVoterWithAMirror(t *testing.T) {
+	testtier.Slow(t)
 	other := otherDrive(t, t.TempDir())
 	s := startGrown(t, func(i int) []string { return map[int][]string{1: {"PARTSTORE_STORE_DIRS=" + other}}[i] })
 	s.AwaitStatus(s.at, "a mirror", func(st admin.Status) bool { return st.Mirror != "" })
@@ -316,6 +319,7 @@ func startTwoDrives(t *testing.T, env ...string) (s *small, drive string) {
 }
 
 func TestContinueWithOneDrive(t *testing.T) {
+	testtier.Slow(t)
 	steps := procedure(t, "guides/drives.md#continue-with-one-drive", 3)
 	s, drive := startTwoDrives(t)
 	s.Must(os.RemoveAll(drive))
@@ -338,6 +342,7 @@ func TestContinueWithOneDrive(t *testing.T) {
 // Scheme 1+0 doubles the usable capacity of two equal drives. The loss of one then costs its
 // objects and nothing else.
 func TestUseAllDrivesOfANode(t *testing.T) {
+	testtier.Slow(t)
 	steps := procedure(t, "guides/drives.md#use-all-drives-without-redundancy", 2)
 	s, drive := startTwoDrives(t)
 	s.do(steps[0]...)

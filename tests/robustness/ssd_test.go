@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -13,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -91,6 +90,7 @@ func (s *ssd) loseAndRecover() {
 }
 
 func TestSSDLossAndRestore(t *testing.T) {
+	testtier.Slow(t)
 	s := startSSD(t, 1, onlyDisk)
 	s.loseAndRecover()
 	status, err := s.Status(1)
@@ -108,6 +108,7 @@ func TestSSDLossAndRestore(t *testing.T) {
 }
 
 func TestSSDChangeOverByMoving(t *testing.T) {
+	testtier.Slow(t)
 	s := startSSD(t, 1, withoutDisk)
 	s.Must(s.Stop(1))
 	s.offline(1, "is still in use", "config", "check")
@@ -124,6 +125,7 @@ func TestSSDChangeOverByMoving(t *testing.T) {
 }
 
 func TestSSDChangeOverByDraining(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	steps := procedure(t, "reference/hardware.md#drain-the-chunks-to-drives-in-use", 4)
 	for _, nodes := range []int{1, 3} {
@@ -162,6 +164,7 @@ func (s *ssd) awaitEmptyDrive() {
 }
 
 func TestSSDOutlivesTheOnlyDisk(t *testing.T) {
+	testtier.Slow(t)
 	s := startSSD(t, 3, onlyDisk)
 	s.awaitOK("node")
 	s.name(1, s.disk)

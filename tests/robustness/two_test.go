@@ -1,5 +1,3 @@
-//go:build system
-
 package robustness
 
 import (
@@ -7,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Property: of two nodes, the one that decides alone what is in the registry may be lost for
 // good at any moment: the other's copy has every part that was acknowledged, and another node
 // takes the place of the lost one. The steps are those of the manual.
 func TestTheLossOfOneOfTwoNodesLosesNothing(t *testing.T) {
+	testtier.Gate(t)
 	rnd := testrand.New(t)
 	c := startNodes(t, 2)
 	old := c.id(1)

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -9,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Accounts of a machine, besides root.
@@ -27,6 +27,7 @@ func (m machine) as(uid uint32, program string, args ...string) *process {
 
 // A wrong token keeps partctl from finding the node's own, so only the account decides.
 func TestOnlyRootAndTheServiceAccountChangeANewCluster(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	m, top := all[0], filepath.Dir(all[0].dir)
 	if err := os.Chown(top, service, service); err != nil {

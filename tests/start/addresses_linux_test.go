@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -76,6 +75,7 @@ func (c *movable) settle() {
 }
 
 func TestAddressesChangeWhileNodesRun(t *testing.T) {
+	testtier.Slow(t)
 	for n := 1; n <= 3; n++ {
 		t.Run(fmt.Sprint(n, " nodes"), func(t *testing.T) {
 			all := machines(t, n)
@@ -94,6 +94,7 @@ func TestAddressesChangeWhileNodesRun(t *testing.T) {
 
 // The third machine has no network at all when its node starts.
 func TestAddressesComeUpAfterTheNodes(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	c := growMovable(all)
 	uplinks := []string{all[0].addUplink(), all[1].addUplink()}
@@ -117,6 +118,7 @@ func TestAddressesComeUpAfterTheNodes(t *testing.T) {
 
 // Earlier releases saved whatever was announced, such as the uplinks after a start without the cluster's network.
 func TestAddressesThatNeverWorkedAreReplaced(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	c := growMovable(all)
 	var uplinks []string
@@ -141,6 +143,7 @@ func TestAddressesThatNeverWorkedAreReplaced(t *testing.T) {
 }
 
 func TestAddressesOfAllNodesChangeAndSeedsCureIt(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	c := growMovable(all)
 	for i := range all {
@@ -160,6 +163,7 @@ func TestAddressesOfAllNodesChangeAndSeedsCureIt(t *testing.T) {
 }
 
 func TestAddressesDoNotLetACopyReplaceItsOriginal(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 4)
 	c, spare := growMovable(all[:3]), all[3]
 	c.nodes[2].Stop(syscall.SIGTERM)

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -20,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -162,6 +161,7 @@ func copySlowly(t *testing.T, from, to string, between func()) {
 }
 
 func TestAFileCopyOfARunningNodeIsRecovered(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	p := all[0].partd(eagerGC...).ready()
 	p.Eventually("an archive", func() bool { return all[0].file("registry/archive") != "" })
@@ -197,6 +197,7 @@ func (m machine) freed() string {
 }
 
 func TestTheWrongBackupDestroysNothingUntilItIsReleased(t *testing.T) {
+	testtier.Slow(t)
 	m, old, newer := machines(t, 1)[0], filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "new")
 	p := m.partd("serve").ready()
 	p.storeMany("first", 3)
@@ -230,6 +231,7 @@ func TestTheWrongBackupDestroysNothingUntilItIsReleased(t *testing.T) {
 }
 
 func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	path := func(name string) string { return filepath.Join(m.dir, name) }
 	p := m.partd("serve").ready()
@@ -279,6 +281,7 @@ func TestTheOnlyRegistryIsNeverGivenUp(t *testing.T) {
 }
 
 func TestMissingSecretsAreNamed(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	p := m.partd("serve").ready()
 	p.store("objects", "plain", "text")

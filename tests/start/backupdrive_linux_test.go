@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -47,6 +46,7 @@ func (m machine) wantRestored(dir string, root s3User, n, seed, size int) {
 }
 
 func TestNoBackupIsWrittenWhereItsDriveIsNotMounted(t *testing.T) {
+	testtier.Slow(t)
 	m, listed := exclusiveMachines(t, 1)[0], t.TempDir()
 	replaceFile(t, "/etc/fstab", "LABEL=backup "+listed+" ext4 noauto 0 2\n")
 	p := m.partd("serve", "--backup-dir", filepath.Join(listed, "scheduled")).ready()
@@ -72,6 +72,7 @@ func TestNoBackupIsWrittenWhereItsDriveIsNotMounted(t *testing.T) {
 }
 
 func TestABackupDoesNotFillTheDriveOfTheRegistry(t *testing.T) {
+	testtier.Slow(t)
 	m, ssd := machines(t, 1)[0], mountDrive(t, t.TempDir(), 100)
 	m.dir = filepath.Join(ssd, "data")
 	m.partd("serve", "--store-dirs", mountDrive(t, t.TempDir(), 200), "--chunks-in-data-dir=false").ready()
@@ -86,6 +87,7 @@ func TestABackupDoesNotFillTheDriveOfTheRegistry(t *testing.T) {
 }
 
 func TestAFullBackupDriveRecoversAndKeepsAGoodBackup(t *testing.T) {
+	testtier.Slow(t)
 	all, drive := machines(t, 2), mountDrive(t, t.TempDir(), 32)
 	m, dir := all[0], filepath.Join(drive, "node1")
 	m.partd("serve").ready()
@@ -128,6 +130,7 @@ func TestAFullBackupDriveRecoversAndKeepsAGoodBackup(t *testing.T) {
 }
 
 func TestBackupsSurviveABadSectorInEveryFileThatTheyShare(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := machines(t, 2), filepath.Join(t.TempDir(), "backup")
 	m := all[0]
 	p := m.partd("serve").ready()
@@ -175,6 +178,7 @@ func fillDrive(t *testing.T, drive string) {
 }
 
 func TestABackupWithADamagedIdentityIsReadFromAFullOrReadOnlyDrive(t *testing.T) {
+	testtier.Slow(t)
 	all, drive := machines(t, 2), mountDrive(t, t.TempDir(), 8)
 	m, dir := all[0], filepath.Join(drive, "node1")
 	m.partd("serve").ready()
@@ -195,6 +199,7 @@ func TestABackupWithADamagedIdentityIsReadFromAFullOrReadOnlyDrive(t *testing.T)
 }
 
 func TestAFullDriveLosesBackupsOnlyForOneThatSucceeds(t *testing.T) {
+	testtier.Slow(t)
 	m, drive := machines(t, 1)[0], mountDrive(t, t.TempDir(), 20)
 	dir := filepath.Join(drive, "node1")
 	m.partd("serve").ready()
@@ -227,6 +232,7 @@ func TestAFullDriveLosesBackupsOnlyForOneThatSucceeds(t *testing.T) {
 }
 
 func TestARestoredNodeStillExpectsItsBackupDrives(t *testing.T) {
+	testtier.Slow(t)
 	m, second := machines(t, 1)[0], mountDrive(t, t.TempDir(), 200)
 	drives := []string{mountDrive(t, t.TempDir(), 16), mountDrive(t, t.TempDir(), 16)}
 	p := m.partd("serve", "--store-dirs", second).ready()

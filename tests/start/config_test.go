@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -10,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func (m machine) config(status int, command string, texts ...string) string {
@@ -32,6 +32,7 @@ func (p *process) wantRegion(root s3User, want string) {
 }
 
 func TestConfigReachesNodesThatJoinAndReturn(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	a, b := all[0], all[1]
 	file := filepath.Join(t.TempDir(), "partstore.yaml")
@@ -64,6 +65,7 @@ func TestConfigReachesNodesThatJoinAndReturn(t *testing.T) {
 }
 
 func TestConfigWithoutAQuorum(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	a, b := all[0], all[1]
 	first := a.partd("serve").serving()
@@ -88,6 +90,7 @@ func TestConfigWithoutAQuorum(t *testing.T) {
 }
 
 func TestConfigRefusesWhatItCannotApply(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	const adminToken, readToken = "the-token-of-the-admin", "the-token-of-the-reader"
 	m.partd("serve", "--admin-tokens-file", secretFile(t, "alice admin "+adminToken+"\nbob read "+readToken+"\n")).serving()
@@ -128,6 +131,7 @@ func TestConfigRefusesWhatItCannotApply(t *testing.T) {
 }
 
 func TestConfigIsRestoredFromBackups(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	m, other := all[0], all[1]
 	whole, registry := filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "registry")

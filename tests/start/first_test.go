@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -19,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -68,6 +67,7 @@ func (p *process) store(bucket, key, text string) {
 }
 
 func TestOneCommandOnOneMachine(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.greeted()
@@ -110,6 +110,7 @@ func TestOneCommandOnOneMachine(t *testing.T) {
 // Killed at any moment, the first start goes on with the next one: with the same cluster
 // and the same secrets, as soon as either is there.
 func TestTheFirstStartIsKilled(t *testing.T) {
+	testtier.Slow(t)
 	rnd := testrand.New(t)
 	m := machines(t, 1)[0]
 	top := filepath.Dir(m.dir)
@@ -149,6 +150,7 @@ func TestTheFirstStartIsKilled(t *testing.T) {
 
 // A directory that is no new node's is not taken for one.
 func TestAnEmptiedDirectoryFoundsNothing(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.store("first-bucket", "hello", "not to be found")
@@ -172,6 +174,7 @@ func TestAnEmptiedDirectoryFoundsNothing(t *testing.T) {
 }
 
 func TestSettingsWin(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	secret := filepath.Join(filepath.Dir(m.dir), "secret")
 	if err := os.WriteFile(secret, []byte("a secret of my own\n"), 0o600); err != nil {
@@ -191,6 +194,7 @@ func TestSettingsWin(t *testing.T) {
 }
 
 func TestWhatKeepsAFirstStart(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	top := filepath.Dir(m.dir)
 	must(t, os.Chmod(filepath.Dir(top), 0o755)) // the other user gets as far as the directory
@@ -231,6 +235,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestNoClusterIsBootstrappedInsideOrAroundANode(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.greeted()

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // module is the path of this one.
@@ -21,6 +20,7 @@ const module = "github.com/partstore/partstore"
 
 // Whoever has Go gets the programs of any commit by the module's path, and they serve.
 func TestProgramsAreInstalledByPath(t *testing.T) {
+	testtier.Slow(t)
 	m := exclusiveMachines(t, 1)[0] // before all else: it says whether there can be one
 	commit, clone := cloned(t)
 	m.bin = t.TempDir()

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 )
@@ -87,6 +86,7 @@ func (m machine) alive() (n int) {
 // After one command each, no node needs to be told anything again, in whatever order
 // they start.
 func TestOneCommandAddsAMachine(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	first := all[0].partd("serve")
 	invitation := first.invitation()
@@ -118,6 +118,7 @@ func TestOneCommandAddsAMachine(t *testing.T) {
 
 // The first node does not know how others reach it before one does.
 func TestTheFirstNodeStartsBeforeItsNetwork(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	address := func(verb string) {
 		if status := all[0].start(exec.Command("ip", "addr", verb, all[0].addr()+"/24", "dev", "eth0")).Wait(); status != 0 {
@@ -134,6 +135,7 @@ func TestTheFirstNodeStartsBeforeItsNetwork(t *testing.T) {
 }
 
 func TestTokensThatLetNobodyIn(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	own, other := all[0].partd("serve"), all[1].partd("serve")
 	invitation, foreign := own.invitation(), other.invitation()
@@ -181,6 +183,7 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 // A restored node issues the same tokens as the machine that was backed up. That machine must not
 // start its stale data when it cannot ask which cluster a token is for.
 func TestJoinDoesNotStartASeparateCluster(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	old := all[0].partd("serve")
 	invitation := strings.Replace(old.invitation(), all[0].addr(), all[1].addr(), 1)
@@ -194,6 +197,7 @@ func TestJoinDoesNotStartASeparateCluster(t *testing.T) {
 // Killed at any moment, a machine joins with the same command, or without any word once it
 // has kept the secrets. It never founds a cluster.
 func TestJoiningIsKilled(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	rnd := testrand.New(t)
 	for range *kills / 4 {

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 )
@@ -50,6 +49,7 @@ func (p *process) loggedAs(message string) []map[string]any {
 }
 
 func TestLogsTellAFailureFromAShutdown(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 3)
 	// Debug level brings every line of Raft and memberlist; info level drops repetitions.
 	flags := func(i int) []string {
@@ -117,6 +117,7 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 }
 
 func TestEventTimesSurviveDowntime(t *testing.T) {
+	testtier.Slow(t)
 	m := machines(t, 1)[0]
 	p := m.partd("serve")
 	p.greeted()

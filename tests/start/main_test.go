@@ -1,5 +1,3 @@
-//go:build system
-
 // Package start tests the first start of a node and joining a cluster, with default settings and a
 // separate network namespace for each node.
 package start
@@ -18,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // programs has partd and partctl, built once.
@@ -27,6 +26,7 @@ var programs string
 var noNetwork error
 
 func TestMain(m *testing.M) {
+	testtier.ExitIfQuick(m)
 	noNetwork = lan.Isolate()
 	os.Exit(run(m))
 }

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -15,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // replaceFile gives this program and what it starts another file at a path, until the test ends.
@@ -30,6 +29,7 @@ func replaceFile(t *testing.T, path, text string) {
 
 // The seeds are names, and so are the advertised hosts of two nodes.
 func TestAClusterServesAfterARebootWhileDNSHangs(t *testing.T) {
+	testtier.Slow(t)
 	all := exclusiveMachines(t, 3)
 	dns, err := net.ListenPacket("udp", all[0].lan.Addr(0)+":53") // it never answers
 	must(t, err)

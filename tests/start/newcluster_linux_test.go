@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -12,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -47,6 +46,7 @@ func secretFile(t *testing.T, secret string) string {
 
 // The first new machine has the address of an old node, so the other old node, which still runs, finds it.
 func TestARestoredClusterIgnoresASurvivor(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := machines(t, 4), filepath.Join(t.TempDir(), "backup")
 	lost, survivor := all[0].partd("serve", "--name", "a").serving(), all[1]
 	surviving := survivor.start(survivor.command(lost.invitation() + " --name b")).ready()
@@ -91,6 +91,7 @@ func TestARestoredClusterIgnoresASurvivor(t *testing.T) {
 }
 
 func TestANewClusterKeepsTheSecretsFromTheOldSettings(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := machines(t, 3), filepath.Join(t.TempDir(), "backup")
 	secrets, token := datadir.NewSecrets(), words("--token-file", secretFile(t, backupToken))
 	const reader = "the-token-of-a-reader"
@@ -135,6 +136,7 @@ func TestANewClusterKeepsTheSecretsFromTheOldSettings(t *testing.T) {
 }
 
 func TestANewClusterReplacesANodeWithItsDrives(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := exclusiveMachines(t, 2), filepath.Join(t.TempDir(), "backup")
 	all[0].partd("serve").serving()
 	user := all[0].root().storeEncrypted()

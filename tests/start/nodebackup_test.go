@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -23,6 +21,7 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/test/testnodes"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -109,6 +108,7 @@ func change(i int) (path, body string, deletes bool) {
 }
 
 func TestABackupUnderLoadRestoresOneInstant(t *testing.T) {
+	testtier.Gate(t)
 	all, dir := machines(t, 2), filepath.Join(t.TempDir(), "backup")
 	drives := []string{t.TempDir(), t.TempDir()}
 	p, node := all[0].servesBackups("--store-dirs", strings.Join(drives, ","))
@@ -261,6 +261,7 @@ func (u s3User) wantAll(n, seed, size int) {
 }
 
 func TestASecondBackupCopiesOnlyWhatChanged(t *testing.T) {
+	testtier.Slow(t)
 	for name, set := range map[string]struct{ objects, size int }{"large": {200, 300 << 10}, "small": {admin.MaxBackupChunks + 500, 1 << 10}} {
 		t.Run(name, func(t *testing.T) {
 			all, dir := machines(t, 2), filepath.Join(t.TempDir(), "backup")
@@ -290,6 +291,7 @@ func TestASecondBackupCopiesOnlyWhatChanged(t *testing.T) {
 }
 
 func TestOldBackupsAreDeletedWithTheirData(t *testing.T) {
+	testtier.Slow(t)
 	m, dir := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup")
 	p := m.partd("serve").ready()
 	root := m.root()
@@ -323,6 +325,7 @@ func TestOldBackupsAreDeletedWithTheirData(t *testing.T) {
 }
 
 func TestABackupDirectoryIsNotGivenToAnotherCluster(t *testing.T) {
+	testtier.Slow(t)
 	all, dir, used := machines(t, 2), filepath.Join(t.TempDir(), "backup"), t.TempDir()
 	for _, m := range all {
 		m.partd("serve").ready()
@@ -363,6 +366,7 @@ func flip(t *testing.T, dir, text string) {
 }
 
 func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := machines(t, 2), filepath.Join(t.TempDir(), "backup")
 	m := all[0]
 	p := m.partd("serve").ready()
@@ -408,6 +412,7 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 }
 
 func TestABackupKeepsTheDataOfDrivesThatHaveFailed(t *testing.T) {
+	testtier.Slow(t)
 	m, dir := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup")
 	drives := []string{t.TempDir(), t.TempDir()}
 	serve := words("serve", "--store-dirs", strings.Join(drives, ","), "--scheme", "2+1")
@@ -430,6 +435,7 @@ func TestABackupKeepsTheDataOfDrivesThatHaveFailed(t *testing.T) {
 }
 
 func TestARestoreRebuildsTheChunksThatItsBackupLacks(t *testing.T) {
+	testtier.Slow(t)
 	m, dir := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup")
 	drives := []string{t.TempDir(), t.TempDir()}
 	serve := words("serve", "--store-dirs", strings.Join(drives, ","), "--scheme", "2+1")
@@ -458,6 +464,7 @@ func TestARestoreRebuildsTheChunksThatItsBackupLacks(t *testing.T) {
 }
 
 func TestInterruptedBackupsAndRestoresLoseNothing(t *testing.T) {
+	testtier.Slow(t)
 	all, dir := machines(t, 2), filepath.Join(t.TempDir(), "backup")
 	m := all[0]
 	p := m.partd("serve").ready()
@@ -510,6 +517,7 @@ func TestInterruptedBackupsAndRestoresLoseNothing(t *testing.T) {
 }
 
 func TestABackupFailsIfItsNodeRestarts(t *testing.T) {
+	testtier.Slow(t)
 	m, dir := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup")
 	p, node := m.servesBackups()
 	_, err := nodebackup.Create(t.Context(), node, dir, nodebackup.CreateOptions{Progress: func(s nodebackup.Status) {
@@ -525,6 +533,7 @@ func TestABackupFailsIfItsNodeRestarts(t *testing.T) {
 }
 
 func TestANodeWithoutChunksInItsDataDirectoryIsRestoredWithItsSettings(t *testing.T) {
+	testtier.Slow(t)
 	m, dir, etc, drive := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup"), t.TempDir(), t.TempDir()
 	settings, keys := filepath.Join(etc, "partstore.yaml"), filepath.Join(etc, "keys")
 	text := fmt.Sprintf("# mine\nchunks_in_data_dir: false\nstore_dirs: [%s]\nsealing_keys_file: %s\n", drive, keys)
@@ -555,6 +564,7 @@ func TestANodeWithoutChunksInItsDataDirectoryIsRestoredWithItsSettings(t *testin
 }
 
 func TestEveryCommandSaysThatABackupLacksUnmigratedObjects(t *testing.T) {
+	testtier.Slow(t)
 	m, dir, secret := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "secret")
 	m.partd("serve").ready()
 	root := m.root()
@@ -572,6 +582,7 @@ func TestEveryCommandSaysThatABackupLacksUnmigratedObjects(t *testing.T) {
 }
 
 func TestTheLastBackupWithALostKeyIsKept(t *testing.T) {
+	testtier.Slow(t)
 	m, dir, keys := machines(t, 1)[0], filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "keys")
 	serve := func(ring string) *process {
 		must(t, os.WriteFile(keys, []byte(ring), 0o600))

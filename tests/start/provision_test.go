@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -12,10 +10,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // A new single node has only a root key and an inline document.
 func TestProvisioningOnOneNode(t *testing.T) {
+	testtier.Slow(t)
 	const secret, next = "confidential-first-0123", "confidential-second-0123"
 	const document = "# confidential-comment\nbuckets: {media: }\nkeys: {web: {bucket: media, secret_env: WEB_SECRET}}"
 	m := machines(t, 1)[0]

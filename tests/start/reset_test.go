@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -9,10 +7,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Test set-ups reset a node by deleting its data directory.
 func TestDeletingTheDataDirectoryResetsASingleNode(t *testing.T) {
+	testtier.Slow(t)
 	m, drive := machines(t, 1)[0], t.TempDir()
 	startEmpty := func(args ...string) {
 		t.Helper()

@@ -1,5 +1,3 @@
-//go:build system
-
 package start
 
 import (
@@ -12,9 +10,12 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestATerminalGetsAJoinCommandThatWorks(t *testing.T) {
+	testtier.Slow(t)
 	all := machines(t, 2)
 	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 package takeover
 
 import (
@@ -7,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // With tightSpace left, the node cannot copy all large objects.
@@ -17,6 +17,7 @@ const (
 )
 
 func TestVolumeThatIs85PercentFullIsFreedAsItIsCopied(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	r := newRun(t, programs(t), 1)
 	r.minioAddsLargeObjects()
@@ -40,6 +41,7 @@ func TestVolumeThatIs85PercentFullIsFreedAsItIsCopied(t *testing.T) {
 
 // The copy gives the key all the space, which it cannot return before its last version is copied.
 func TestAKeyWhoseVersionsDoNotFitKeepsTheWayBack(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	r := newRun(t, programs(t), 1)
 	k := r.ledger.buckets[1].newKey()
@@ -64,6 +66,7 @@ func TestAKeyWhoseVersionsDoNotFitKeepsTheWayBack(t *testing.T) {
 }
 
 func TestAnUnreadableObjectThatTheCopyHasNotReachedKeepsTheWayBack(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	r := newRun(t, programs(t), 1)
 	b := r.ledger.buckets[0]

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package takeover tests that leaving MinIO never costs an object. It runs partd and partctl on a generated volume, and
 // compares both stores with a ledger after every step. The ledger shares no code or state with the product.
 package takeover
@@ -11,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -56,6 +55,7 @@ func randomSteps(seed uint64) (steps []step) {
 }
 
 func TestRandomTakeoversLoseNothing(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	dir := programs(t)
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
@@ -77,6 +77,7 @@ func TestRandomTakeoversLoseNothing(t *testing.T) {
 
 // These sequences are too important to leave to chance. They continue after a failed audit, to show what it costs.
 func TestDangerousSequencesLoseNothing(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	dir := programs(t)
 	for name, steps := range map[string][]step{

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package verdicts asks real nodes in random states whether a node or a drive may go, takes it away, and reads
 // everything.
 package verdicts
@@ -14,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -32,6 +31,7 @@ var shapes = []shape{
 }
 
 func TestEveryVerdictIsTried(t *testing.T) {
+	testtier.Slow(t)
 	first := testrand.Seed(t)
 	for i := range *seeds {
 		seed := first + i
@@ -58,6 +58,7 @@ func TestEveryVerdictIsTried(t *testing.T) {
 
 // A drive with a loose cable is marked out, and a second drive fails before the first is rebuilt.
 func TestADriveThatIsMarkedOutIsStillProtected(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startSite(t, shapes[0], 1)
 	s.upload(60)
@@ -78,6 +79,7 @@ func TestADriveThatIsMarkedOutIsStillProtected(t *testing.T) {
 
 // Healing is paused, so only a download knows of the damage.
 func TestDamageThatAReadHasMetCounts(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startSite(t, shape{3, 1, layout.Scheme{Data: 2, Parity: 1}}, 1)
 	body := bytes.Repeat([]byte("the only object."), 40_000)
@@ -103,6 +105,7 @@ func TestDamageThatAReadHasMetCounts(t *testing.T) {
 }
 
 func TestNotCleanBeforeANewDriveHasItsShare(t *testing.T) {
+	testtier.Slow(t)
 	t.Parallel()
 	s := startSite(t, shapes[0], 1)
 	s.upload(30)

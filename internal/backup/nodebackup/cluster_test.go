@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -20,6 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -27,6 +26,7 @@ import (
 type options = nodebackup.CreateOptions
 
 func TestBackupsOfACluster(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 3)
 	s.run(t, "copy each part once", copiesEachPartOnce)
@@ -50,6 +50,7 @@ func TestBackupsOfACluster(t *testing.T) {
 }
 
 func TestBackupsOfASingleNode(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	s.run(t, "end their hold before they prune", endsItsHoldEarly)

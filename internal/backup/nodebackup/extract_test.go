@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -8,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
+	testtier.Gate(t)
 	s := startSite(t, 1)
 	node := s.intercept(nil)
 	s.put(10, 20)

@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -9,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestPinsOnAFullOrReadOnlyDrive(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	drive := t.TempDir()
 	if err := syscall.Mount("drive", drive, "tmpfs", 0, "size=32m"); err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -58,6 +57,7 @@ func (s *site) freeGarbage() error {
 }
 
 func TestABackupThatStalls(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {

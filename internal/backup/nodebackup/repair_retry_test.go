@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -12,10 +10,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func TestARepairWaitsForASlowNodeButNotForAFrozenOne(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
 	s.put(1000)

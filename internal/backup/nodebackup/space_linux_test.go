@@ -1,5 +1,3 @@
-//go:build system
-
 package nodebackup_test
 
 import (
@@ -8,9 +6,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestAClusterIsBackedUpToAFullDrive(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	drive := t.TempDir()
 	if err := syscall.Mount("drive", drive, "tmpfs", 0, "size=32m"); err != nil {
@@ -35,6 +36,7 @@ func TestAClusterIsBackedUpToAFullDrive(t *testing.T) {
 }
 
 func TestAFirstBackupThatCannotFitCopiesNoData(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	drive := t.TempDir()
 	if err := syscall.Mount("drive", drive, "tmpfs", 0, "size=8m"); err != nil {

@@ -1,5 +1,3 @@
-//go:build system
-
 // Package backupscale measures partctl on a large backup. It is here because it writes the rows of a registry directly.
 package backupscale
 
@@ -26,6 +24,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbin"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
@@ -121,6 +120,7 @@ func measure(t *testing.T, what string, args ...string) string {
 }
 
 func TestExtractOneOfMany(t *testing.T) {
+	testtier.Slow(t)
 	if *count == 0 {
 		t.Skip("opt-in: needs -objects")
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -54,7 +54,7 @@ func TestADeltaRestoresItsBackup(t *testing.T) {
 }
 
 func TestADamagedDeltaOrBaseIsRefused(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	backups := differentBackups(t)
 	files := [2][]byte{backups[2], deltaOf(t, backups[2], backups[3])}
 	for which, file := range files {

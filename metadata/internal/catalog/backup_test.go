@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -121,7 +121,7 @@ func TestBackupOfAnEarlierFormatIsVerified(t *testing.T) {
 
 // Verification must reject a backup with any flipped bit, a truncated backup, and a backup with extra bytes.
 func TestDamagedBackupIsRefused(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	r := testrand.New(t)
 	whole := backupOf(t, newVariedBench(t))
 	for i := range whole {

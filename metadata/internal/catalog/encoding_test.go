@@ -15,6 +15,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
@@ -330,9 +331,7 @@ func TestOversizedValuesAreInvalid(t *testing.T) {
 }
 
 func TestCompleteOfAllPartsFitsAnEntry(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	c := objects.CompleteUpload{UploadRef: objects.UploadRef{Bucket: "b", Key: string(bytes.Repeat([]byte("k"), 1024))}}
 	for n := range txn.MaxParts {
 		c.Parts = append(c.Parts, objects.CompletePart{Number: layout.PartNumber(n), ETag: &objects.ETag{byte(n)}})

@@ -7,8 +7,9 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
@@ -50,10 +51,8 @@ func (x *try) command() txn.Command {
 // has restarted; parts are replaced; uploads end; registry time passes; snapshots are installed; and chunks are
 // checked for collection.
 func TestNoRecordReferencesCollectedChunks(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const steps = 4000
 	crashes, decisions, freed, reencoded, lives := 0, 0, 0, 0, 0

@@ -9,8 +9,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -179,9 +180,7 @@ func TestCompleteByRowWritesTheSameRowsAsBefore(t *testing.T) {
 
 // A PartSet behaves like a map of part numbers.
 func TestPartSetIsASet(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	r := testrand.New(t)
 	for range 50 {
@@ -291,10 +290,8 @@ func TestReferenceCheckReadsTheRecords(t *testing.T) {
 // Commands and garbage collection are interleaved at random, with duplicates of both. Every upload and object must
 // keep its parts, and no other parts may remain at the end.
 func TestFreeingGarbageKeepsReferencedParts(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	r := testrand.New(t)
 	b, g := newStockedBench(t), &generator{Rand: r}

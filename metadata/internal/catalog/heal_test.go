@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -98,9 +99,7 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 // Recording healed chunks between other commands must not change their results. It may only change which chunks
 // are durable.
 func TestHealingInterleavedWithOtherCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	r := testrand.New(t)
 	plain, healed := newStockedBench(t), newStockedBench(t)
 	g := &generator{Rand: r}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -53,9 +54,7 @@ func (b *bench) plantTrees(trees, leaves int) {
 // A listing with a delimiter seeks past the keys below each common prefix, wherever the listing starts. It
 // therefore visits only a few of 100,000 keys.
 func TestListingSkipsSubTrees(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	const trees, leaves, limit = 2000, 50, 1000
 	b := newStockedBench(t)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -283,9 +284,7 @@ func (m *identityModel) compare(t *testing.T) {
 
 // Duplicates of earlier commands arrive at random. They must get their original result and change nothing.
 func TestAccessRowsFollowTheModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	random := testrand.New(t)
 	for round := range 6 {
 		t.Run(fmt.Sprint("round ", round), func(t *testing.T) {

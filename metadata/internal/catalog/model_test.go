@@ -16,8 +16,9 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
@@ -727,10 +728,8 @@ var modelCommands = flag.Int("model.commands", 20_000, "number of commands in Te
 // The state machine must return the same results as the model and hold the same data. Its rows must be identical,
 // byte for byte, after a snapshot is restored, and however the log entries are grouped into Pebble batches.
 func TestStateMachineFollowsTheModel(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	r, more := testrand.New(t), testrand.More(t)
 	done, reached := 0, map[string]int{}

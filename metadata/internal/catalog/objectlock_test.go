@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
@@ -365,7 +365,7 @@ func (w *twice) survives(o objects.Object, cmd txn.Command) objects.Object {
 // Each command is first applied with a wrong clock. Then all commands from againstLock try to delete the version,
 // one millisecond before its retention really ends and with the wall clock five years ahead.
 func TestNoCommandEndsAComplianceLock(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	w, o := complianceLocked(t, false)
 	all := append(w.againstLock(o), samples()...)
 	for kind := range kinds {

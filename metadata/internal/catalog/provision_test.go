@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -17,9 +18,7 @@ import (
 // Callers with stale reads and different revisions provision a bucket, a key and a policy, which are also deleted
 // at random. Duplicates of earlier commands arrive, and must get their original result.
 func TestProvisioningFollowsTheModel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	random, ctx := testrand.New(t), t.Context()
 	c, r := newCatalog(t, txn.Version7)
 	created := time.Unix(1700000000, 0).UTC()

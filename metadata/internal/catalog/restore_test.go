@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/transfer"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -255,10 +256,8 @@ func TestRestoreRefusals(t *testing.T) {
 }
 
 func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	x, ctx := newRestoreBench(t), t.Context()
 	x.versioning(objects.VersioningEnabled)
 	key := func(i int) string { return fmt.Sprintf("%0*d", txn.MaxKeySize, i) }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
@@ -293,9 +294,7 @@ func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 // Slot moves are interleaved with other commands at random. No commit may record a chunk that was placed before
 // its slot moved, and the rows must stay consistent.
 func TestSlotMovesInterleavedWithOtherCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	r := testrand.New(t)
 	b := newSpareBench(t)
 	g := &generator{Rand: r}

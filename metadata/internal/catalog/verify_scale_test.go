@@ -19,7 +19,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
@@ -138,10 +139,8 @@ func memoryMetric(name string) int64 {
 
 // This test does not run in parallel, because it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	live := func(f *os.File, n int, stream bool) (most int64) {
 		runtime.GC()
 		before, rows := memoryMetric("/gc/heap/live:bytes"), 0

@@ -19,8 +19,9 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
@@ -261,10 +262,8 @@ func liveOffsets(t testing.TB, path string) (at []int64) {
 // everything must still read back as it was written, or the journal must report damage before it returns a wrong
 // entry. It must never panic.
 func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Gate(t)
+	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	rnd := testrand.New(t)
 	dir, owner := newDir(t)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -81,9 +82,7 @@ func TestRenewMakesDurableWhatCanBeRead(t *testing.T) {
 // If any write fails, Renew returns an error that does not count as damage. If a file cannot be read although
 // writes succeed, Renew reports damage. In both cases, the contents of the files stay the same.
 func TestRenewOnADiskThatStillFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	inject := func(fault func(op errorfs.Op) bool) errorfs.Injector {
 		return errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if fault(op) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 var (
@@ -63,7 +63,7 @@ func run(t *testing.T, in Input) Result {
 }
 
 func TestYearsOfRandomFleets(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	results := make([]Result, *seeds)
 	t.Run("seed", func(t *testing.T) {
 		for i := range results {
@@ -159,13 +159,13 @@ func TestTheForecastHoldsForVeryUnequalSlots(t *testing.T) { simulate(t, randomF
 // A quarter of this fleet's free space becomes usable only when slots move off full drives. The forecast is then
 // right only if it chooses between equally loaded drives as the controller does.
 func TestTheForecastHoldsForALongSeriesOfRescues(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	simulate(t, randomFleet(584))
 }
 
 // This fleet has a wide scheme, and balances slots between nodes that both hold slots of the group.
 func TestAMovingSlotIsLostOnlyOnce(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	simulate(t, randomFleet(308))
 }
 

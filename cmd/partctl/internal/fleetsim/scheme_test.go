@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/cmd/partctl/internal/durability"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // trial is what the simulation shows of one scheme on one fleet.
@@ -102,7 +102,7 @@ func (r trial) replaces(base trial) bool {
 // Of the candidates that are as safe as 4+2 in the simulation, a new cluster must get the one with the least
 // overhead, and then the lowest risk of loss. With -v, the test prints the figures of the design notes.
 func TestTheAutomaticSchemeIsTheBestInTheSimulation(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
+	testtier.Gate(t)
 	const withinADay = 20 * time.Hour // the model has no clients, which slow healing down
 	for _, fleet := range []struct {
 		nodes, drives, zones int

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
@@ -122,9 +123,7 @@ func (w *formWorld) clusters() map[layout.ClusterID]int {
 // TestFormationMakesOneCluster simulates bootstraps with lost messages, crashes and incomplete gossip. Two
 // clusters must never exist at the same time. Once the faults stop, all nodes must join the same cluster.
 func TestFormationMakesOneCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	rnd := testrand.New(t)
 	for run := range 2000 {
 		n := 1 + rnd.IntN(9)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testbubble"
+	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
@@ -197,9 +198,7 @@ func TestANodeThatSeesTwoClustersJoinsNeither(t *testing.T) {
 // TestAnyOrderMakesOneCluster randomly starts, stops and wipes nodes before, during and after a bootstrap. Some
 // nodes may bootstrap, and the others only join. Two clusters must never exist at the same time.
 func TestAnyOrderMakesOneCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testrace.Skip(t, "shares no memory")
 	rnd := testrand.New(t)
 	bootstrapped := 0
 	for run := range 1000 {

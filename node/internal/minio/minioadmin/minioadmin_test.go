@@ -1,5 +1,3 @@
-//go:build system
-
 package minioadmin_test
 
 import (
@@ -7,11 +5,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const attach, detach = "POST idp/builtin/policy/attach", "POST idp/builtin/policy/detach"
 
 func TestUsersAndPolicies(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	for _, attached := range []string{"", "XMinioAdminPolicyChangeAlreadyApplied"} { // a script runs at every start
 		root.want("", "PUT add-user?accessKey=app", `{"secretKey":"`+password+attached+`","status":"enabled"}`)
@@ -51,6 +52,7 @@ func TestUsersAndPolicies(t *testing.T) {
 }
 
 func TestGroups(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	app := root.addUser("app", "writeonly")
 	root.want("XMinioAdminNoSuchUser", "PUT update-group-members", `{"group":"g","members":["app","missing"]}`)
@@ -71,6 +73,7 @@ func TestGroups(t *testing.T) {
 }
 
 func TestUsersManageOnlyTheirOwnKeys(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	app, other := root.addUser("app", "readwrite"), root.addUser("other", "readwrite")
 	key := app.addKey("app-key", `,"name":"n","description":"a: b","policy":`+filesPolicy)
@@ -105,6 +108,7 @@ func TestUsersManageOnlyTheirOwnKeys(t *testing.T) {
 }
 
 func TestQuotaAndInfo(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	root.want("", "PUT set-bucket-quota?bucket=files", `{"quota":1000,"quotatype":"hard"}`)
 	root.want("XMinioAdminInvalidArgument", "PUT set-bucket-quota?bucket=files", `{"quota":5,"quotatype":"fifo"}`)
@@ -116,6 +120,7 @@ func TestQuotaAndInfo(t *testing.T) {
 }
 
 func TestEncryptedRequestsShareASmallBudget(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	var all sync.WaitGroup
 	for range 6 {

@@ -1,5 +1,3 @@
-//go:build system
-
 package minioadmin_test
 
 import (
@@ -8,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/identity"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
 )
 
 const enabledUser = `{"secretKey":"` + password + `","status":"enabled"}`
 
 func TestDetachIncludesPartstoresPolicyOfThatName(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	_, err := root.cluster.Admin(1).AddUser(t.Context(), admin.UserRequest{Name: "eve", Policies: []string{"readonly", "readwrite"}})
 	root.cluster.Must(err)
@@ -22,6 +22,7 @@ func TestDetachIncludesPartstoresPolicyOfThatName(t *testing.T) {
 }
 
 func TestAGroupIsDisabledOnlyWhileItsPolicyDenies(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	root.want("", "PUT update-group-members", `{"group":"g"}`)
 	root.want("", "PUT set-group-status?group=g&status=disabled", "")
@@ -34,6 +35,7 @@ func TestAGroupIsDisabledOnlyWhileItsPolicyDenies(t *testing.T) {
 }
 
 func TestADisabledPasswordKeyIsADisabledUser(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	bob := root.addUser("bob", "readwrite")
 	for route, body := range map[string]string{"PUT set-user-status?accessKey=bob&status=enabled": "", "PUT add-user?accessKey=bob": enabledUser} {
@@ -48,6 +50,7 @@ func TestADisabledPasswordKeyIsADisabledUser(t *testing.T) {
 }
 
 func TestTakenAndInvalidUserNames(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	_, err := root.cluster.Admin(1).CreateUser(t.Context(), "", "ten")
 	root.cluster.Must(err)

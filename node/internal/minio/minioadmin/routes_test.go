@@ -1,5 +1,3 @@
-//go:build system
-
 package minioadmin_test
 
 import (
@@ -12,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/internal/minio/minioadmin"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -56,6 +55,7 @@ func (c client) session() client {
 
 // The requests have a wrong payload hash, so an authorized one ends with that error, before it changes anything.
 func TestEveryRouteNeedsItsDocumentedPermission(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	root.want("", "PUT add-canned-policy?name=no-keys", `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":["admin:CreateServiceAccount"]}]}`)
 	user, boss := root.addUser("app", "readwrite"), root.addUser("boss", "consoleAdmin")
@@ -92,6 +92,7 @@ func TestEveryRouteNeedsItsDocumentedPermission(t *testing.T) {
 }
 
 func TestEveryRouteRefusesOrNamesAnUnknownParameter(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	for route := range documented(t) {
 		r := root.send(route+"?unknown=1", nil, "")
@@ -103,6 +104,7 @@ func TestEveryRouteRefusesOrNamesAnUnknownParameter(t *testing.T) {
 }
 
 func TestBadRequests(t *testing.T) {
+	testtier.Gate(t)
 	root := start(t)
 	root.want("NotImplemented", "POST service?action=restart", "")
 	root.as(root.id, "wrong").want("SignatureDoesNotMatch", "GET groups", "")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testlong"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/admin"
@@ -26,10 +26,7 @@ var routineObjects = flag.Int("routine-objects", 100_000, "objects in the larger
 // read the same number of rows in a small registry as in a large registry with a longer garbage queue. With -v,
 // the test prints the rows and the time of each task.
 func TestRoutineWorkDoesNotGrow(t *testing.T) {
-	testlong.SkipUnlessSelected(t)
-	if testing.Short() {
-		t.Skip("not with -short: shares no memory")
-	}
+	testtier.Slow(t)
 	t.Parallel()
 	r := newRoutineRegistry(t)
 	small := r.measure(10_000, 4200)
