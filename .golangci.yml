@@ -1,8 +1,6 @@
 # Few linters, each wanted. tests/lint holds the rules only this repository
 # knows. scripts/lint pins the version.
 version: "2"
-run:
-  build-tags: [system] # the suites under tests/
 linters:
   default: none
   enable:
@@ -39,6 +37,9 @@ linters:
         - (*os.File).Close
         - (net.Conn).Close
         - (net.Listener).Close
+    lll: # scripts/lint runs it alone, on the lines that changed since release 0.6
+      line-length: 140
+      tab-width: 1
     nolintlint:
       require-explanation: true
       require-specific: true
