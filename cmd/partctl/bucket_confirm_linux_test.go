@@ -19,6 +19,7 @@ func TestBucketCommandsAskOnATerminal(t *testing.T) {
 	n.wantS3(204, rootKey, "DELETE /photos/a/old", "")
 	before := n.mark()
 	n.wantS3(200, rootKey, "PUT /photos/new", "a")
+	n.want(1, `aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rb --force s3://photos`, "bucket delete photos --yes")
 	n.must("target add hook --type webhook --url http://" + n.cluster.Addrs(1).S3)
 	n.must("bucket notification set empty --target hook")
 	for _, tc := range []struct {

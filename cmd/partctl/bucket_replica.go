@@ -143,7 +143,8 @@ func printMissingDefaults(w io.Writer, bucket string, d *admin.SourceDefaults) {
 			what, setting = "default encryption with SSE-KMS", fmt.Sprintf(`"SSEAlgorithm":"aws:kms","KMSMasterKeyID":%q`, d.KMSKey)
 		}
 		rule := `{"Rules":[{"ApplyServerSideEncryptionByDefault":{` + setting + `}}]}`
-		fmt.Fprintf(w, "Warning: the source has %s, but this bucket does not. To encrypt new objects, run against this site:\n  %s\n", what,
-			terminal.Command([]string{"aws", "s3api", "put-bucket-encryption", "--bucket", bucket, "--server-side-encryption-configuration", rule}))
+		fmt.Fprintf(w, "Warning: the source has %s, but this bucket does not. To encrypt new objects, set AWS_ENDPOINT_URL to this "+
+			"site's S3 endpoint and run:\n  aws --endpoint-url \"$AWS_ENDPOINT_URL\" %s\n", what,
+			terminal.Command([]string{"s3api", "put-bucket-encryption", "--bucket", bucket, "--server-side-encryption-configuration", rule}))
 	}
 }

@@ -43,6 +43,7 @@ func TestPromoteWarnsOfMissingDefaults(t *testing.T) {
 
 	n.must("target remove site2 --force") // the replica no longer hears from its source
 	n.want(0, "partctl bucket set copy --object-lock --default-retention compliance:1y", preview)
+	n.want(0, `aws --endpoint-url "$AWS_ENDPOINT_URL" s3api put-bucket-encryption --bucket copy`, preview)
 	for retention, warnings := range map[string]int{"governance:2y": 2, "compliance:364d": 2, "compliance:365d": 1} {
 		n.must("bucket set copy --object-lock --yes --default-retention " + retention)
 		awaitWarnings(warnings)

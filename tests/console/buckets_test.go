@@ -73,6 +73,7 @@ func TestBucketList(t *testing.T) {
 		b.checkView("buckets")
 		b.click("Connect a client")
 		b.awaitText("AWS_ACCESS_KEY_ID=" + owner.id)
+		b.awaitText(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls`)
 		b.checkView("buckets-connect")
 	})
 }

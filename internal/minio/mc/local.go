@@ -75,7 +75,8 @@ func checkLocalTarget(l location, wholeAlias bool) error {
 // anything, so neither ".." nor a symbolic link can lead out of the folder.
 func inFolder(folder location, name string, do func(root *os.Root, name string) error) error {
 	if name = strings.TrimSuffix(name, "/"); !filepath.IsLocal(name) || path.Clean(name) != name || name == "." {
-		return fmt.Errorf("%q is not a safe file name; download this object with \"aws s3 cp\", to a name that you choose", name)
+		return fmt.Errorf(`%q is not a safe file name; download this object with "aws --endpoint-url URL s3 cp", `+
+			"to a name that you choose", name)
 	}
 	dir := folder.path + "." // the path is empty or ends with a slash
 	if err := os.MkdirAll(dir, 0o777); err != nil {

@@ -69,7 +69,7 @@ func TestRefusedCommandsSendAndCreateNothing(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                    "mc ready",
 		"--json -C dir admin user policy s a": "partctl user",
-		"cat s/b/k":                           "aws s3 cp",
+		"cat s/b/k":                           "aws --endpoint-url URL s3 cp",
 		"ilm import s/b":                      "provisioning file",
 		"event ls s/b":                        "partctl bucket notification",
 		"sql s/b":                             "S3 client",

@@ -64,7 +64,7 @@ func parseAttributes(text string, to http.Header) error {
 		switch {
 		case s3header.IsStored(name), slices.Contains(requestHeaders, name), strings.HasPrefix(name, userMetadata):
 		case strings.HasPrefix(name, "X-Amz-"): // as user metadata, it would have no effect
-			return fmt.Errorf(`%s is not supported; use "aws s3api put-object"`, name)
+			return fmt.Errorf(`%s is not supported; use "aws --endpoint-url URL s3api put-object"`, name)
 		default:
 			name = userMetadata + name
 		}

@@ -66,7 +66,7 @@ function showClientSettings(session) {
     el('h3', 'AWS CLI and SDKs'), snippet([
       `export AWS_ENDPOINT_URL=${shellWord(session.s3_url)}`, `export AWS_REGION=${shellWord(session.region)}`,
       `export AWS_ACCESS_KEY_ID=${shellWord(session.access_key || 'YOUR_ACCESS_KEY')}`, 'export AWS_SECRET_ACCESS_KEY=YOUR_SECRET_KEY',
-      'aws s3 ls',
+      'aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls',
     ].join('\n'), 'Copy commands'),
     el('p.muted', 'In other clients, turn on path-style addressing. Your keys are on the ',
       el('a', {href: href('access')}, 'Access page'), '.'));

@@ -86,7 +86,8 @@ func (o *Operator) DeleteBucket(ctx context.Context, name string) error {
 		return o.explainRestore(ctx, name, err)
 	}
 	if errors.Is(err, metadata.ErrBucketNotEmpty) {
-		err = fmt.Errorf("%w: %s has objects or unfinished uploads. Delete it with its contents through an S3 client: aws s3 rb --force s3://%[2]s "+
+		err = fmt.Errorf("%w: %s has objects or unfinished uploads. To delete it with its contents, set AWS_ENDPOINT_URL to this "+
+			`cluster's S3 endpoint and run: aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rb --force s3://%[2]s `+
 			"(in a versioned bucket, delete all versions and delete markers first)", err, name)
 	}
 	return err

@@ -34,6 +34,8 @@ function showSecret(key, session) {
       `export AWS_ENDPOINT_URL=${shellWord(session.s3_url)}`, `export AWS_REGION=${shellWord(session.region)}`,
       `export AWS_ACCESS_KEY_ID=${shellWord(key.id)}`, `export AWS_SECRET_ACCESS_KEY=${shellWord(key.secret)}`,
     ].join('\n'), 'Copy settings'),
+    el('p.muted', 'Older clients ignore AWS_ENDPOINT_URL and connect to AWS. Pass the endpoint to them too, as in ',
+      el('code', 'aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls'), '.'),
     el('div.actions.end', button('Done', () => dialog.close(), {kind: 'primary'})));
   return dialog.closed;
 }
