@@ -10,23 +10,24 @@ import (
 // have already created the bucket and uploaded "file" to it.
 var kmsWork = map[string]string{
 	"aws-cli": `
-		api() { aws s3api "$@" --bucket $NAME --output text; }
+		api() { aws --endpoint-url "$AWS_ENDPOINT_URL" s3api "$@" --bucket $NAME --output text; }
 		has() {
 			test "$(api get-object --key $1 back --query '[ServerSideEncryption, SSEKMSKeyId]' | xargs)" = "aws:kms $2"
 			cmp back $3
 		}
-		aws s3 cp --no-progress $TREE/large s3://$NAME/large --sse aws:kms --sse-kms-key-id first
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress $TREE/large s3://$NAME/large --sse aws:kms --sse-kms-key-id first
 		has large first $TREE/large
-		aws s3 cp --no-progress s3://$NAME/large s3://$NAME/copy --sse aws:kms --sse-kms-key-id alias/second
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress s3://$NAME/large s3://$NAME/copy --sse aws:kms --sse-kms-key-id alias/second
 		has copy alias/second $TREE/large
-		aws s3 cp --no-progress file s3://$NAME/small --sse aws:kms
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress file s3://$NAME/small --sse aws:kms
 		has small aws/s3 file
-		aws s3 mv --no-progress s3://$NAME/small s3://$NAME/moved
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 mv --no-progress s3://$NAME/small s3://$NAME/moved
 		has moved aws/s3 file
-		aws s3 cp --no-progress file s3://$NAME/other --sse aws:kms --sse-kms-key-id missing 2>&1 | grep KMS.NotFoundException
-		aws s3 cp --no-progress file s3://$NAME/off --sse aws:kms --sse-kms-key-id third
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress file s3://$NAME/other --sse aws:kms --sse-kms-key-id missing 2>&1 |
+			grep KMS.NotFoundException
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress file s3://$NAME/off --sse aws:kms --sse-kms-key-id third
 		$PARTCTL kms disable third
-		aws s3 cp s3://$NAME/off - 2>&1 | grep KMS.DisabledException`,
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp s3://$NAME/off - 2>&1 | grep KMS.DisabledException`,
 	"boto3": `
 import base64, io, os, urllib.request
 bucket = {"Bucket": os.environ["NAME"]}

@@ -28,16 +28,13 @@ type program struct {
 	work   string
 }
 
-// recentAWSCLI fails for a version before 1.29 or 2.13, which ignores AWS_ENDPOINT_URL and sends its requests to AWS.
-const recentAWSCLI = `aws --version | awk -F '[/.]' '{ print; ok = $2 > 2 || $3 >= ($2 == 1 ? 29 : 13) } END { exit !ok }'`
-
 var programs = []program{
-	{name: "aws-cli", guide: "guides/clients.md#aws-cli", needs: []string{"sh", "-c", recentAWSCLI}, work: `
-		aws s3 cp --no-progress --recursive $TREE s3://$NAME/tree
-		aws s3 sync --no-progress s3://$NAME/tree s3://$NAME/copy
-		aws s3 sync --no-progress s3://$NAME/copy back
+	{name: "aws-cli", guide: "guides/clients.md#aws-cli", needs: []string{"aws", "--version"}, work: `
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --no-progress --recursive $TREE s3://$NAME/tree
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 sync --no-progress s3://$NAME/tree s3://$NAME/copy
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 sync --no-progress s3://$NAME/copy back
 		diff -r $TREE back
-		aws s3 rb --force s3://$NAME`},
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rb --force s3://$NAME`},
 	{name: "mc", guide: "guides/clients.md#mc", needs: []string{"sh", "-c", "mc --version | grep -q MinIO"}, work: `
 		mc mirror $TREE store/$NAME/tree
 		mc mirror store/$NAME/tree back

@@ -6,7 +6,7 @@ import "testing"
 // aws-cli and boto3 have already created the bucket and uploaded "file" to it.
 var versionedWork = map[string]string{
 	"aws-cli": `
-		api() { aws s3api "$@" --bucket $NAME --output text; }
+		api() { aws --endpoint-url "$AWS_ENDPOINT_URL" s3api "$@" --bucket $NAME --output text; }
 		api put-bucket-versioning --versioning-configuration Status=Enabled
 		api put-object-lock-configuration --object-lock-configuration \
 			'ObjectLockEnabled=Enabled,Rule={DefaultRetention={Mode=GOVERNANCE,Days=1}}'
@@ -18,7 +18,7 @@ var versionedWork = map[string]string{
 		cmp file back
 		api delete-objects --bypass-governance-retention \
 			--delete "Objects=[{Key=file,VersionId=$marker},{Key=file,VersionId=$id},{Key=file,VersionId=null}]"
-		aws s3 rb s3://$NAME`,
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rb s3://$NAME`,
 	"boto3": `
 import io, os
 from datetime import datetime, timedelta, timezone

@@ -24,6 +24,8 @@ func TestTheComposeGuide(t *testing.T) {
 	}
 	// The function compose of scripts/lib also finds docker-compose.
 	local := strings.NewReplacer("docker compose ", "compose ", "s3://manuals", "s3://guide-"+strings.ToLower(rand.Text()))
+	tools := t.TempDir()
+	must(t, manual.PreferDebianAWSCLI(tools))
 	const shell = `source scripts/lib; source "$0"; trap 'declare -px | grep "^declare -x AWS_" >"$0"' EXIT` + "\n"
 	variables := filepath.Join(t.TempDir(), "variables")
 	must(t, os.WriteFile(variables, nil, 0o600))
@@ -34,7 +36,7 @@ func TestTheComposeGuide(t *testing.T) {
 	} {
 		for _, c := range manual.Read(t, ref).Commands() {
 			cmd := exec.Command("bash", "-ec", shell+local.Replace(c.Script), variables)
-			cmd.Dir, cmd.Env = "../..", append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true")
+			cmd.Dir, cmd.Env = "../..", append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true", "PATH="+tools+":"+os.Getenv("PATH"))
 			out, err := cmd.CombinedOutput()
 			if err != nil || c.Output != "" && !c.Matches(string(out)) {
 				t.Fatalf("%s%v\n%s", c.Script, err, out)

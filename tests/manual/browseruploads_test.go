@@ -17,7 +17,7 @@ func TestBrowserUploads(t *testing.T) {
 	url := manual.Read(t, "guides/browser-uploads.md#upload-with-a-presigned-url").Blocks
 	form := manual.Read(t, "guides/browser-uploads.md#upload-with-a-form").Blocks
 	m := withRootKey(t, "buckets: [uploads]")
-	if out, err := m.try("python3 -c 'import boto3'"); err != nil {
+	if out, err := m.try("/usr/bin/python3 -c 'import boto3'"); err != nil {
 		t.Skip("SKIPPED:", out)
 	}
 	m.follow("guides/browser-uploads.md#allow-your-site")
@@ -28,7 +28,7 @@ func TestBrowserUploads(t *testing.T) {
 	preflight(200, "http://localhost:3000")
 	preflight(403, "https://other.example.com")
 
-	m.run("python3 - >signed.mjs <<'END'\n" + `import boto3, json
+	m.run("/usr/bin/python3 - >signed.mjs <<'END'\n" + `import boto3, json
 s3 = boto3.client("s3", endpoint_url="http://127.0.0.1:9000")
 ` + cors[1].Text + url[0].Text + form[0].Text + `print(f"export const url = {json.dumps(url)}, form = {json.dumps(form)};")` + "\nEND")
 	preflight(200, "https://app.example.com")

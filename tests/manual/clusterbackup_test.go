@@ -15,7 +15,7 @@ func TestAClusterIsRestoredOnFreshlyInstalledMachines(t *testing.T) {
 	first := all[0]
 	first.storeReport()
 	first.run(`mkdir /mnt/backup && partctl target add hook --type webhook --url http://10.0.0.1:8080/
-		aws s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
 			'{"QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"]}]}'`)
 	first.follow("guides/back-up-and-restore.md#back-up")
 	first.follow("guides/back-up-and-restore.md#get-files-back")
@@ -63,10 +63,10 @@ func TestLostObjectsAreRepairedFromABackup(t *testing.T) {
 	for _, m := range all {
 		m.run("systemctl start partstore")
 	}
-	first.until("seq 5 | aws s3 cp - s3://reports/later")
+	first.until(`seq 5 | aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp - s3://reports/later`)
 	first.until("partctl health | grep objects_lost")
 	first.follow("guides/back-up-and-restore.md#repair-lost-objects")
 	first.wantReport()
-	first.run("aws s3 cp s3://reports/later - | cmp - <(seq 5)")
+	first.run(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp s3://reports/later - | cmp - <(seq 5)`)
 	first.until("! partctl health | grep objects_lost")
 }

@@ -53,13 +53,13 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	}
 	first.follow(backups + "#back-up")
 	schedule(first) // a second time, which must not repeat the setting
-	first.run("seq 5 | aws s3 cp - s3://reports/grown")
+	first.run(`seq 5 | aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp - s3://reports/grown`)
 	first.follow("reference/registry-backups.md#back-up-the-registry")
 	first.set("FILE", strings.TrimSpace(first.run("ls /mnt/backup/registry-*.backup")))
 
 	const upgrade = "guides/upgrade.md#do-a-rolling-upgrade"
 	first.follow(upgrade, 2, 3, 4) // step 1 would install the same binaries
-	first.run("echo later | aws s3 cp - s3://reports/later")
+	first.run(`echo later | aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp - s3://reports/later`)
 
 	const restore = "reference/registry-backups.md#restore-the-registry"
 	each(all, restore, 1)
@@ -74,7 +74,7 @@ func TestInstallGrowBackUpUpgradeAndRestore(t *testing.T) {
 	first.await(backups + "#release-the-hold")
 	first.wantReport()
 	first.until("aws --endpoint-url http://10.0.0.3:9000 s3 cp s3://reports/grown - | cmp - <(seq 5)")
-	if out := first.run("aws s3 ls s3://reports/"); strings.Contains(out, "later") {
+	if out := first.run(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls s3://reports/`); strings.Contains(out, "later") {
 		t.Errorf("the restored cluster has an object from after the backup:\n%s", out)
 	}
 	first.until("partctl health && ! partctl health | grep restore_hold")
@@ -96,7 +96,7 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 
 	first.run("mkdir /mnt/backup")
 	first.follow(backups + "#back-up")
-	first.run("aws s3 rm s3://reports --recursive")
+	first.run(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rm s3://reports --recursive`)
 	if out := first.follow(backups+"#restore", 1); !strings.Contains(out, "partctl upgrade --release") {
 		t.Errorf("the restore does not list the held version:\n%s", out)
 	}

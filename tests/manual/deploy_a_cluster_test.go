@@ -13,7 +13,7 @@ func TestStartAServiceAndGrowToThreeNodes(t *testing.T) {
 	need(t, "aws")
 	all := machines(t, 3)
 	all[0].follow("guides/install.md#start-the-service")
-	all[0].run("head -c 300000 /dev/urandom >before && aws s3 cp before s3://photos/")
+	all[0].run(`head -c 300000 /dev/urandom >before && aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp before s3://photos/`)
 
 	const grow = "guides/deploy-a-cluster.md#grow-from-one-node-to-three"
 	all[0].set("TOKEN", all[0].find(tokenFlag, all[0].follow(grow, 1)))

@@ -53,6 +53,9 @@ func run(m *testing.M) int {
 	if err := testbin.Copy(programs); err != nil {
 		panic(err)
 	}
+	if err := manual.PreferDebianAWSCLI(programs); err != nil {
+		panic(err)
+	}
 	return m.Run()
 }
 
@@ -138,19 +141,11 @@ func (m *machine) find(pattern *regexp.Regexp, text string) string {
 	return match[1]
 }
 
-// recentAWSCLI fails for a version before 1.29 or 2.13, which ignores AWS_ENDPOINT_URL and sends its requests to AWS.
-const recentAWSCLI = `aws --version | awk -F '[/.]' '{ print; ok = $2 > 2 || $3 >= ($2 == 1 ? 29 : 13) } END { exit !ok }'`
-
-// need skips the test if a program is not installed, or is too old.
+// need skips the test if a program is not installed.
 func need(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skip("SKIPPED:", err)
-	}
-	if program == "aws" {
-		if out, err := exec.Command("sh", "-c", recentAWSCLI).CombinedOutput(); err != nil {
-			t.Skipf("SKIPPED: the AWS CLI is too old: %s", out)
-		}
 	}
 }
 

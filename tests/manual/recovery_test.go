@@ -24,14 +24,14 @@ func (m *machine) storeReport() {
 	m.t.Helper()
 	m.set("BUCKET", "reports")
 	m.run(`seq 100000 >report.txt
-		aws s3 mb s3://reports
-		aws s3 cp report.txt s3://reports/2026/report.txt`)
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 mb s3://reports
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp report.txt s3://reports/2026/report.txt`)
 }
 
 // wantReport downloads what storeReport uploaded.
 func (m *machine) wantReport() {
 	m.t.Helper()
-	m.until(`aws s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)`)
+	m.until(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)`)
 }
 
 // previewRecovery follows the step of a recovery that prints CLUSTER_ID.
@@ -55,7 +55,7 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 	old.until("test -e /mnt/drive2/mirror/node.json")
 	old.storeReport()
 	old.run(`partctl target add hook --type webhook --url http://127.0.0.1:8080/
-		aws s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3api put-bucket-notification-configuration --bucket reports --notification-configuration \
 			'{"QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectCreated:*"]}]}'`)
 	old.follow("guides/back-up-and-restore.md#back-up")
 	old.copyBackupsTo(spare)
@@ -66,7 +66,7 @@ func TestASingleNodeIsRestoredOnAnotherMachine(t *testing.T) {
 	spare.mount("/mnt/drive2", "1g")
 
 	// On the old machine, the restore replaces the running node.
-	old.run("aws s3 rm s3://reports/2026/report.txt")
+	old.run(`aws --endpoint-url "$AWS_ENDPOINT_URL" s3 rm s3://reports/2026/report.txt`)
 	const restore = "guides/back-up-and-restore.md#restore"
 	for _, m := range all {
 		if out := m.follow(restore, 1); !strings.HasSuffix(out, "Notifications are paused for bucket reports:\n    partctl feed resume\n") {

@@ -221,7 +221,8 @@ func TestReplaceDriveGivesUpNoData(t *testing.T) {
 	m.addDriveWithMirror()
 	m.run("partctl scheme set 1+0 --override allow-data-loss")
 	m.uploadSamples()
-	m.run("mkdir many; for i in {1..40}; do cp samples/large many/$i; done; aws s3 cp --recursive many s3://samples/many")
+	m.run(`mkdir many; for i in {1..40}; do cp samples/large many/$i; done
+		aws --endpoint-url "$AWS_ENDPOINT_URL" s3 cp --recursive many s3://samples/many`)
 	m.run("systemctl stop partstore; umount /mnt/drive2")
 	m.mount("/mnt/drive2", "4g")
 	out := m.run("partd replace-drive /mnt/drive2 --yes && exit 1 || [ $? = 4 ]")

@@ -44,26 +44,31 @@ func TestKubernetesWorkloadIdentity(t *testing.T) {
 	for _, v := range podVariable.FindAllStringSubmatch(manual.Read(t, pod).Blocks[0].Text, -1) {
 		m.run("export " + v[1] + "=" + strings.ReplaceAll(v[2], "https://s3.example.com", "http://127.0.0.1:9000"))
 	}
-	project := func(token string) {
-		m.write("/var/run/secrets/partstore/token", token)
-		m.run("rm -rf ~/.aws/cli/cache")
-	}
+	project := func(token string) { m.write("/var/run/secrets/partstore/token", token) }
 	refused := func(command, code string) {
 		t.Helper()
 		if out, err := m.try(command); err == nil || !strings.Contains(out, code) {
 			t.Errorf("%s: %v, want %s:\n%s", command, err, code, out)
 		}
 	}
+	check := manual.Read(t, pod).Commands()[0].Script
 	project(api.token("web", "loki", "partstore"))
-	refused("aws s3 mb s3://app-logs", "AccessDenied")
+	refused(check, "AccessDenied")
 	m.until("grep 'web identity token cannot assume a role' /run/journal | grep system:serviceaccount:web:loki")
 
 	project(api.token("logs", "loki", "partstore"))
 	m.follow(pod)
-	refused("aws s3 mb s3://another", "AccessDenied")
+
+	// Debian 12's CLI would send the token to AWS, so the test exchanges it. tests/clients covers the automatic exchange.
+	const credentials = "'Credentials.[AccessKeyId, SecretAccessKey, SessionToken]' --output text"
+	session := m.run(strings.Replace(check, "AssumedRoleUser.Arn", credentials, 1))
+	m.run("unset AWS_WEB_IDENTITY_TOKEN_FILE; read AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN <<'END'\n" + session + "END")
+	const s3 = `aws --endpoint-url "$AWS_ENDPOINT_URL_S3" s3 `
+	m.run(s3 + "mb s3://app-logs")
+	refused(s3+"mb s3://another", "AccessDenied")
 
 	m.follow("guides/kubernetes-workload-identity.md#revoke-access")
-	refused("aws s3 ls s3://app-logs", "InvalidToken") // the CLI has cached the session
+	refused(s3+"ls s3://app-logs", "InvalidToken")
 
 	m.follow("guides/kubernetes-workload-identity.md#use-another-oidc-provider")
 	if role := m.run("partctl role show analysts"); !strings.Contains(role, `groups="analysts"`) {
