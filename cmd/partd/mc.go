@@ -14,8 +14,8 @@ func newMC(environ []string) *cobra.Command {
 		Use:   "mc COMMAND",
 		Short: "Run a set-up command of MinIO's client mc",
 		Long: `Run a command of MinIO's client mc, as set-up scripts do. The commands are alias,
-ready, mb, rb, ls, stat, cp, mirror, rm, anonymous, version, ilm rule add and
-event add. "partd mc help" shows their flags. See docs/reference/mc.md.`,
+ready, mb, rb, ls, stat, cp, mirror, rm, anonymous, version, ilm rule add,
+event add and admin. "partd mc help" shows their flags. See docs/reference/mc.md.`,
 		Example: `  partd mc ready local
   partd mc alias set store http://localhost:9000 KEY SECRET
   partd mc mb --ignore-existing store/uploads`,
