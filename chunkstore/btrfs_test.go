@@ -11,11 +11,13 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // TestAFullBtrfsDriveIsEmptied checks that deletes free space on a real Btrfs file system: first when it is full
 // of chunks, and then when another file has also taken the store's reserved space.
 func TestAFullBtrfsDriveIsEmptied(t *testing.T) {
+	testtier.Gate(t)
 	testrace.Skip(t, "shares no memory")
 	if !withMounts(t) {
 		return

@@ -213,6 +213,7 @@ func runAlone(t *testing.T) {
 // TestPowerCutOfARealDrive shuts down a real ext4 file system while a worker is using a store on it. It then
 // mounts the file system again and checks the store.
 func TestPowerCutOfARealDrive(t *testing.T) {
+	testtier.Gate(t)
 	testrace.Skip(t, "shares no memory")
 	if !withMounts(t) {
 		return
@@ -331,6 +332,7 @@ func run(name string, args ...string) error {
 // TestAFullDriveIsOpenedAndEmptied fills a drive to the last byte with an unrelated file. The store must still
 // open, serve reads and delete chunks.
 func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
+	testtier.Gate(t)
 	if !withMounts(t) {
 		return
 	}
@@ -407,6 +409,7 @@ func TestAFullDriveIsOpenedAndEmptied(t *testing.T) {
 // TestAReadOnlyDriveIsOpened reads from a drive that was remounted read-only, as the kernel does after file system
 // errors.
 func TestAReadOnlyDriveIsOpened(t *testing.T) {
+	testtier.Gate(t)
 	if !withMounts(t) {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -243,6 +244,7 @@ func hog(t *testing.T, dir string, rest uint64) (giveBack func()) {
 // The disk of one node, and later of all nodes, repeatedly fills up during writes. The test uses real file
 // systems. Afterwards every node has every acknowledged write, without any manual recovery.
 func TestFullDisksLoseNothing(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	const size = 192 << 20
 	rnd := testrand.New(t)
@@ -359,6 +361,7 @@ func TestFullDisksLoseNothing(t *testing.T) {
 // If another program uses up all free space, a registry of any size can still apply the commands that shrink it,
 // even after a restart.
 func TestARegistryOfAnySizeCanShrinkOnAFullDisk(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	for _, parts := range []int{0, 60_000} {
 		t.Run(fmt.Sprintf("parts=%d", parts), func(t *testing.T) {

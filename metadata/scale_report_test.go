@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testrace"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 
@@ -39,6 +40,7 @@ const queuedDeletes = 500_000
 // what routine work costs at that size. SIGINT ends the filling early, like -objects-time. The
 // measurements run on a copy, in a new process with a node's settings.
 func TestManyObjects(t *testing.T) {
+	testtier.Gate(t)
 	switch *reportRole {
 	case "report":
 		reportObjects(t)

@@ -183,6 +183,7 @@ func median(n int, f func()) float64 {
 
 // TestScaleProbe takes the measurements of TestScale, in a child process.
 func TestScaleProbe(t *testing.T) {
+	testtier.Gate(t)
 	if *scaleDir == "" {
 		t.Skip("helper: TestScale runs this in a process of its own")
 	}

@@ -7,12 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // Every thread has the slack, also those the runtime started first, and the
 // process keeps its name: this test runs its own program again, as a process that
 // sets the slack and says so.
 func TestEveryThreadHasTheTimerSlack(t *testing.T) {
+	testtier.Gate(t)
 	const ask = "PARTD_TEST_TIMER_SLACK"
 	if os.Getenv(ask) != "" {
 		prepare(os.Args, os.Environ(), false)

@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestADirectReadReturnsWhatACachedReadDoes(t *testing.T) {
+	testtier.Gate(t)
 	content := make([]byte, 3*directReadBytes+100)
 	rand.Read(content)
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))

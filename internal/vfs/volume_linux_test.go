@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func shell(t *testing.T, dir, script string) {
@@ -41,6 +43,7 @@ func TestZFSPool(t *testing.T) {
 }
 
 func TestVolumesOfRealFileSystems(t *testing.T) {
+	testtier.Gate(t)
 	for _, tc := range []struct {
 		name, mkfs, options, setup string
 		sameSpace                  bool

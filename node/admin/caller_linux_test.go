@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 const (
@@ -74,6 +76,7 @@ func statusAs(t *testing.T, uid int, server *httptest.Server, method, path, toke
 }
 
 func TestWithoutATokenOtherAccountsOnlyRead(t *testing.T) {
+	testtier.Gate(t)
 	secret := []string{"/v1/object", "/v1/objects/lost", "/v1/object/versions", "/v1/bucket/restore/plan", "/v1/feed/failures", "/v1/migration", "/v1/migration/source", "/v1/migration/buckets", "/v1/migration/plan", "/v1/migration/volume", "/v1/registry/backup", "/v1/backup/repair/parts", "/v1/trace", "/v1/support"}
 	secret = append(secret, "/v1/restart/check")
 	for _, tc := range []struct {
@@ -124,6 +127,7 @@ func guardsOnly(restricted bool) http.Handler {
 // The kernel lists a closed socket with uid 0, and the node may handle a request after its
 // client has gone.
 func TestAClientThatHasGoneIsNotRoot(t *testing.T) {
+	testtier.Gate(t)
 	ln := listenOrSkip(t, "127.0.0.1:0")
 	client := dialAs(t, os.Geteuid(), ln.Addr().String())
 	conn, err := ln.Accept()

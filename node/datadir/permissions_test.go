@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestNoAdviceChangesTheOwnerOfASharedDirectory(t *testing.T) {
+	testtier.Gate(t)
 	for names, shared := range map[string]bool{"": false, "lost+found": false, "a " + IdentityFile: false, "a lost+found": true} {
 		dir := t.TempDir()
 		for name := range strings.FieldsSeq(names) {

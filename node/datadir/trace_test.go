@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func aTrace() Trace {
@@ -73,6 +74,7 @@ func TestATraceMayBeShort(t *testing.T) {
 // If the data directory is below the mount point of its drive, the trace is still found after the drive is
 // unmounted.
 func TestATraceIsFoundWithoutTheDrive(t *testing.T) {
+	testtier.Gate(t)
 	mount := filepath.Join(t.TempDir(), "drive")
 	dir := filepath.Join(mount, "of", "node1")
 	if err := os.Mkdir(mount, 0o700); err != nil {

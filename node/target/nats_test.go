@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/partstore/partstore/internal/test/testcert"
+	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 
@@ -72,6 +73,7 @@ func (s *natsServer) connect(options ...nats.Option) *nats.Conn {
 }
 
 func TestCoreNATS(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	d, _ := newDirectory(t)
 	server := startNATS(t, fmt.Sprintf("max_payload: 1024\nauthorization {token: %q}", secret))
@@ -106,6 +108,7 @@ func TestCoreNATS(t *testing.T) {
 }
 
 func TestNATSWithTLSAndPermissions(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	d, _ := newDirectory(t)
 	pair := testcert.New(t, testcert.Life)
@@ -126,6 +129,7 @@ func TestNATSWithTLSAndPermissions(t *testing.T) {
 }
 
 func TestJetStreamKeepsMessagesAcrossRestart(t *testing.T) {
+	testtier.Gate(t)
 	t.Parallel()
 	ctx := t.Context()
 	d, _ := newDirectory(t)

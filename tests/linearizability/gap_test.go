@@ -169,7 +169,7 @@ func (p *pauses) String() string {
 // TestMeasurePauses prints how long no write is acknowledged around the death
 // of the leader and around its graceful stop. It asserts no time.
 func TestMeasurePauses(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Gate(t)
 	if *leaderKills+*leaderStops == 0 {
 		t.Skip("opt-in: a measurement; run it with -kills 20 or -stops 20")
 	}
@@ -194,7 +194,7 @@ func (c *cluster) stopNow(i int) error { return c.Stop(i) }
 
 // TestMeasureCalm prints how many elections there are although nothing fails.
 func TestMeasureCalm(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Gate(t)
 	if *calm == 0 {
 		t.Skip("opt-in: a measurement; run it with -calm 5m")
 	}

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.
@@ -108,6 +110,7 @@ func reaches(t *testing.T, n *Network, from, to int) (ok bool) {
 // A cut drops and counts the packets in one direction until it is healed. It does not affect the opposite direction or
 // other hosts.
 func TestACutIsOneWay(t *testing.T) {
+	testtier.Gate(t)
 	n := newNetwork(t, 3)
 	startEcho(t, n, 1)
 	startEcho(t, n, 2)
@@ -144,6 +147,7 @@ func TestACutIsOneWay(t *testing.T) {
 }
 
 func TestNetworksAreIndependent(t *testing.T) {
+	testtier.Gate(t)
 	first, second := newNetwork(t, 2), newNetwork(t, 2)
 	if first.Addr(1) == second.Addr(1) {
 		t.Fatalf("both networks have the address %s", first.Addr(1))
@@ -161,6 +165,7 @@ func TestNetworksAreIndependent(t *testing.T) {
 
 // A lossy link loses some packets and not all.
 func TestALossyLinkLosesSome(t *testing.T) {
+	testtier.Gate(t)
 	n := newNetwork(t, 2)
 	startEcho(t, n, 2)
 	loss, err := n.Drop(1, 2, 0.5)
@@ -182,6 +187,7 @@ func TestALossyLinkLosesSome(t *testing.T) {
 
 // The main thread of a program does not end before the program, so no host may use it.
 func TestNoHostLivesOnTheMainThread(t *testing.T) {
+	testtier.Gate(t)
 	if unavailable != nil {
 		t.Skipf("SKIPPED: no network namespaces here: %v", unavailable)
 	}
@@ -200,6 +206,7 @@ func TestNoHostLivesOnTheMainThread(t *testing.T) {
 
 // Closing the network kills the processes on its hosts.
 func TestProcessesEndWithTheirNetwork(t *testing.T) {
+	testtier.Gate(t)
 	n := newNetwork(t, 1)
 	cmd := startEcho(t, n, 1)
 	n.Close()

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestNamesAreSafeAndUnique(t *testing.T) {
@@ -52,6 +54,7 @@ func (f sparseFile) Write(p []byte) (int, error) {
 }
 
 func TestOtherReadersOpenTheArchive(t *testing.T) {
+	testtier.Gate(t)
 	for name, c := range map[string]struct{ holes, files int }{"small": {1, 2}, "many entries": {0, 66000}, "above 4 GiB": {4097, 2}} {
 		t.Run(name, func(t *testing.T) {
 			file, err := os.Create(filepath.Join(t.TempDir(), "a.zip"))
