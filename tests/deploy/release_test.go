@@ -4,11 +4,13 @@ import (
 	"debug/buildinfo"
 	"debug/elf"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
@@ -27,13 +29,18 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 
 func TestRelease(t *testing.T) {
 	need(t, "apt-get", "--version")
+	// A candidate, so that it can be published. No other run has its number.
+	version := fmt.Sprintf("%s-rc%d", run(t, "bash", "-c", `source "$0"/scripts/lib; release_version`, root), time.Now().UnixNano())
+	// The chart contains the address of the registry, which must therefore be known first.
+	to := newDestination(t)
 	t.Setenv("PACKAGE_VERSION", version)
+	t.Setenv("IMAGE_REPOSITORY", to.image)
 	t.Setenv("DEBIAN_PACKAGES", t.TempDir())
 	dir, number := t.TempDir(), version[1:]
 	run(t, root+"/scripts/release", "-o", dir)
 
 	t.Run("files", func(t *testing.T) {
-		if got := run(t, "env", "-C", dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 15 {
+		if got := run(t, "env", "-C", dir, "LC_ALL=C", "sha256sum", "--check", "SHA256SUMS"); strings.Count(got, ": OK") != 16 {
 			t.Errorf("checksums:\n%s", got)
 		}
 		for _, line := range []string{`^go\tstdlib\tgo1`, `^go\tgithub.com/hashicorp/raft\tv.*\th1:`, `^deb\tlibc6:arm64\t.*\tglibc=\d`} {
@@ -48,6 +55,16 @@ func TestRelease(t *testing.T) {
 	t.Run("OCI archives", func(t *testing.T) {
 		checkArchitectures(t, dir+"/partstore_"+number+".oci.tar", "partd")
 		checkArchitectures(t, dir+"/partstore-minio_"+number+".oci.tar", "partd", "usr/bin/curl")
+	})
+	t.Run("Debian sources", func(t *testing.T) { checkSources(t, dir, number) })
+	t.Run("publish", func(t *testing.T) {
+		need(t, "git", "diff", "--quiet", "HEAD")
+		r := release{tag: version, checkout: t.TempDir(), files: dir}
+		run(t, "sh", "-c", `git clone "$0" "$1" && git -C "$1" tag "$2"`, root, r.checkout, r.tag)
+		to.mustPublish(t, r)
+		to.checkPublished(t, r)
+		checkArchitectures(t, to.pull(t, number), "partd")
+		checkArchitectures(t, to.pull(t, number+"-minio"), "partd", "usr/bin/curl")
 	})
 	t.Run("docker load", func(t *testing.T) {
 		need(t, "docker", "info")
@@ -69,6 +86,20 @@ func TestRelease(t *testing.T) {
 		run(t, "sh", "-c", `umask 077 && git clone "$0" "$1" && TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3 make -C "$1" release`, root, clone)
 		run(t, "diff", "--recursive", dir, clone+"/bin/release")
 	})
+}
+
+// checkSources checks that the release has each source package of the dependency list, with all its files.
+func checkSources(t *testing.T, dir, number string) {
+	t.Helper()
+	tree := t.TempDir()
+	run(t, "tar", "-C", tree, "--strip-components=1", "-xf", dir+"/partstore-minio_"+number+"_sources.tar")
+	sources := run(t, "awk", "-F\t", `$1 == "deb" && !seen[$5]++ { print $5 }`, dir+"/partstore_"+number+"_dependencies.tsv")
+	for source := range strings.FieldsSeq(sources) {
+		name, withEpoch, _ := strings.Cut(source, "=")
+		description := name + "_" + withEpoch[strings.Index(withEpoch, ":")+1:] + ".dsc"
+		run(t, "bash", "-ec", `cd "$0"; awk '/^[^ ]/ { on = /^Checksums-Sha256:/; next } on { print $1 "  " $3 }' "$1" | sha256sum --check`,
+			tree, description)
+	}
 }
 
 // checkDeveloperArchives checks that each archive has the programs for its system, and their notices.
