@@ -37,7 +37,8 @@ func (d *destination) smallRelease(t *testing.T, tag string) release {
 func (d *destination) rebuild(t *testing.T, r release, env ...string) release {
 	t.Helper()
 	r.files = t.TempDir()
-	run(t, slices.Concat([]string{"env", "IMAGE_REPOSITORY=" + d.image}, env, []string{"testdata/small-release", root, r.checkout, r.files, r.tag})...)
+	build := []string{"testdata/small-release", root, r.checkout, r.files, r.tag}
+	run(t, slices.Concat([]string{"env", "IMAGE_REPOSITORY=" + d.image}, env, build)...)
 	return r
 }
 
@@ -143,7 +144,8 @@ func (d *destination) checkChart(t *testing.T, r release) {
 	must(t, err)
 	files, err := engine.RenderWithClientProvider(chart, scope, installed{})
 	must(t, err)
-	if got, want := files["partstore/templates/statefulset.yaml"], fmt.Sprintf(`image: "%s:%s"`, d.image, number); !strings.Contains(got, want) {
+	want := fmt.Sprintf(`image: "%s:%s"`, d.image, number)
+	if got := files["partstore/templates/statefulset.yaml"]; !strings.Contains(got, want) {
 		t.Errorf("the chart lacks %s:\n%s", want, got)
 	}
 }
