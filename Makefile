@@ -9,7 +9,7 @@ build:
 package:
 	@scripts/package
 
-## release: the packages, both multi-architecture images, the chart and the dependency list, into bin/release
+## release: the packages, both multi-architecture images, the chart, the dependency list and Debian's sources, into bin/release
 release:
 	@scripts/release
 
