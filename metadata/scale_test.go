@@ -62,7 +62,7 @@ type scaleFigures struct {
 }
 
 // A registry with -scale parts returns correct results, in one process with limited memory. With -scale=10000000
-// -v, the test prints the figures for docs/reference/benchmarks.md.
+// -v, the test prints the figures for DESIGN.md.
 func TestScale(t *testing.T) {
 	testtier.Gate(t)
 	testrace.Skip(t, "mostly work of one goroutine")
