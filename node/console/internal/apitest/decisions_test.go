@@ -1,4 +1,4 @@
-package console_test
+package apitest
 
 import (
 	"crypto/md5"
@@ -15,7 +15,6 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/console"
 )
 
 // twin is one of two buckets with the same content and settings.
@@ -192,7 +191,7 @@ func TestConsoleDecidesLikeSignedRequests(t *testing.T) {
 			}
 		}
 	}
-	if got, want := slices.Sorted(maps.Keys(succeeded)), slices.Sorted(slices.Values(console.Operations)); !slices.Equal(got, want) {
+	if got, want := slices.Sorted(maps.Keys(succeeded)), slices.Sorted(slices.Values(listed(t, "operations.txt"))); !slices.Equal(got, want) {
 		t.Errorf("operations that succeeded:\n%v\nallowed operations:\n%v", got, want)
 	}
 }

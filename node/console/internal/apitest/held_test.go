@@ -1,4 +1,4 @@
-package console_test
+package apitest
 
 import (
 	"net/http"
@@ -15,7 +15,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/console"
 )
 
 // withoutSession are the routes that need none. "/api/" only responds that there is no such route.
@@ -70,7 +69,7 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 		f.want(204, f.signed(u, call{method: "DELETE", bucket: "held", query: "policy="}))
 		time.Sleep(metadata.RightsAge)
 		operations, routes := f.holdOperations(u, b), map[string]*testhold.Request{}
-		for _, pattern := range console.Patterns() {
+		for _, pattern := range listed(t, "routes.txt") {
 			if !slices.Contains(withoutSession, pattern) && pattern != "/api/s3" && !strings.Contains(pattern, "/oidc/") {
 				routes[pattern] = testhold.Hold(t, f.routeRequest(u, pattern, "{}"))
 			}
@@ -125,7 +124,7 @@ func TestHeldRequestsStayWithinTheMemoryBudget(t *testing.T) {
 	t.Cleanup(f.http.CloseIdleConnections)
 	f.use("http", 1)
 	u := f.root()
-	for _, pattern := range console.Patterns() {
+	for _, pattern := range listed(t, "routes.txt") {
 		if !strings.Contains(pattern, " ") {
 			continue
 		}

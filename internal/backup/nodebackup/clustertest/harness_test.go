@@ -1,4 +1,7 @@
-package nodebackup_test
+// Package clustertest tests backups of whole nodes and clusters.
+//
+// These tests are not beside package nodebackup, because the go command would then compile much of the node a second time.
+package clustertest
 
 import (
 	"bytes"
