@@ -1,7 +1,4 @@
-// Package clustertest tests backups of whole nodes and clusters.
-//
-// These tests are not beside package nodebackup, because the go command would then compile much of the node a second time.
-package clustertest
+package nodebackup_test
 
 import (
 	"bytes"

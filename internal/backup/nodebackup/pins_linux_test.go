@@ -1,4 +1,4 @@
-package clustertest
+package nodebackup_test
 
 import (
 	"path/filepath"
