@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -138,8 +137,7 @@ func (r *backupRun) runThen(ctx context.Context) error {
 	then := exec.CommandContext(ctx, "/bin/sh", "-c", r.then)
 	then.Stdout, then.Stderr = r.err, r.err // standard output may be JSON
 	if *r.every > 0 {
-		then.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		then.Cancel = func() error { return syscall.Kill(-then.Process.Pid, syscall.SIGTERM) }
+		cancelAsGroup(then)
 		then.WaitDelay = thenExitTime
 	}
 	if err := then.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {

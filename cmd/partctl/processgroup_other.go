@@ -1,0 +1,8 @@
+//go:build !unix
+
+package main
+
+import "os/exec"
+
+// cancelAsGroup does nothing without process groups: the end of the context kills only the command.
+func cancelAsGroup(*exec.Cmd) {}
