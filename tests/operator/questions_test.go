@@ -19,8 +19,8 @@ func (s *site) answersQuestions(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/reference/common-tasks.md")
 	must(t, err)
 	rows := question.FindAllStringSubmatch(string(manual), -1)
-	if len(rows) != 32 {
-		t.Fatalf("the manual has %d questions", len(rows))
+	if all := strings.Count(string(manual), "? |"); len(rows) != all || all == 0 {
+		t.Fatalf("%d of the manual's %d questions have a command and its output", len(rows), all)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients, asked sync.WaitGroup

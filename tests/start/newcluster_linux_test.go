@@ -84,7 +84,7 @@ func TestARestoredClusterIgnoresASurvivor(t *testing.T) {
 	again.Wait()
 	survivor.ctl(0, words("registry", "adopt", "--data-dir", survivor.dir, old.Cluster.String(), first.identity().Cluster.String()))
 	adopted := survivor.partd("serve")
-	adopted.Eventually("a refusal", func() bool { return strings.Contains(adopted.Stderr.String(), "add it again as a new node") })
+	adopted.Eventually("a refusal", func() bool { return strings.Contains(adopted.Stderr.String(), "was removed from the cluster") })
 	if n := first.alive(); n != 3 {
 		t.Errorf("the restored cluster has %d nodes online, want 3", n)
 	}
