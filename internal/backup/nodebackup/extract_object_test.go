@@ -15,9 +15,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SetBatch replaces extractBatch.
-func (c *Contents) SetBatch(records int) { c.batch = records }
-
 func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
 	must := func(err error) {
 		if t.Helper(); err != nil {

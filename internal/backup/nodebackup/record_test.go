@@ -76,20 +76,3 @@ func FuzzVerificationRecord(f *testing.F) {
 		}
 	})
 }
-
-// WithoutTimeToCatchUp makes a small directory behave like one that takes hours to read.
-func (o CreateOptions) WithoutTimeToCatchUp() CreateOptions {
-	o.catchUp = -1
-	return o
-}
-
-// DamagedAfterDiscard returns how many damaged chunks are known after an attempt to discard unread files.
-func (d *Dir) DamagedAfterDiscard(t *testing.T) int {
-	all, err := d.survey(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.loadRecord()
-	(&creation{Dir: d}).discardUnread(t.Context(), all.usable)
-	return len(d.corrupt)
-}

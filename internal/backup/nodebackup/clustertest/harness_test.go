@@ -1,4 +1,5 @@
-package nodebackup_test
+// Package clustertest tests backups of whole nodes and clusters.
+package clustertest
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package nodebackup_test
+package clustertest
 
 import (
 	"bytes"

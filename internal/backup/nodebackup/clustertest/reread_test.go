@@ -1,4 +1,4 @@
-package nodebackup_test
+package clustertest
 
 import (
 	"bytes"
@@ -135,8 +135,8 @@ func keepsUnreadDamage(t *testing.T, s *site) {
 	s.remove("0")
 	s.backUp(s.Admin(1), options{})
 	s.onBackup(0, func(d *nodebackup.Dir, _ *nodebackup.Manifest) {
-		if n := d.DamagedAfterDiscard(t); n != 2 {
-			t.Errorf("%d of 2 damaged parts are known", n)
+		if n, err := d.DamagedAfterDiscard(t.Context()); n != 2 || err != nil {
+			t.Errorf("%d of 2 damaged parts are known: %v", n, err)
 		}
 	})
 }

@@ -1,5 +1,7 @@
 package minioadmin
 
+// Only package apitest uses these. If its tests were beside this package, the go command would compile the node a second time.
+
 // Route is what tests need to know to call a route.
 type Route struct{ EncryptedRequest, EncryptedResponse bool }
 

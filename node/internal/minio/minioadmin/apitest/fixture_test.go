@@ -1,4 +1,5 @@
-package minioadmin_test
+// Package apitest tests MinIO's admin API on whole nodes.
+package apitest
 
 import (
 	"bytes"

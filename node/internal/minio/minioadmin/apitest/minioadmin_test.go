@@ -1,4 +1,4 @@
-package minioadmin_test
+package apitest
 
 import (
 	"fmt"

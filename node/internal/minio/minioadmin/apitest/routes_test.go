@@ -1,4 +1,4 @@
-package minioadmin_test
+package apitest
 
 import (
 	"encoding/xml"
@@ -17,7 +17,7 @@ import (
 
 // documented returns the permissions of each route, as the manual states them.
 func documented(t *testing.T) map[string]string {
-	page, err := os.ReadFile("../../../../docs/reference/minio-admin.md")
+	page, err := os.ReadFile("../../../../../docs/reference/minio-admin.md")
 	if err != nil {
 		t.Fatal(err)
 	}
