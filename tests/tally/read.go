@@ -27,6 +27,8 @@ const (
 var (
 	// message matches the first line of what a test logs. The output of a child process is indented further.
 	message = regexp.MustCompile(`(?m)^    [\w.-]+\.go:\d+: (.*)$`)
+	// logHeading matches the messages with which the harnesses print the logs of nodes after a failure.
+	logHeading = regexp.MustCompile(`, from line \d+:$|^machine \d+: `)
 	// skipMessage matches the beginnings that tests/lint allows for a skip.
 	skipMessage = regexp.MustCompile(`^(SKIPPED: |opt-in: |helper: |` + testtier.SkipPrefix + `|` + testrace.SkipPrefix + `)`)
 )
@@ -170,7 +172,7 @@ func (r *reader) endTest(id testID, e event) {
 		r.record(id, passed, e.Elapsed, "")
 	case "fail":
 		r.show(output)
-		r.record(id, failed, e.Elapsed, lastMessage(output, func(string) bool { return true }))
+		r.record(id, failed, e.Elapsed, lastMessage(output, func(text string) bool { return !logHeading.MatchString(text) }))
 	case "skip":
 		r.judgeSkip(id, output)
 	}
