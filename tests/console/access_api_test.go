@@ -62,7 +62,7 @@ func (s *site) accessUser(name, action string) accessKey {
 func accessRoutes() map[string]string {
 	allowedBy := map[string]string{}
 	for actions, routes := range map[string]string{
-		"v":  "GET overview, GET nodes, GET events, GET buckets, GET feed, GET migrations",
+		"v":  "GET overview, GET nodes, GET events, GET buckets, GET feed, GET migrations, GET config",
 		"va": "GET quotas",
 		"ak": "GET keys, POST keys/create, POST key, DELETE key",
 		"a": "GET users, GET user, POST users/create, POST user, DELETE user, POST user/revoke-sessions, GET roles, " +

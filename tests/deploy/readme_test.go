@@ -148,7 +148,7 @@ func TestTheReadmeWorksAsWritten(t *testing.T) {
 	// CI runs the tests with this command, so they are not repeated here.
 	ci, err := os.ReadFile(filepath.Join(root, ".ci/run"))
 	must(t, err)
-	if command, _, _ := strings.Cut(first[1], "#"); !bytes.Contains(ci, []byte("{ "+strings.TrimSpace(command)+" ")) {
+	if command, _, _ := strings.Cut(first[1], "#"); !bytes.Contains(ci, []byte("TEST_TIER=gate "+strings.TrimSpace(command)+";")) {
 		t.Errorf("CI does not run the README's test command %q", command)
 	}
 
