@@ -63,22 +63,26 @@ type tally struct {
 	tried, hit                      map[string]int
 }
 
+// skipFaults reports a kind of fault that this machine cannot inject as a skipped subtest.
+func skipFaults(t *testing.T, name string, reason error) {
+	t.Run(name, func(t *testing.T) { t.Skip("SKIPPED:", reason) })
+}
+
 func TestHistoriesAreLinearizable(t *testing.T) {
 	testtier.Gate(t)
-	testtier.Slow(t)
 	seed, more := testrand.Seed(t), testrand.More(t)
 	available := slices.Clone(kinds)
 	if noNetwork != nil {
 		available = slices.DeleteFunc(available, func(k kind) bool { return k.needs == needsNetwork })
-		loudly("SKIPPED: cuts and lossy links: %v", noNetwork)
+		skipFaults(t, "cuts and lossy links", noNetwork)
 	}
 	if err := noDisks(); err != nil {
 		available = slices.DeleteFunc(available, func(k kind) bool { return k.needs == needsDisk })
-		loudly("SKIPPED: full disks: %v", err)
+		skipFaults(t, "full disks", err)
 	}
 	if err := noTracer(); err != nil {
 		available = slices.DeleteFunc(available, func(k kind) bool { return k.needs == needsTracer })
-		loudly("SKIPPED: disk errors: %v", err)
+		skipFaults(t, "disk errors", err)
 	}
 	r := &campaign{t: t, seed: seed, available: available, began: time.Now(), tally: tally{
 		answers: map[history.Outcome]int{}, conditional: map[history.Outcome]int{}, versioned: map[history.Outcome]int{},

@@ -56,6 +56,13 @@ func TestSystemTestsDeclareATier(t *testing.T) {
 	}
 }
 
+// tests/tally reads only the first statement.
+func TestATestDeclaresOneTier(t *testing.T) {
+	testtier.Gate(t)
+	const afterAStatement = `(?m)^\t.*\n\ttesttier\.(Gate|Slow)\(`
+	forbid(t, textFiles(t, `_test\.go$`), afterAStatement, "declare the tier once, in the first statement")
+}
+
 // tests/tally cannot find a test that a build tag hides.
 func TestNoBuildTagSelectsTests(t *testing.T) {
 	testtier.Gate(t)

@@ -27,8 +27,11 @@ func check(out io.Writer, tier testtier.Tier, tests map[testID]testtier.Tier, re
 	}
 	// due reports whether a test must run in this tier. The tier of a subtest is not known, but the last includes all.
 	due := func(id testID) bool {
-		declared, known := tests[id]
-		return tier == testtier.SlowTier || known && tier.Includes(declared)
+		declared, exists := tests[id.topLevel()] // the results of an earlier commit may name others
+		if id.isSubtest() {
+			declared = testtier.SlowTier
+		}
+		return exists && tier.Includes(declared)
 	}
 
 	if tier != testtier.QuickTier {

@@ -20,6 +20,12 @@ func (id testID) String() string { return id.dir + " " + id.name }
 
 func (id testID) isSubtest() bool { return strings.Contains(id.name, "/") }
 
+// topLevel returns the test that a subtest belongs to.
+func (id testID) topLevel() testID {
+	id.name, _, _ = strings.Cut(id.name, "/")
+	return id
+}
+
 func (id testID) compare(other testID) int {
 	return cmp.Or(cmp.Compare(id.dir, other.dir), cmp.Compare(id.name, other.name))
 }

@@ -88,6 +88,7 @@ func TestEarlierResultsCountOnlyIfTheirCommitIsNamed(t *testing.T) {
 	report := s.shell("set -o pipefail; scripts/slow --report HEAD~ | tr -s ' '")
 	s.expect(report, true, "slow/one "+old, "slow/two "+current)
 	s.expect(s.shell("touch bin/break-two; scripts/slow two; scripts/slow --report HEAD~"), false, "FAILED")
+	s.expect(s.shell("touch bin/edit-two; scripts/slow two; git checkout -q file; scripts/slow --report HEAD~"), false, "UNFINISHED")
 	s.expect(s.shell("git checkout -q HEAD~; scripts/slow --report "+current), false, "not an earlier commit")
 }
 

@@ -23,7 +23,8 @@ import (
 var testName = regexp.MustCompile(`^(Test|Fuzz)($|\P{Ll})`)
 
 // findTests returns the tier of every test that the repository has for this platform. It reads the source and does not
-// ask the go command, so it also finds tests that no script selects. The tests of a nested module are slow.
+// ask the go command, so it also finds tests that no script selects. The tests of a nested module are slow. A module
+// inside such a module has programs that its tests run and judge.
 func findTests(root string) (map[testID]testtier.Tier, error) {
 	all := map[testID]testtier.Tier{}
 	tree := os.DirFS(root)
@@ -34,8 +35,12 @@ func findTests(root string) (map[testID]testtier.Tier, error) {
 		if name := entry.Name(); dir == "bin" || name == "testdata" || dir != "." && strings.ContainsAny(name[:1], "._") {
 			return fs.SkipDir
 		}
+		depth := moduleDepth(tree, dir)
+		if depth > 1 {
+			return fs.SkipDir
+		}
 		tests, err := testsIn(root, dir, build.Default.MatchFile)
-		if inNestedModule(tree, dir) {
+		if depth == 1 {
 			for id := range tests {
 				tests[id] = testtier.SlowTier
 			}
@@ -46,13 +51,14 @@ func findTests(root string) (map[testID]testtier.Tier, error) {
 	return all, err
 }
 
-func inNestedModule(tree fs.FS, dir string) bool {
+// moduleDepth counts the nested modules that contain a directory.
+func moduleDepth(tree fs.FS, dir string) (depth int) {
 	for ; dir != "."; dir = path.Dir(dir) {
 		if _, err := fs.Stat(tree, path.Join(dir, "go.mod")); err == nil {
-			return true
+			depth++
 		}
 	}
-	return false
+	return depth
 }
 
 func anyFile(_, _ string) (bool, error) { return true, nil }

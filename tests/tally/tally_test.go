@@ -147,7 +147,17 @@ func TestEachTierNeedsAllItsTests(t *testing.T) {
 	s.write("nested/go.mod", "module nested\n")
 	s.write("nested/n_test.go", "package nested\nimport \"testing\"\nfunc TestNested(*testing.T) {}\n")
 	s.expect(s.check("gate"), true)
-	s.expect(s.check("slow"), false, "not run: nested TestNested\n")
+	s.write("nested/program/go.mod", "module program\n")
+	s.write("nested/program/p_test.go", "package program\nimport \"testing\"\nfunc TestChild(*testing.T) {}\n")
+	s.expect(s.check("slow"), false, "not run: nested TestNested\n", "1 did not run")
+}
+
+func TestARemovedTestIsNotMissed(t *testing.T) {
+	testtier.Gate(t)
+	s := newSample(t, "func TestRemoved(t *testing.T) { testtier.Slow(t) }", "")
+	s.expect(s.test("gate"), true)
+	s.write("p/p_test.go", "package p\nimport \"testing\"\nfunc TestPasses(*testing.T) {}\n")
+	s.expect(s.check("slow"), true)
 }
 
 func TestATestMainThatRunsNothingIsFound(t *testing.T) {
