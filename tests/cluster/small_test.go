@@ -94,6 +94,10 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 	}
 
 	next := layout.Scheme{Data: 3, Parity: 3}
+	c.Await("node 1 has heard that the restarted node's drive is writable", func() error {
+		_, err := c.Admin(1).ChangeScheme(t.Context(), admin.SchemeChange{To: next, DryRun: true})
+		return err
+	})
 	setScheme(c, 1, next)
 	for key := range objects {
 		c.Await(key+" is re-encoded", func() error {
