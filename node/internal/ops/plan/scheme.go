@@ -129,8 +129,8 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	}
 	plan, err := p.planScheme(ctx, t, c.To, groups, fleet)
 	plan.SharedHardware = admin.SharingOf(nodes) != nil
-	if names := withUnknownSpace(nodes); plan.Problem != "" && len(names) > 0 {
-		plan.Problem += "; the free space of " + strings.Join(names, ", ") + " is unknown and counts as zero, so try again"
+	if plan.Problem != "" {
+		plan.Problem += unknownSpaceAdvice(nodes)
 	}
 	if c.To == layout.SingleCopy && !c.NoMargin {
 		plan.Problem = singleCopyProblem
@@ -154,6 +154,16 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	}
 	plan.Done = true
 	return plan, nil
+}
+
+// unknownSpaceAdvice returns the text to append to a problem that a lack of free space can cause. It is empty if all
+// free space is known.
+func unknownSpaceAdvice(nodes []admin.Node) string {
+	names := withUnknownSpace(nodes)
+	if len(names) == 0 {
+		return ""
+	}
+	return "; the free space of " + strings.Join(names, ", ") + " is unknown and counts as zero, so try again"
 }
 
 // withUnknownSpace returns the names of the nodes whose drives are online, but that did not report their free space in time.

@@ -121,8 +121,10 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 		}
 	case narrow > 0:
 		plan.Problem = fmt.Sprintf("%d placement groups would lose fault tolerance: the remaining drives are on too few disks or nodes, or in too few zones", narrow)
+		plan.Problem += unknownSpaceAdvice(s.Nodes)
 	case homeless > 0:
-		plan.Problem = fmt.Sprintf("no drive has enough free space for %d of the slots; a drive that is already in a slot's placement group cannot take it", homeless)
+		plan.Problem = fmt.Sprintf("no drive has enough free space for %d of the slots", homeless) +
+			"; a drive that is fenced, or already in a slot's placement group, cannot take it" + unknownSpaceAdvice(s.Nodes)
 	case !drains:
 		plan.Problem, plan.Unchecked = s.checkRedundancy(loss)
 	}

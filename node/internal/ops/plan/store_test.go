@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -83,6 +84,21 @@ func TestEvaluateDriveChange(t *testing.T) {
 		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, tc.to)
 		if err != nil || plan.Margin != tc.tolerance || plan.Bytes != int64(plan.Slots)*benchPartSize/4 || !hasProblem(plan.Problem, tc.problem) {
 			t.Errorf("%s, to %s: %+v, %v; want margin %d and problem %q", tc.name, tc.to, plan, err, tc.tolerance, tc.problem)
+		}
+	}
+}
+
+func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
+	silent := func(b *bench) { b.Nodes[6].AppliedIndex, b.Nodes[6].Stores[0].FreeBytes = nil, -1 }
+	for ending, state := range map[string]change{
+		"the free space of n6 is unknown and counts as zero, so try again": silent,
+		"cannot take it": full(6),
+	} {
+		b := newBench(state, down(7))
+		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, metadata.DutyDraining)
+		if err != nil || !strings.HasSuffix(plan.Problem, ending) {
+			t.Errorf("%+v, %v; want a problem that ends with %q", plan, err, ending)
 		}
 	}
 }
