@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,9 +24,19 @@ import (
 
 func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) admin.StorePlan {
 	c.T.Helper()
-	plan, err := c.Admin(through).DecideStore(c.T.Context(), admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
+	plan, err := decideWithKnownSpace(c, through, admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
 	c.Must(err, "start the drain")
 	return plan
+}
+
+// decideWithKnownSpace follows the advice to try again, which is given if a node did not report its free space in time.
+func decideWithKnownSpace(c *testcluster.Cluster, through int, d admin.StoreDecision) (plan admin.StorePlan, err error) {
+	c.T.Helper()
+	c.Eventually("all nodes report their free space", func() bool {
+		plan, err = c.Admin(through).DecideStore(c.T.Context(), d)
+		return !strings.Contains(fmt.Sprint(plan.Problem, err), "is unknown and counts as zero, so try again")
+	})
+	return plan, err
 }
 
 // A drive that was drained may be destroyed at the moment when the cluster says
@@ -40,7 +51,7 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 	look := func() admin.Store { return nodeNamed(c, other, drained).Stores[0] }
 	store := look()
 	d := admin.StoreDecision{Store: store.ID, Duty: "draining", Reason: "test", DryRun: true}
-	plan, err := c.Admin(more[0]).DecideStore(t.Context(), d)
+	plan, err := decideWithKnownSpace(c, more[0], d)
 	if err != nil || plan.Done || plan.Problem != "" || plan.Slots != store.Slots || plan.Bytes == 0 || plan.Targets != 6 {
 		t.Fatalf("plan %+v, %v", plan, err)
 	}

@@ -189,7 +189,7 @@ func TestAnyTwoNodesMayStop(t *testing.T) {
 // and some have not; either way the answer is 503, or right.
 func TestThreeNodesDownIsAClear503(t *testing.T) {
 	testtier.Gate(t)
-	c := start(t, func(cfg *node.Config) { cfg.RegistryTimeout = time.Second })
+	c := start(t, func(cfg *node.Config) { cfg.RegistryTimeout = 3 * time.Second }) // a busy machine can exceed one second
 	objects := fill(t, c)
 	for _, down := range [][]int{{1, 2, 3}, {2, 4, 6}} {
 		for _, i := range down {
@@ -208,14 +208,18 @@ func TestThreeNodesDownIsAClear503(t *testing.T) {
 }
 
 func checkThreeDown(t *testing.T, c *testcluster.Cluster, node int, objects map[string][]byte) {
+	var reads sync.WaitGroup // each can take the registry's timeout
+	defer reads.Wait()
 	for key, want := range objects {
-		got, err := read(t.Context(), c.Client(node), key, "")
-		if err == nil && bytes.Equal(got, want) {
-			continue // a small object has copies enough
-		}
-		if err == nil || qsclient.StatusOf(err) != http.StatusServiceUnavailable {
-			t.Errorf("three nodes down: %s through node %d: %d bytes, %v; want 503", key, node, len(got), err)
-		}
+		reads.Go(func() {
+			got, err := read(t.Context(), c.Client(node), key, "")
+			if err == nil && bytes.Equal(got, want) {
+				return // a small object has copies enough
+			}
+			if err == nil || qsclient.StatusOf(err) != http.StatusServiceUnavailable {
+				t.Errorf("three nodes down: %s through node %d: %d bytes, %v; want 503", key, node, len(got), err)
+			}
+		})
 	}
 	if _, err := c.Client(node).Initiate(t.Context(), bucket, "key"); qsclient.StatusOf(err) != http.StatusServiceUnavailable && err != nil {
 		t.Errorf("three nodes down: initiate through node %d: %v; want 503 or success", node, err)
