@@ -45,18 +45,39 @@ func (x *trial) loseDrives(count int) {
 	}
 }
 
-// loseObjects loses one drive more than the scheme survives, and returns the versions that cannot be read. Not every
-// set of drives has a part in common, so it may do so several times.
-func (x *trial) loseObjects() (lost []item) {
-	for len(lost) == 0 {
-		x.partctl(0, nil, "wait", "--for", "clean")
+// loseObjects loses one drive more than the scheme survives, and returns the versions that cannot be read. There are
+// none if only open uploads are lost. Not every set of drives has a part in common, so it may do so several times.
+func (x *trial) loseObjects() []item {
+	x.partctl(0, nil, "wait", "--for", "clean")
+	for {
 		status, err := x.Status(1)
 		x.Must(err)
 		x.loseDrives(int(status.Scheme.Parity) + 1)
 		found := x.observe()
-		lost = found.sorted(func(it item) bool { return found[it] == unavailable })
+		lost := found.sorted(func(it item) bool { return found[it] == unavailable })
+		if len(lost) > 0 || x.hasLostOpenUploads() {
+			return lost
+		}
 	}
-	return lost
+}
+
+// hasLostOpenUploads waits until a cluster whose versions are all readable is clean, or lists a loss. Clients cannot
+// read the parts of an open upload, so only healing finds that one is lost.
+func (x *trial) hasLostOpenUploads() bool {
+	var lost admin.LostList
+	x.Eventually("the cluster is clean, or lists a loss", func() bool {
+		var err error
+		lost, err = admin.ListLost.Call(x.T.Context(), x.Admin(1), admin.LostQuery{})
+		x.Must(err)
+		return len(lost.Objects) > 0 || x.partctl(anyVerdict, nil, "wait", "--for", "clean", "--timeout", "2s").Success()
+	})
+	for _, o := range lost.Objects {
+		if o.UploadID == "" {
+			x.T.Errorf("%+v is listed as lost, but was read", o)
+		}
+	}
+	x.T.Logf("no version is lost, and %d open uploads are", len(lost.Objects))
+	return len(lost.Objects) > 0
 }
 
 func TestRepairBringsBackExactlyTheLostParts(t *testing.T) {
