@@ -13,7 +13,8 @@ import (
 // smaller difference is left to handOverIfBetter, which takes longer but needs no election timeout.
 const resignFactor = slowFactor * slowFactor
 
-// resignAppends is how many consecutive appends must be very slow. One pause of the drive can spoil two.
+// resignAppends is how many consecutive very slow appends show a lasting fault. One pause of the drive can spoil two, so
+// the leader waits longer if there are fewer. It cannot wait for a third, because requests may time out first.
 const resignAppends = 3
 
 // watchLeaderDisk resigns if this node's disk holds up the registry, and the disks of a majority would not.
@@ -45,7 +46,10 @@ func (r *Raft) resignIfAppendsAreSlow(term uint64) {
 	if r.busy() { // requests wait longer too
 		lasting = maxStretch * r.leaderDiskTimeout()
 	}
-	if run.appends < resignAppends || run.took < lasting || r.driveBusy() {
+	if run.appends < resignAppends {
+		lasting += r.leaderDiskTimeout()
+	}
+	if run.took < lasting || r.driveBusy() {
 		return
 	}
 	applied := r.fsm.applied.load()

@@ -197,6 +197,18 @@ func TestALeaderWithAFailingDiskResigns(t *testing.T) {
 	}
 }
 
+// The first append raises the limit from which the second counts as stuck. A third would begin too late.
+func TestALeaderResignsInTimeIfItsAppendsGetSlower(t *testing.T) {
+	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
+		drive := w.of(w.lead.node.id)
+		drive.takes.Store(int64(1990 * time.Millisecond))
+		time.AfterFunc(time.Second, func() { drive.takes.Store(int64(7900 * time.Millisecond)) })
+		time.AfterFunc(9*time.Second, func() { w.wantReplaced("much longer") })
+		w.serve(w.others, 100)
+		time.Sleep(time.Duration(drive.takes.Swap(0)))
+	})
+}
+
 func TestALeaderWithABusyDriveStaysUntilTheDriveHangs(t *testing.T) {
 	runFaultyWorld(t, 3, func(t *testing.T, w *faultyWorld) {
 		drive := w.of(w.lead.node.id)
