@@ -15,7 +15,7 @@ func TestTheReadmeStory(t *testing.T) {
 	c := newClusterCopy(t)
 	c.run(`cp "$root/LICENSE" .; touch session`)
 	const keepSession = "source ./session; trap '{ declare -f qs; declare -p id; } >session 2>/dev/null || true' EXIT\n"
-	port, figure := regexp.MustCompile(`:\d{4}\b`), regexp.MustCompile(`\b\d+(\.\d+)?`)
+	port, figure := regexp.MustCompile(`:\d{4}\b`), regexp.MustCompile(`\b\d+(\.\d+)?( [KMG]iB)?`)
 	for _, ref := range []string{"../README.md#upload-parts-and-kill-two-nodes", "../README.md#upload-one-part-by-hand"} {
 		for _, command := range manual.Read(t, ref).Commands() {
 			script := strings.ReplaceAll(strings.TrimSpace(command.Script), "127.0.0.1:710$1", "$(docker compose port node$1 7070)")
