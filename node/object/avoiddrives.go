@@ -62,6 +62,9 @@ const (
 	// slowTrialTimeout limits the additional trial of a drive whose other trials time out. It keeps a cluster whose
 	// drives or links are all slow from avoiding some of them permanently.
 	slowTrialTimeout = 10 * time.Second
+	// trialGrace is how long a round waits for a trial that has timed out to return. The next round, which may begin at
+	// once, does not test a drive whose trial is still running.
+	trialGrace = 10 * time.Millisecond
 	// trialSize is the size of the chunk of TrialWrite. It fills a network packet of any size, and passes a slow
 	// link quickly.
 	trialSize = 16 << 10
@@ -145,7 +148,7 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 // Deprecated: a drive whose trials time out always gets one with a longer timeout.
 func (a *Avoidance) AllowSlow() {}
 
-// retry runs one round of trials. It returns within the timeout, even if a trial is blocked on a local drive.
+// retry runs one round of trials. It returns soon after the timeout, even if a trial is blocked on a local drive.
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()
 	drives := maps.Clone(a.stores)
@@ -156,7 +159,7 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 			why := context.DeadlineExceeded
 			select {
 			case why = <-a.startTrial(ctx, id, &d.shortTrial, timeout):
-			case <-time.After(timeout):
+			case <-time.After(timeout + trialGrace):
 			case <-ctx.Done():
 			}
 			if why == nil || ctx.Err() != nil {

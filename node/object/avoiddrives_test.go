@@ -21,7 +21,8 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 		broken.Store(true)
 		a := NewAvoidance(func(ctx context.Context, _ layout.StoreID) error {
 			if broken.Load() {
-				<-ctx.Done() // a frozen peer
+				<-ctx.Done()                 // a frozen peer
+				time.Sleep(time.Millisecond) // a call takes a moment to end
 				return ctx.Err()
 			}
 			return nil
@@ -50,6 +51,7 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
+		time.Sleep(time.Second) // for the trials to end
 	})
 }
 
