@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
@@ -34,8 +36,8 @@ type Avoidance struct {
 type avoided struct {
 	why   error // the latest error
 	since time.Time
-	// whether a trial with a short timeout, or one with slowTrialTimeout, is running
-	shortTrial, slowTrial bool
+	// held while a trial with a short timeout, or one with slowTrialTimeout, is running
+	shortTrial, slowTrial *semaphore.Weighted
 }
 
 // NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
@@ -62,9 +64,6 @@ const (
 	// slowTrialTimeout limits the additional trial of a drive whose other trials time out. It keeps a cluster whose
 	// drives or links are all slow from avoiding some of them permanently.
 	slowTrialTimeout = 10 * time.Second
-	// trialGrace is how long a round waits for a trial that has timed out to return. The next round, which may begin at
-	// once, does not test a drive whose trial is still running.
-	trialGrace = 10 * time.Millisecond
 	// trialSize is the size of the chunk of TrialWrite. It fills a network packet of any size, and passes a slow
 	// link quickly.
 	trialSize = 16 << 10
@@ -78,7 +77,7 @@ func (a *Avoidance) Add(id layout.StoreID, why error) {
 		a.due.Reset(trialInterval)
 	}
 	if fresh {
-		a.stores[id] = &avoided{since: time.Now()}
+		a.stores[id] = &avoided{since: time.Now(), shortTrial: semaphore.NewWeighted(1), slowTrial: semaphore.NewWeighted(1)}
 	}
 	a.stores[id].why = why
 	a.mu.Unlock()
@@ -148,7 +147,7 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 // Deprecated: a drive whose trials time out always gets one with a longer timeout.
 func (a *Avoidance) AllowSlow() {}
 
-// retry runs one round of trials. It returns soon after the timeout, even if a trial is blocked on a local drive.
+// retry runs one round of trials. It returns within the timeout, even if a trial is blocked on a local drive.
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()
 	drives := maps.Clone(a.stores)
@@ -156,12 +155,7 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	var wg sync.WaitGroup
 	for id, d := range drives {
 		wg.Go(func() {
-			why := context.DeadlineExceeded
-			select {
-			case why = <-a.startTrial(ctx, id, &d.shortTrial, timeout):
-			case <-time.After(timeout + trialGrace):
-			case <-ctx.Done():
-			}
+			why := a.runShortTrial(ctx, id, d, timeout)
 			if why == nil || ctx.Err() != nil {
 				return
 			}
@@ -172,41 +166,62 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 			}
 			a.mu.Unlock()
 			if errors.Is(why, context.DeadlineExceeded) {
-				a.startTrial(ctx, id, &d.slowTrial, slowTrialTimeout)
+				a.startSlowTrial(ctx, id, d)
 			}
 		})
 	}
 	wg.Wait()
 }
 
-// startTrial tests a drive in the background, and stops avoiding it if it passes. The flag `running` is set for the
-// duration of the trial. If it is set already, startTrial returns nil. Otherwise the channel receives the result.
-func (a *Avoidance) startTrial(ctx context.Context, id layout.StoreID, running *bool, timeout time.Duration) <-chan error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if *running {
-		return nil
+// runShortTrial tests a drive once the trial of the previous round has returned. The timeout includes that wait.
+func (a *Avoidance) runShortTrial(ctx context.Context, id layout.StoreID, d *avoided, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := d.shortTrial.Acquire(ctx, 1); err != nil {
+		return err
 	}
-	*running = true
-	tested, result := a.stores[id], make(chan error, 1)
-	go func() { // This goroutine blocks for as long as a local drive hangs.
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		err := a.trial(ctx, id)
-		a.mu.Lock()
-		*running = false
-		readmitted := err == nil && tested != nil && a.stores[id] == tested
-		if readmitted {
-			delete(a.stores, id)
-		}
-		a.mu.Unlock()
-		if readmitted {
-			a.log.Info("drive is responding again", "store", id)
-			a.changed()
-		}
-		result <- err
+	result := make(chan error, 1)
+	go func() {
+		defer d.shortTrial.Release(1)
+		result <- a.readmitIfWorking(ctx, id, d)
 	}()
-	return result
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// startSlowTrial tests a drive in the background with slowTrialTimeout, unless such a trial is running.
+func (a *Avoidance) startSlowTrial(ctx context.Context, id layout.StoreID, d *avoided) {
+	if !d.slowTrial.TryAcquire(1) {
+		return
+	}
+	go func() {
+		defer d.slowTrial.Release(1)
+		ctx, cancel := context.WithTimeout(ctx, slowTrialTimeout)
+		defer cancel()
+		_ = a.readmitIfWorking(ctx, id, d) // the short trials record the errors
+	}()
+}
+
+// readmitIfWorking runs a trial, and stops avoiding the drive if it passes. It blocks for as long as a local drive hangs.
+func (a *Avoidance) readmitIfWorking(ctx context.Context, id layout.StoreID, d *avoided) error {
+	if err := a.trial(ctx, id); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	readmitted := a.stores[id] == d // otherwise another trial has passed, and the drive may have failed again since
+	if readmitted {
+		delete(a.stores, id)
+	}
+	a.mu.Unlock()
+	if readmitted {
+		a.log.Info("drive is responding again", "store", id)
+		a.changed()
+	}
+	return nil
 }
 
 // TrialWrite tests a drive by writing a chunk and deleting it. It commits the chunk, which syncs it, so that a

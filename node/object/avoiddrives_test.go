@@ -55,6 +55,29 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 	})
 }
 
+func TestRecheckTestsADriveWhosePreviousTrialReturnsLate(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		const late = 300 * time.Millisecond
+		recovery := time.Now().Add(trialInterval + trialTimeout + late/3)
+		a := NewAvoidance(func(ctx context.Context, _ layout.StoreID) error {
+			if time.Now().Before(recovery) {
+				<-ctx.Done()
+				time.Sleep(late)
+			}
+			return tick.Sleep(ctx, time.Millisecond)
+		}, nil, slog.New(slog.DiscardHandler))
+		go a.Run(t.Context())
+		id := layout.NewStoreID()
+		a.Add(id, errors.New("write failed"))
+		time.Sleep(time.Until(recovery)) // the second round has begun, and the first round's trial has not returned
+		a.Recheck(t.Context())
+		if a.has(id) {
+			t.Errorf("the recovered drive is still avoided: %v", a.Why(id))
+		}
+		time.Sleep(2 * slowTrialTimeout) // for the trials to end
+	})
+}
+
 // stuck is a drive that never finishes a commit.
 type stuck struct{ chunkstore.Store }
 
