@@ -170,7 +170,20 @@ func TestBackupsContinueAfterAFailedSync(t *testing.T) {
 	})
 }
 
-// Pebble panics if it cannot sync a directory after it has moved a marker file.
+// failMarkerSync runs a step in which Pebble cannot sync dir after it has moved a marker file. Pebble then panics.
+func (s *site) failMarkerSync(dir, marker string, step func(fault)) {
+	var moved, failed atomic.Bool
+	step(func(op operation) bool {
+		if op.name == "open" && strings.Contains(op.path, dir+"/"+marker) {
+			moved.Store(true)
+		}
+		return moved.Load() && op.name == "sync" && strings.HasSuffix(op.path, dir) && !failed.Swap(true)
+	})
+	if !failed.Load() {
+		s.t.Errorf("no sync of %s has failed", dir)
+	}
+}
+
 func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
 	testtier.Gate(t)
 	isolated(t, func(s *site) {
@@ -178,19 +191,16 @@ func TestANodeOutlastsFailedSyncsOfItsDatabase(t *testing.T) {
 		n.stop(syscall.SIGKILL)
 		for _, dir := range []string{"/registry/state/state-00000001", "-rebuilding/state/state-00000001", "/rows"} {
 			n.markUnusable()
-			var moved, failed atomic.Bool
-			n.serveWith(func(op operation) bool {
-				if op.name == "open" && strings.Contains(op.path, dir+"/marker.") {
-					moved.Store(true)
-				}
-				return moved.Load() && op.name == "sync" && strings.HasSuffix(op.path, dir) && !failed.Swap(true)
-			})
-			if !failed.Load() {
-				t.Errorf("no sync of %s has failed", dir)
-			}
+			s.failMarkerSync(dir, "marker.", n.serveWith)
 		}
 		n.checkAcrossRestart()
 	})
+}
+
+func TestRecoveryOutlastsAFailedSyncOfARestoredSnapshot(t *testing.T) {
+	testtier.Gate(t)
+	const marker = "marker.manifest.000002" // the first one comes with the snapshot
+	isolated(t, func(s *site) { s.failMarkerSync("/state/building", marker, recoverDirectory(s)) })
 }
 
 func TestARebuiltRegistryOutlastsAFailedFirstAppend(t *testing.T) {

@@ -153,10 +153,12 @@ func (d markerDir) Sync() error {
 	return err
 }
 
-// openPebble opens a database, and lets compactions start only after pebble.Open has succeeded. A failing
-// pebble.Open closes its file cache without waiting for compactions, so any compaction that had already started
-// would panic.
+// openPebble opens a database whose fatal errors fail the State. It lets compactions start only after pebble.Open
+// has succeeded. A failing pebble.Open closes its file cache without waiting for compactions, so any compaction
+// that had already started would panic.
 func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error) {
+	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
+	opts.FS = &markerFS{FS: opts.FS, dir: path, log: opts.Logger}
 	gate := &compactionGate{}
 	opts.Experimental.CompactionScheduler = gate
 	var db *pebble.DB

@@ -168,8 +168,6 @@ func (s *State) open(number uint64) (*Database, error) {
 			opts.Cache.Unref() // the database holds its own reference
 		}
 	}()
-	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
-	opts.FS = &markerFS{FS: opts.FS, dir: path, log: opts.Logger}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.ReadError("rows: "+info.Path, info.Details))
 	}, BackgroundError: func(err error) {
@@ -316,9 +314,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 
 // validate opens the database at path, checks it with StateConfig.Follows, and closes it.
 func (s *State) validate(path string, index uint64) error {
-	opts := Options(s.fs)
-	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
-	db, err := s.openPebble(path, opts)
+	db, err := s.openPebble(path, Options(s.fs))
 	if err != nil {
 		return RowsError(err)
 	}
