@@ -1,20 +1,44 @@
 package repeats
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
+// output collects a log. It needs a lock, because a Handler also writes from a timer.
+type output struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+func (o *output) Reset() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.text.Reset()
+}
+
 // logger returns a logger behind a Handler, and what it logs.
-func logger(level slog.Level) (*slog.Logger, *bytes.Buffer) {
-	b := new(bytes.Buffer)
+func logger(level slog.Level) (*slog.Logger, *output) {
+	b := new(output)
 	return slog.New(NewHandler(slog.NewTextHandler(b, &slog.HandlerOptions{Level: level}))), b
 }
 
@@ -142,7 +166,7 @@ func TestDebuggersGetEverything(t *testing.T) {
 	}
 }
 
-func lines(b *bytes.Buffer) []string {
+func lines(b *output) []string {
 	return strings.Split(strings.TrimSpace(b.String()), "\n")
 }
 
