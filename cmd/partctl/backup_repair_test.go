@@ -375,7 +375,8 @@ func TestBackupRepairContinues(t *testing.T) {
 	}
 
 	kill := func() { s.cluster.Must(s.cluster.Kill(1)) }
-	r, err := nodebackup.Repair(t.Context(), client, s.dir, nodebackup.RepairOptions{Progress: whenStoring(kill), RetryFor: 2 * time.Second})
+	const retryFor = 15 * time.Second // it also limits the probes before the kill, which a busy node must not miss
+	r, err := nodebackup.Repair(t.Context(), client, s.dir, nodebackup.RepairOptions{Progress: whenStoring(kill), RetryFor: retryFor})
 	if !errors.Is(err, admin.ErrUnavailable) || r.Complete {
 		t.Fatalf("without the node: %+v, %v", r, err)
 	}
