@@ -109,20 +109,16 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 }
 
 // restoreRows loads and verifies the rows of a backup, and passes them to the callback `then`.
-func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) (err error) {
-	fs := cfg.fs
-	s, err := snapshot.OpenState(cfg.rows(fs, func(error) {}))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	if _, _, err := verify.VerifyRows(r, report, progress, s.DB()); err != nil {
-		return err
-	}
-	if err := verify.Contradiction(report.Problems); err != nil {
-		return err
-	}
-	return then(s)
+func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) error {
+	return snapshot.Build(cfg.rows(cfg.fs, func(error) {}), func(s *snapshot.State) error {
+		if _, _, err := verify.VerifyRows(r, report, progress, s.DB()); err != nil {
+			return err
+		}
+		if err := verify.Contradiction(report.Problems); err != nil {
+			return err
+		}
+		return then(s)
+	})
 }
 
 // makeSnapshot creates a snapshot of the restored rows, from which Raft starts.

@@ -215,3 +215,22 @@ func TestARebuiltRegistryOutlastsAFailedFirstAppend(t *testing.T) {
 		})
 	})
 }
+
+func TestARebuildOutlastsAFailedFlush(t *testing.T) {
+	testtier.Gate(t)
+	isolated(t, func(s *site) {
+		var flushing, failed atomic.Bool
+		rebuildRegistry(s)(func(op operation) bool {
+			if op.name != "write" || !strings.Contains(op.path, "-rebuilding/state/") {
+				return false
+			}
+			if strings.HasSuffix(op.path, ".sst") {
+				flushing.Store(true)
+			}
+			return flushing.Load() && strings.Contains(op.path, "MANIFEST") && !failed.Swap(true)
+		})
+		if !failed.Load() {
+			t.Error("no write of the manifest has failed")
+		}
+	})
+}

@@ -31,6 +31,8 @@ func (s *Sink) Checkpoint(ctx context.Context, d *Database) (err error) {
 	case <-flushed:
 	case <-ctx.Done(): // on a full disk, the flush may never finish
 		return context.Cause(ctx)
+	case <-d.state.alive.Done():
+		return context.Cause(d.state.alive)
 	}
 	if err := d.DB.Checkpoint(s.rows()); err != nil {
 		return err

@@ -49,7 +49,7 @@ type State struct {
 	locks       locks
 }
 
-// StateConfig configures a State. All fields except CacheBytes are required.
+// StateConfig configures a State. All exported fields except CacheBytes are required.
 type StateConfig struct {
 	FS  vfs.FS
 	Dir string
@@ -68,6 +68,8 @@ type StateConfig struct {
 	//   - The restored database lacks the result of a recent command that was applied to the current database. The
 	//     two databases were then built from logs that have diverged.
 	Follows func(now, next pebble.Reader, index uint64) error
+
+	stall writeStall // set only by Build
 }
 
 // Database is a reference-counted Pebble database. After a restore, the old Database stays open until its readers,
@@ -177,10 +179,16 @@ func (s *State) open(number uint64) (*Database, error) {
 		switch {
 		case disk.IsFull(err), disk.IsOutOfFiles(err):
 			retries.failed(err)
+		case s.building():
+			opts.Logger.Fatalf("%v", err) // this also ends the retries
 		case !errors.Is(err, pebble.ErrCorruption):
 			s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
 		}
 	}}
+	if s.building() {
+		opts.EventListener.WriteStallBegin = s.cfg.stall.begin
+		opts.EventListener.WriteStallEnd = s.cfg.stall.end
+	}
 	db, err := s.openPebble(path, opts)
 	if err != nil {
 		return nil, errors.Join(openError(fmt.Errorf("open state %s: %w", path, err)), lock.Close())
