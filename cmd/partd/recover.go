@@ -25,7 +25,8 @@ added with "partctl drive add" and is not found, name it with --store-dirs.
 Stop the node, mount an empty drive in place of the failed one, and run this
 command with the same settings as "partd serve". The node gets back its identity,
 registry, keys and secrets, and rebuilds the lost chunks after it starts. If the
-data directory exists but its registry is damaged, only the registry is rebuilt.
+data directory exists and the node has reported its registry as damaged, only the
+registry is rebuilt.
 
 Without --confirm, the command only shows what it would do. If it is interrupted,
 run it again.`,

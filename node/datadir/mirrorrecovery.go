@@ -97,7 +97,11 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 	}
 	defer func() { err = errors.Join(err, vfs.LockedFile{File: lock}.Close()) }()
 	staging := filepath.Join(dir, recoveringDir)
-	if id, err := read(dir); err == nil && id.Node == m.Node && (id.Damage != "" || id.Unusable != "") {
+	if id, err := read(dir); err == nil && id.Node == m.Node {
+		if id.Damage == "" && id.Unusable == "" {
+			return r, fmt.Errorf("%s already holds a node that has not found its registry damaged; keep the directory, "+
+				"start the node, and run this command again only if it reports damage", dir)
+		}
 		return m.replaceRegistry(ctx, dir, staging, id)
 	}
 	if err := clearRecovery(dir); err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,7 +115,8 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 		}
 	}
 	before := tree(t, lost)
-	if _, err := findMirror(t, store).Recover(t.Context(), lost); err == nil || tree(t, lost) != before {
+	_, err := findMirror(t, store).Recover(t.Context(), lost)
+	if err == nil || !strings.Contains(err.Error(), "keep the directory") || tree(t, lost) != before {
 		t.Errorf("a directory that has a node is recovered: %v", err)
 	}
 	other := t.TempDir()
