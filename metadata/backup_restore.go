@@ -74,7 +74,9 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 			err = errors.Join(err, fs.RemoveAll(cfg.Dir))
 		}
 	}()
-	err = restoreRows(r, cfg, &report, progress, func(s *snapshot.State) error {
+	rows := cfg.rows(fs, func(error) {})
+	rows.FailIfFull = true // an operator is waiting
+	err = restoreRows(r, rows, &report, progress, func(s *snapshot.State) error {
 		if len(report.IndexProblems) > 0 {
 			if err := objects.DropIndex(s.DB()); err != nil {
 				return err
@@ -100,6 +102,9 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		report.Index, report.Time = began.Index, began.Time
 		return makeSnapshot(cfg, s, began, servers)
 	})
+	if errors.Is(err, ErrDiskFault) {
+		return report, fmt.Errorf("cannot write to %s; check its drive and free space, and try again: %w", cfg.Dir, err)
+	}
 	if err != nil {
 		return report, err
 	}
@@ -109,8 +114,8 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 }
 
 // restoreRows loads and verifies the rows of a backup, and passes them to the callback `then`.
-func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) error {
-	return snapshot.Build(cfg.rows(cfg.fs, func(error) {}), func(s *snapshot.State) error {
+func restoreRows(r io.Reader, to snapshot.StateConfig, report *BackupReport, progress func(int), then func(*snapshot.State) error) error {
+	return snapshot.Build(to, func(s *snapshot.State) error {
 		if _, _, err := verify.VerifyRows(r, report, progress, s.DB()); err != nil {
 			return err
 		}

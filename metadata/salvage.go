@@ -346,7 +346,7 @@ func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 		if report.BackupInfo, err = verify.ReadBackupHeader(r); err != nil {
 			return err
 		}
-		return restoreRows(r, cfg, &report, func(int) {}, func(state *snapshot.State) error {
+		return restoreRows(r, cfg.rows(cfg.fs, func(error) {}), &report, func(int) {}, func(state *snapshot.State) error {
 			if err := s.applyRest(cfg, state); err != nil {
 				return err
 			}

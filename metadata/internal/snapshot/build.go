@@ -19,7 +19,7 @@ func (w writeStall) end()                             { <-w }
 func (s *State) building() bool { return s.cfg.stall != nil }
 
 // Build opens a State for a restore or a recovery, passes it to fill, and closes it. Any disk fault in the database's
-// background work ends the build, because fill could otherwise wait forever for a flush. A full disk only delays it.
+// background work ends the build, because fill could otherwise wait forever for a flush.
 //
 // When Build returns, fill has either returned or is blocked permanently, so the caller may reuse its files.
 func Build(cfg StateConfig, fill func(*State) error) (err error) {

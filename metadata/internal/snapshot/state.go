@@ -49,7 +49,7 @@ type State struct {
 	locks       locks
 }
 
-// StateConfig configures a State. All exported fields except CacheBytes are required.
+// StateConfig configures a State. All exported fields except CacheBytes and FailIfFull are required.
 type StateConfig struct {
 	FS  vfs.FS
 	Dir string
@@ -68,6 +68,9 @@ type StateConfig struct {
 	//   - The restored database lacks the result of a recent command that was applied to the current database. The
 	//     two databases were then built from logs that have diverged.
 	Follows func(now, next pebble.Reader, index uint64) error
+
+	// FailIfFull makes a lack of space or file descriptors a disk fault. By default, flushes and compactions are retried.
+	FailIfFull bool
 
 	stall writeStall // set only by Build
 }
@@ -176,8 +179,9 @@ func (s *State) open(number uint64) (*Database, error) {
 		// A full disk or a lack of file descriptors does not fail the database, because Pebble retries background
 		// work, and the unflushed rows can still be rebuilt from the Raft log. Corruption is ignored here, because
 		// DataCorruption above reports it. Any other error is a disk fault.
+		exhausted := disk.IsFull(err) || disk.IsOutOfFiles(err)
 		switch {
-		case disk.IsFull(err), disk.IsOutOfFiles(err):
+		case exhausted && !s.cfg.FailIfFull:
 			retries.failed(err)
 		case s.building():
 			opts.Logger.Fatalf("%v", err) // this also ends the retries
