@@ -173,9 +173,10 @@ func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, er
 	if err != nil {
 		return r, err
 	}
-	if r.Store, err = store.ID(), store.Close(); err != nil {
+	if err := errors.Join(store.Close(), store.Fenced()); err != nil {
 		return r, err
 	}
+	r.Store = store.ID()
 	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
 	id.Store = r.Store
 	return r, Save(staging, m.recoveredIdentity(id))

@@ -234,3 +234,37 @@ func TestARebuildOutlastsAFailedFlush(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoresFailIfTheirNewDriveIsFenced(t *testing.T) {
+	testtier.Gate(t)
+	restore := func(nodes int) func(*site) (*node, []string) {
+		return func(s *site) (*node, []string) {
+			b := s.newBackups(nodes)
+			return b.spare, b.restoreCommand(b.spare)
+		}
+	}
+	for name, prepare := range map[string]func(*site) (*node, []string){
+		"node":    restore(1),
+		"cluster": restore(2),
+		"mirror": func(s *site) (*node, []string) {
+			n := s.newNode(1, "CHUNKS_IN_DATA_DIR=true")
+			n.start(nil)
+			n.awaitReady()
+			n.awaitMirror()
+			n.stop(syscall.SIGTERM)
+			cluster := n.clusterID()
+			s.empty(n.system)
+			return n, []string{"partd", "recover", "--confirm", cluster}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			isolated(t, func(s *site) {
+				n, command := prepare(s)
+				if n.try(func(op operation) bool { return op.name == "sync" && strings.HasSuffix(op.path, "/segments") }, command...) {
+					t.Fatal("the command has reported success")
+				}
+				n.run(command...)
+			})
+		})
+	}
+}

@@ -136,7 +136,7 @@ func (r *Restore) buildNewNode(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("create a drive in %s: %w", k.Dir, err)
 		}
-		if err := disk.Close(); err != nil {
+		if err := closeNewDrive(disk); err != nil {
 			return err
 		}
 	}

@@ -212,6 +212,9 @@ func (r *Restore) checkDamage(damage Damage) error {
 	return nil
 }
 
+// closeNewDrive also fails if the drive was fenced, because it would accept no writes after the restore.
+func closeNewDrive(disk *chunkstore.Disk) error { return errors.Join(disk.Close(), disk.Fenced()) }
+
 func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 	drives := map[layout.StoreID]*chunkstore.Disk{}
 	for _, d := range r.drives {
@@ -219,7 +222,7 @@ func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 		if failed != nil {
 			return Damage{}, failed
 		}
-		defer func() { err = errors.Join(err, disk.Close()) }()
+		defer func() { err = cmp.Or(err, closeNewDrive(disk)) }()
 		drives[d.ID] = disk
 	}
 	status := Status{Stage: "Restoring data", Total: r.manifest.Bytes}
