@@ -235,18 +235,28 @@ func TestARebuildOutlastsAFailedFlush(t *testing.T) {
 	})
 }
 
+// failAndRepeat runs a command that must fail because of the named operation on files with a suffix, and repeats it.
+func (n *node) failAndRepeat(name, suffix string, command ...string) {
+	if n.try(func(op operation) bool { return op.name == name && strings.HasSuffix(op.path, suffix) }, command...) {
+		n.t.Fatal("the command has reported success")
+	}
+	n.run(command...)
+}
+
 func TestRestoresFailIfTheirNewDriveIsFenced(t *testing.T) {
 	testtier.Gate(t)
-	restore := func(nodes int) func(*site) (*node, []string) {
-		return func(s *site) (*node, []string) {
-			b := s.newBackups(nodes)
-			return b.spare, b.restoreCommand(b.spare)
-		}
-	}
-	for name, prepare := range map[string]func(*site) (*node, []string){
-		"node":    restore(1),
-		"cluster": restore(2),
-		"mirror": func(s *site) (*node, []string) {
+	for name, restore := range map[string]func(*site){
+		"node": func(s *site) {
+			b := s.newBackups(1)
+			b.spare.failAndRepeat("truncate", ".segment", b.restoreCommand(b.spare)...) // while the drive is closed
+			b.checkSpare()
+		},
+		"cluster": func(s *site) {
+			b := s.newBackups(2)
+			b.spare.failAndRepeat("sync", "/segments", b.restoreCommand(b.spare)...)
+			b.checkSpare()
+		},
+		"mirror": func(s *site) {
 			n := s.newNode(1, "CHUNKS_IN_DATA_DIR=true")
 			n.start(nil)
 			n.awaitReady()
@@ -254,17 +264,9 @@ func TestRestoresFailIfTheirNewDriveIsFenced(t *testing.T) {
 			n.stop(syscall.SIGTERM)
 			cluster := n.clusterID()
 			s.empty(n.system)
-			return n, []string{"partd", "recover", "--confirm", cluster}
+			n.failAndRepeat("sync", "/segments", "partd", "recover", "--confirm", cluster)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			isolated(t, func(s *site) {
-				n, command := prepare(s)
-				if n.try(func(op operation) bool { return op.name == "sync" && strings.HasSuffix(op.path, "/segments") }, command...) {
-					t.Fatal("the command has reported success")
-				}
-				n.run(command...)
-			})
-		})
+		t.Run(name, func(t *testing.T) { isolated(t, restore) })
 	}
 }
