@@ -11,11 +11,11 @@ import (
 const logLines = 200
 
 // PrintLogsOnFailure prints the end of each *.log file in dir when the test ends, if it failed. With
-// PARTSTORE_TEST_LOG set, it always prints them, in full. Call it before registering the cleanup that
+// TEST_LOG set, it always prints them, in full. Call it before registering the cleanup that
 // stops the nodes, so that a failure to stop is covered too.
 func PrintLogsOnFailure(t testing.TB, dir string) {
 	t.Cleanup(func() {
-		all := os.Getenv("PARTSTORE_TEST_LOG") != ""
+		all := os.Getenv("TEST_LOG") != ""
 		if !t.Failed() && !all {
 			return
 		}

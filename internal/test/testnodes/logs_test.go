@@ -20,7 +20,7 @@ func (e *endedTest) Failed() bool                    { return e.failed }
 func (e *endedTest) Logf(format string, args ...any) { e.output += fmt.Sprintf(format, args...) }
 
 func TestOnlyAFailedTestPrintsTheEndOfItsLogs(t *testing.T) {
-	t.Setenv("PARTSTORE_TEST_LOG", "")
+	t.Setenv("TEST_LOG", "")
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "node1.log"), []byte("oldest\n"+strings.Repeat("more\n", logLines)+"newest\n"), 0o600); err != nil {
 		t.Fatal(err)
