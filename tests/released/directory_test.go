@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/qsclient"
@@ -157,23 +158,25 @@ func (c *cluster) obey(partctl string, commands ...string) {
 
 // sameAnswers has a partctl ask today's nodes what it asked those of the release. Some
 // answers must be the same, all must have the same form.
+//
+// It waits for each answer to be complete, because an answer leaves out a node that does not report within a second.
 func (c *cluster) sameAnswers(partctl string, want map[string]json.RawMessage) {
 	c.T.Helper()
 	for i, list := range lists {
-		var was, is any
-		out, status := c.ctl(partctl, 1, append(words(list), "-o", "json")...)
-		if err := json.Unmarshal(want[list], &was); err != nil {
-			c.T.Fatal(err)
-		}
-		if err := json.Unmarshal(c.anyRoot(out), &is); err != nil { // the status may say that the answer is no
-			c.T.Errorf("partctl %s ends with %d: %s", list, status, out)
-			continue
-		}
-		keepCommonReasons("reasons", was, is)
-		keepCommonReasons("causes", was, is)
-		for _, missing := range lacks("partctl "+list, was, is, i >= sameLists) {
-			c.T.Error(missing)
-		}
+		c.Await("the answer of the release to partctl "+list, func() error {
+			var was, is any
+			c.Must(json.Unmarshal(want[list], &was))
+			out, status := c.ctl(partctl, 1, append(words(list), "-o", "json")...)
+			if err := json.Unmarshal(c.anyRoot(out), &is); err != nil { // the status may say that the answer is no
+				return fmt.Errorf("it ends with %d: %s", status, out)
+			}
+			keepCommonReasons("reasons", was, is)
+			keepCommonReasons("causes", was, is)
+			if missing := lacks(list, was, is, i >= sameLists); len(missing) > 0 {
+				return errors.New(strings.Join(missing, "; "))
+			}
+			return nil
+		})
 	}
 }
 

@@ -89,7 +89,7 @@ func (o object) check(ctx context.Context, c *qsclient.Client, key string) error
 	case resp.StatusCode == http.StatusNotFound, o.Gone && resp.StatusCode == http.StatusOK:
 		return fmt.Errorf("%w: %s is answered %d", errOther, key, resp.StatusCode)
 	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("%s: %d %s", key, resp.StatusCode, &problem)
+		return fmt.Errorf("%s: %w", key, &qsclient.Error{Status: resp.StatusCode, Message: problem.String()})
 	case err != nil:
 		return fmt.Errorf("%s: %w", key, err)
 	case hex.EncodeToString(sum.Sum(nil)) != o.Sum || o.ETag != "" && etag != o.ETag:
