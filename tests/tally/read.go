@@ -231,6 +231,7 @@ func (r *reader) finish() error {
 			r.endPackage(id, "fail")
 		}
 	}
+	r.listFailures()
 	switch {
 	case r.counts[failed] > 0 || r.failedPackages > 0:
 		return fmt.Errorf("%d tests and subtests failed or were skipped, and %d packages failed", r.counts[failed], r.failedPackages)
@@ -238,4 +239,14 @@ func (r *reader) finish() error {
 		return errors.New("no test ran")
 	}
 	return nil
+}
+
+// listFailures repeats the message of each failure. The logs of nodes would otherwise hide it from whoever sees only the
+// end of the output.
+func (r *reader) listFailures() {
+	for _, res := range r.results {
+		if res.Outcome == failed && res.Reason != "" {
+			fmt.Fprintf(r.out, "failed: %s: %s\n", res.id(), res.Reason)
+		}
+	}
 }

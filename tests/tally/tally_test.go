@@ -190,6 +190,14 @@ func TestEveryFailureIsShown(t *testing.T) {
 	}
 }
 
+func TestTheMessageOfAFailureFollowsItsLogs(t *testing.T) {
+	testtier.Gate(t)
+	s := newSample(t, `func TestA(t *testing.T) { t.Error("wrong byte"); t.Log("node1.log, from line 1:\nshutting down") }`, "")
+	v := s.test("quick")
+	_, v.output, _ = strings.Cut(v.output, "shutting down")
+	s.expect(v, false, "failed: p TestA: wrong byte\n")
+}
+
 func TestAFailureCountsAlthoughTheTestPassedToo(t *testing.T) {
 	testtier.Gate(t)
 	s := newSample(t, `var runs int
