@@ -43,10 +43,8 @@ func (r *Raft) leaderDiskTimeout() time.Duration {
 func (r *Raft) resignIfAppendsAreSlow(term uint64) {
 	run := r.latency.slowRun()
 	lasting := 2 * r.leaderDiskTimeout()
-	if r.busy() { // requests wait longer too
-		lasting = maxStretch * r.leaderDiskTimeout()
-	}
-	if run.appends < resignAppends {
+	// An overloaded leader cannot wait any longer than this, because requests on nodes without that load would time out.
+	if run.appends < resignAppends || r.busy() {
 		lasting += r.leaderDiskTimeout()
 	}
 	if run.took < lasting || r.driveBusy() {

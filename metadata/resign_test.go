@@ -27,6 +27,7 @@ type hardware struct {
 	slowDisk
 	dropsIn, dropsOut atomic.Bool // messages above smallPacket are lost
 	busy              atomic.Bool // see Config.DriveBusy
+	overloaded        atomic.Bool // see Config.Busy
 	reasons           chan string
 }
 
@@ -52,7 +53,7 @@ func runFaultyWorld(t *testing.T, nodes int, test func(*testing.T, *faultyWorld)
 			h, port := w.of(c.Node), faultyPort{c.Raft, c.Peers, w, c.Node}
 			c.Raft, c.Peers, c.Pledges, c.openLog = port, port, nodeMinVersions{versions, c.Node}, h.slow(c.openLog)
 			c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
-			c.DriveBusy = h.busy.Load
+			c.Busy, c.DriveBusy = h.overloaded.Load, h.busy.Load
 			c.SteppedDown = func(reason string) { h.reasons <- reason }
 		}
 		w.net.setWeather(weather{delay: time.Millisecond})
@@ -207,6 +208,23 @@ func TestALeaderResignsInTimeIfItsAppendsGetSlower(t *testing.T) {
 		w.serve(w.others, 100)
 		time.Sleep(time.Duration(drive.takes.Swap(0)))
 	})
+}
+
+// Transfers pile up on a slow drive. That overloads only the leader, so the requests of other nodes get no extra time.
+func TestAnOverloadedLeaderWithAFailingDiskResignsInTime(t *testing.T) {
+	for _, takes := range []time.Duration{400 * time.Millisecond, 1900 * time.Millisecond} {
+		t.Run(takes.String(), func(t *testing.T) {
+			runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
+				node := w.of(w.lead.node.id)
+				node.overloaded.Store(true)
+				node.takes.Store(int64(takes))
+				time.AfterFunc(time.Second, func() { node.takes.Store(int64(3 * takes)) })
+				time.AfterFunc(9*time.Second, func() { w.wantReplaced("much longer") })
+				w.serve(w.others, 100)
+				time.Sleep(time.Duration(node.takes.Swap(0)))
+			})
+		})
+	}
 }
 
 func TestALeaderWithABusyDriveStaysUntilTheDriveHangs(t *testing.T) {
