@@ -91,8 +91,9 @@ now would still work. Otherwise the exit status is 4. Nodes in maintenance count
 as stopped. The command changes nothing.
 
 While chunks are being moved or healed, the check asks the drives where they
-are. If a drive that is needed does not respond, or there are too many parts to
-examine in five seconds, the result is "not checked yet", also with status 4.`,
+are. The result is "not checked yet", also with status 4, if a needed drive does
+not respond, a needed chunk is moving to one of the nodes, or there are too many
+parts to examine in five seconds.`,
 		Example: `  partctl node ok-to-stop node2
   partctl node ok-to-stop node2 node5`,
 		Args: atLeast(1, "NODE..."),

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -55,11 +56,12 @@ type partSearch struct {
 	offline     map[string]bool // other drives that the lost parts need
 	unhealed    bool            // a lost part lacks a chunk on a drive that is online
 	unconfirmed map[string]bool // drives that may or may not keep a part readable
+	receiving   map[string]bool // lost drives that may get chunks which a part needs
 }
 
 // run stops as soon as the answer is known, or ctx ends.
 func (s *partSearch) run(ctx context.Context) error {
-	s.offline, s.unconfirmed = map[string]bool{}, map[string]bool{}
+	s.offline, s.unconfirmed, s.receiving = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	discards := repair.NewDiscardFilter(s.Parts)
 	for after := (*metadata.OwnedPart)(nil); !s.finished() && ctx.Err() == nil; {
 		page, err := s.Parts.AllParts(after, MaxLocated)
@@ -91,7 +93,7 @@ func (s *partSearch) provenReadable(p metadata.OwnedPart) bool {
 	return !known || s.left.PartSpare(g, p.Layout) >= 0
 }
 
-// holders returns the drives on which a read looks for chunk i.
+// holders returns the drives on which a read looks for chunk i. The last one is the drive that the chunk belongs on.
 func (s *partSearch) holders(l layout.Layout, i int) []layout.StoreID {
 	g, slot := s.Groups[layout.Resolve(s.Groups, l)], l.Slots[i]
 	if g.Slots[slot].IsZero() {
@@ -168,6 +170,7 @@ type chunkCount struct {
 	damaged bool // one of the unknown chunks lacks a block
 
 	offline, unconfirmed []string // names of drives
+	receiving            []string // for each chunk in left that is moving to a lost drive, the name of that drive
 	unhealed             bool
 }
 
@@ -194,6 +197,9 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 			gone = gone || p != Absent
 		case p == Present:
 			c.left++
+			if target := s.drives[holders[len(holders)-1]]; s.loss.has(target.ID) && target.State == admin.StoreUp {
+				c.receiving = append(c.receiving, target.name())
+			}
 			return
 		case p != Absent:
 			unconfirmed = append(unconfirmed, d.name())
@@ -232,9 +238,10 @@ func (s *partSearch) examine(l layout.Layout, located locations) {
 	recoverable := most+c.gone+c.away >= needed
 	depends := c.gone > 0 && (most+c.gone >= needed || s.loss.Permanent && recoverable)
 	switch {
-	case c.left >= needed:
+	case c.left-len(c.receiving) >= needed: // a move can end between the verdict and the loss
 	case most >= needed:
 		s.undecided++
+		addAll(s.receiving, c.receiving)
 		if depends {
 			addAll(s.unconfirmed, c.unconfirmed)
 		}
@@ -268,6 +275,10 @@ func (s *partSearch) outlook() Outlook {
 	case len(s.unconfirmed) > 0:
 		o.Unchecked = true
 		o.Problem = notChecked + "some parts would depend on chunks that cannot be confirmed on " + listDrives(s.unconfirmed) + `; see "partctl health"`
+	case len(s.receiving) > 0:
+		o.Unchecked = true
+		o.Problem = notChecked + "some parts would depend on chunks that are moving to " + listDrives(s.receiving) +
+			`; try again when "partctl repair status" shows that the move has ended`
 	case !s.complete && s.mayBeWorse:
 		o.Unchecked = true
 		o.Problem = notChecked + `chunks are being moved, healed or checked, and there are too many parts to examine each; try again after "partctl wait --for clean"`
