@@ -33,3 +33,49 @@ func TestMaintenanceDelaysMarkingOutUntilItExpires(t *testing.T) {
 		})
 	}
 }
+
+// nodeInMaintenance returns a cluster whose seventh node is new, and in maintenance for ten minutes.
+func nodeInMaintenance(t *testing.T) *fakeCluster {
+	f := newFakeCluster(t, 6)
+	f.add(7, "b", "new")
+	f.t.Members[6].MaintenanceUntil = time.Now().Add(10 * time.Minute)
+	return f
+}
+
+func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
+	for name, duties := range map[string][]metadata.Duty{
+		"rebalancing": nil,
+		"drain":       {{Store: store(1), State: metadata.DutyDraining, Version: 1}},
+	} {
+		testbubble.Run(t, func(t *testing.T) {
+			f := nodeInMaintenance(t)
+			f.t.Duties = duties
+			if f.run(t, 9*time.Minute); f.held(7) > 0 {
+				t.Errorf("%s: the node got %d slots during its maintenance", name, f.held(7))
+			}
+			if f.run(t, 3*time.Minute); f.held(7) == 0 || duties != nil && f.held(1) > 0 {
+				t.Errorf("%s: after the maintenance, the node has %d slots, and the first node %d", name, f.held(7), f.held(1))
+			}
+		})
+	}
+}
+
+func TestANodeInMaintenanceGetsTheSlotsOfADeadDrive(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		f := nodeInMaintenance(t)
+		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDead, Version: 1}}
+		if f.run(t, time.Minute); f.held(1) > 0 {
+			t.Errorf("the dead drive still has %d slots", f.held(1))
+		}
+	})
+}
+
+func TestANodeInMaintenanceMovesSlotsBetweenItsDrives(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		f := mirrorWithNewDrive(t, 2)
+		f.t.Members[0].MaintenanceUntil = time.Now().Add(10 * time.Minute)
+		if f.run(t, time.Minute); f.held(3) == 0 {
+			t.Error("the new drive got no slots")
+		}
+	})
+}

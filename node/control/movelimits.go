@@ -26,6 +26,8 @@ type transit struct {
 	fleet  *layout.Fleet
 	plan   func() *layout.Plan
 
+	inMaintenance func(layout.NodeID) bool
+
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
 	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
 	undoable     bool                     // true if a slot is moving off a drive that is marked out, a move that is undone if the drive returns
@@ -36,7 +38,8 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 	m := &transit{
 		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
 		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.StoreID]int64{},
-		awaits: c.awaitsAny(),
+		awaits:        c.awaitsAny(),
+		inMaintenance: func(node layout.NodeID) bool { return inMaintenance(t, node, c.cfg.Now()) },
 	}
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
@@ -78,12 +81,19 @@ func (m *transit) isUrgent(s layout.Step) bool {
 	return s.Cause == layout.CauseLost || m.fleet.Departures[s.From].Successor == s.To && m.plan().HandsOver(s)
 }
 
+// entersMaintenance reports whether a step gives another slot to a node in maintenance. That node may stop at any
+// time, and its stop was judged safe only with the slots that it had.
+func (m *transit) entersMaintenance(s layout.Step) bool {
+	to := m.fleet.Places[s.To].Node
+	return to != m.fleet.Places[s.From].Node && m.inMaintenance(to)
+}
+
 func (m *transit) mayBegin(s layout.Step) bool {
 	g := m.groups[s.Group]
 	switch {
 	case m.isUrgent(s):
 		return true
-	case m.awaits:
+	case m.awaits, m.entersMaintenance(s):
 		return false
 	// a step that only spreads or balances data waits while slots move off an out drive, because the step may be
 	// unnecessary if that drive returns
