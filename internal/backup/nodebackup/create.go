@@ -168,7 +168,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := b.withSpace(ctx, b.commit); err != nil {
+	if err := b.withSpace(ctx, func() error { return b.commit(ctx) }); err != nil {
 		return err
 	}
 	b.source.endHold() // the rest may take hours, and needs no data from the cluster
@@ -333,24 +333,21 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 }
 
 // commit makes the backup exist.
-func (b *creation) commit() error {
+func (b *creation) commit(ctx context.Context) error {
 	m := b.manifest
 	text, err := m.encode(b.format())
 	if err != nil {
 		return err
 	}
 	f := b.manifestFile(m.Number)
-	paths := []string{f.path}
-	if m.OfCluster() {
-		paths = []string{f.copyPath(), f.path}
+	if err := writeBytes(f.path, text); err != nil {
+		return err
 	}
-	for _, path := range paths {
-		if err := writeBytes(path, text); err != nil {
-			return err
-		}
-		if _, err := readManifest(path, m.Number); err != nil {
-			return err
-		}
+	if _, err := readManifest(f.path, m.Number); err != nil {
+		return err
+	}
+	if m.OfCluster() {
+		_ = b.duplicate(ctx, f) // repairCopies tries again after pruning, and warns
 	}
 	return nil
 }

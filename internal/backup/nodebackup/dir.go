@@ -272,19 +272,37 @@ func (d *Dir) numbered(number int, suffix string) string {
 	return d.file(strconv.Itoa(number) + suffix)
 }
 
-// Numbers returns the backups in the directory, oldest first.
-func (d *Dir) Numbers() ([]int, error) { return d.numbersWith(manifestSuffix) }
+// Numbers returns the backups in the directory, oldest first. A backup exists while its manifest or the copy does.
+func (d *Dir) Numbers() ([]int, error) {
+	return d.numbersWith(manifestSuffix, manifestSuffix+copySuffix)
+}
 
-func (d *Dir) numbersWith(suffix string) (numbers []int, _ error) {
+func (d *Dir) numbersWith(suffixes ...string) (numbers []int, _ error) {
 	entries, err := os.ReadDir(d.path)
 	for _, e := range entries {
-		text, found := strings.CutSuffix(e.Name(), suffix)
-		if n, _ := strconv.Atoi(text); found && n > 0 && strconv.Itoa(n) == text {
-			numbers = append(numbers, n)
+		for _, suffix := range suffixes {
+			text, found := strings.CutSuffix(e.Name(), suffix)
+			if n, _ := strconv.Atoi(text); found && n > 0 && strconv.Itoa(n) == text {
+				numbers = append(numbers, n)
+			}
 		}
 	}
 	slices.Sort(numbers)
-	return numbers, err
+	return slices.Compact(numbers), err
+}
+
+// checkExists returns fs.ErrNotExist if a backup has been deleted. It opens the files, because a network mount may
+// answer a stat from its cache.
+func (d *Dir) checkExists(number int) error {
+	manifest := d.manifestFile(number)
+	f, err := os.Open(manifest.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = os.Open(manifest.copyPath())
+	}
+	if err == nil {
+		f.Close()
+	}
+	return err
 }
 
 // Manifest reads the description of a backup, or of the newest one for 0.
@@ -303,8 +321,9 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 	d.watch.advance()
 	f := d.manifestFile(number)
 	m, err := readManifest(f.path, number)
-	if errors.Is(err, ErrDamaged) {
-		if second, err := readManifest(f.copyPath(), number); !isDamage(err) {
+	missing := errors.Is(err, fs.ErrNotExist)
+	if missing || errors.Is(err, ErrDamaged) {
+		if second, err := readManifest(f.copyPath(), number); missing || !isDamage(err) {
 			return second, err
 		}
 	}

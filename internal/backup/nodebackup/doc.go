@@ -30,8 +30,9 @@
 //
 // Invariants:
 //
-//   - N.json is written last, after everything that it needs is durable and was read back.
-//   - N.json is deleted before anything that it needs. Whatever no N.json needs is left over from
+//   - N.json and its copy are written last, after everything that they need is durable and was read back.
+//     Either of them makes the backup exist.
+//   - Both are deleted before anything that they need. Whatever no backup needs is left over from
 //     an interrupted run, and the next run uses or deletes it.
 //   - A backup is deleted only after a newer one is complete. On a full drive it may go earlier, but
 //     only while one that was just verified stays, and only if it cannot be restored or the new one then fits.

@@ -9,7 +9,6 @@ import (
 	"hash"
 	"io"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -151,7 +150,7 @@ func (r *objectReader) matches(ctx context.Context, file io.Reader, o *wantedObj
 }
 
 func (c *Contents) checkNotPruned() error {
-	if _, err := os.Stat(c.dir.numbered(c.Backup.Number, manifestSuffix)); errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(c.dir.checkExists(c.Backup.Number), fs.ErrNotExist) {
 		return fmt.Errorf("backup %d was deleted or unmounted while it was being read; check its drive, or choose a newer one", c.Backup.Number)
 	}
 	return nil

@@ -116,13 +116,10 @@ func (d *Dir) pin(number int, owner string) (existed bool, err error) {
 	if existed = errors.Is(err, fs.ErrExist); existed || err == nil {
 		err = syncDir(d.path)
 	}
-	manifest, openErr := os.Open(d.numbered(number, manifestSuffix)) // a network mount may answer a stat from its cache
+	openErr := d.checkExists(number)
 	if errors.Is(openErr, fs.ErrNotExist) {
 		_ = d.removePin(name) // if it stays, it is listed
 		return false, errJustDeleted
-	}
-	if openErr == nil {
-		manifest.Close()
 	}
 	return existed, cmp.Or(err, openErr)
 }

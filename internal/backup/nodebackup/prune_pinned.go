@@ -3,6 +3,7 @@ package nodebackup
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -37,6 +38,9 @@ func (d *Dir) exceptRestoring(numbers []int) ([]int, error) {
 
 // removeUnlessPinned deletes the manifest of a backup that had no pin a moment ago.
 func (d *Dir) removeUnlessPinned(number int) (removed bool, _ error) {
+	if err := d.leaveOneManifest(number); err != nil {
+		return false, err
+	}
 	manifest := d.numbered(number, manifestSuffix)
 	err := os.Rename(manifest, d.numbered(number, withdrawnSuffix))
 	if isFull(err) { // the directory takes no new name, and so no pin either
@@ -47,6 +51,21 @@ func (d *Dir) removeUnlessPinned(number int) (removed bool, _ error) {
 		return false, err
 	}
 	return d.finishRemoval(number)
+}
+
+// leaveOneManifest removes the copy of a manifest, or puts it in the place of a damaged or missing manifest.
+func (d *Dir) leaveOneManifest(number int) error {
+	f := d.manifestFile(number)
+	_, err := readManifest(f.path, number)
+	if isUnusable(err) {
+		err = os.Rename(f.copyPath(), f.path)
+	} else {
+		err = os.Remove(f.copyPath())
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // finishRemoval deletes a withdrawn manifest, or puts it back if its backup is pinned.

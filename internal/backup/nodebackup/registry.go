@@ -172,7 +172,7 @@ func (d *Dir) saveRegistry(ctx context.Context, m *Manifest) (int64, error) {
 	if m.Base != m.Number {
 		path = d.numbered(m.Number, deltaSuffix)
 	}
-	for _, suffix := range []string{registrySuffix, deltaSuffix, manifestSuffix} { // of an interrupted run
+	for _, suffix := range []string{registrySuffix, deltaSuffix} { // of an interrupted run
 		if err := os.Remove(d.numbered(m.Number, suffix+copySuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return 0, err
 		}

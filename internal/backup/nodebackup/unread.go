@@ -88,6 +88,6 @@ func (d *Dir) checkAllRead(all inventory) error {
 	if len(all.unread) == 0 {
 		return nil
 	}
-	return fmt.Errorf("backup %d cannot be read because of an I/O error; check that drive. To give that backup up, delete %s",
+	return fmt.Errorf("backup %d cannot be read because of an I/O error; check that drive. To give that backup up, delete %s and its copy",
 		all.unread[0], d.numbered(all.unread[0], manifestSuffix))
 }

@@ -31,6 +31,7 @@ func TestBackupsOfACluster(t *testing.T) {
 	s := startSite(t, 3)
 	s.run(t, "copy each part once", copiesEachPartOnce)
 	s.run(t, "lose at most one part to a bad sector", losesOnePartToABadSector)
+	s.run(t, "survive the loss of a manifest", survivesTheLossOfAManifest)
 	s.run(t, "replace a part with the wrong hash", replacesAPartWithTheWrongHash)
 	s.run(t, "read everything in a month", readsEverythingInAMonth)
 	s.run(t, "remember damage", remembersDamage)
@@ -150,6 +151,29 @@ func losesOnePartToABadSector(t *testing.T, s *site) {
 			t.Errorf("%s was not repaired", name)
 		}
 	}
+}
+
+func survivesTheLossOfAManifest(t *testing.T, s *site) {
+	s.put(100)
+	s.backUp(s.Admin(1), options{})
+	manifest := s.files()["1.json"]
+	s.Must(os.Remove(filepath.Join(s.dir, "1.json")))
+	if lost := s.lostKeys(1); len(lost) > 0 {
+		t.Errorf("without its manifest, the backup lacks %q", lost)
+	}
+	s.remove("0")
+	if next := s.backUp(s.Admin(1), options{}); next.Number != 2 || len(s.stored("parts")) != 1 {
+		t.Errorf("the next backup has replaced the first one, or deleted its data: %+v", next)
+	}
+	if !bytes.Equal(s.files()["1.json"], manifest) {
+		t.Error("the manifest was not repaired")
+	}
+
+	s.Must(os.Remove(filepath.Join(s.dir, "1.json")))
+	if last := s.backUp(s.Admin(1), options{Keep: 1}); !slices.Equal(last.Deleted, []int{1, 2}) {
+		t.Errorf("the deleted backups are %v, want both", last.Deleted)
+	}
+	s.wantOnlyCurrentData()
 }
 
 func replacesAPartWithTheWrongHash(t *testing.T, s *site) {

@@ -89,7 +89,9 @@ func verifiesLeftovers(_ *testing.T, s *site) {
 	s.backUp(s.Admin(1), options{})
 	s.put(100)
 	s.backUp(s.Admin(1), options{})
-	s.Must(os.Remove(filepath.Join(s.dir, "2.json"))) // as if it had never been written
+	for _, name := range []string{"2.json", "2.json.copy"} { // as if they had never been written
+		s.Must(os.Remove(filepath.Join(s.dir, name)))
+	}
 	s.rot(s.objects["0"])
 	s.backUp(s.Admin(1), options{Every: time.Minute})
 	s.wantOnlyCurrentData()
@@ -105,7 +107,8 @@ func staysWhilePinned(t *testing.T, s *site) {
 		if b := s.backUp(s.Admin(1), options{}); len(b.Pins) != 1 || len(s.lostKeys(1)) > 0 || len(s.stored("parts")) != 2 {
 			t.Fatalf("backup: %+v", b)
 		}
-		s.Must(os.Rename(filepath.Join(s.dir, "1.json"), filepath.Join(s.dir, "1.gone"))) // as if pruning had been killed
+		s.Must(os.Remove(filepath.Join(s.dir, "1.json.copy"))) // as if pruning had been killed
+		s.Must(os.Rename(filepath.Join(s.dir, "1.json"), filepath.Join(s.dir, "1.gone")))
 	}
 	s.Must(os.Remove(pin))
 	s.backUp(s.Admin(1), options{})
