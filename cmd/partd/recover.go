@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -41,11 +44,12 @@ run it again.`,
 		if err != nil {
 			return err
 		}
-		return recoverDir(cmd, cfg.node.DataDir, datadir.DriveDirs(cfg.node.DataDir, cfg.node.StoreDirs), *confirmed)
+		return recoverDir(cmd, cfg.node, *confirmed)
 	})
 }
 
-func recoverDir(cmd *cobra.Command, dir string, stores []string, confirmed string) error {
+func recoverDir(cmd *cobra.Command, cfg node.Config, confirmed string) error {
+	dir, stores := cfg.DataDir, datadir.DriveDirs(cfg.DataDir, cfg.StoreDirs)
 	if at := datadir.Unmounted(dir); at != "" {
 		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount a drive first", at)
 	}
@@ -85,6 +89,7 @@ Nothing was done. To proceed, add --confirm %s
 	if err != nil {
 		return err
 	}
+	warnOfLostSecrets(w, cfg)
 	fmt.Fprint(w, "\nDone. The node frees no chunks until you check your objects and run \"partctl registry release\".\nStart the node as before.")
 	if done.Lost.IsZero() {
 		fmt.Fprintln(w)
@@ -94,6 +99,19 @@ Nothing was done. To proceed, add --confirm %s
   partctl drive replace %s
 `, done.Lost)
 	return nil
+}
+
+// warnOfLostSecrets says what the recovered node needs if neither its drives nor its settings had the secrets.
+func warnOfLostSecrets(w io.Writer, cfg node.Config) {
+	path := filepath.Join(cfg.DataDir, datadir.SecretsFile)
+	configured := cfg.AccessKeyID != "" && cfg.SecretAccessKey != "" && cfg.ClusterSecret != ""
+	if _, err := os.Stat(path); configured || !errors.Is(err, os.ErrNotExist) {
+		return
+	}
+	fmt.Fprintf(w, `
+Warning: the drives have no copy of secrets.json, so the node cannot start yet. Put your own copy at %s,
+or set access_key_id, secret_access_key, cluster_secret and sealing_keys to their previous values.
+`, terminal.Word(path))
 }
 
 func showMirror(w io.Writer, m datadir.Mirror) {

@@ -43,7 +43,8 @@ type Mirror struct {
 	metadata.MirrorInfo
 	Identity Identity
 
-	unread error // why another mirror, which may be newer, could not be read
+	unread error    // why another mirror, which may be newer, could not be read
+	drives []string // the directories that were searched
 }
 
 // FindMirror searches the drive directories dirs, and returns the mirror with the most up-to-date Raft log.
@@ -69,7 +70,7 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 		}
 	}
 	if newest.Dir != "" {
-		newest.unread = unread
+		newest.unread, newest.drives = unread, dirs
 		return newest, nil
 	}
 	return newest, errors.Join(append(errs, fmt.Errorf("%w on the drives %q; check store_dirs and that the drives are mounted, or restore a backup", ErrNoMirror, dirs))...)
@@ -160,11 +161,20 @@ func clearRecovery(dir string) error {
 func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, err error) {
 	id := m.Identity
 	r.Lost = id.Store
+	secrets, err := m.secrets()
+	if err != nil {
+		return r, err
+	}
 	if r.Registry, err = m.restore(ctx, staging); err != nil {
 		return r, err
 	}
 	if err := MirrorFiles(m.Dir, staging); err != nil {
 		return r, err
+	}
+	if secrets != nil {
+		if err := writeFile(staging, SecretsFile, secrets); err != nil {
+			return r, err
+		}
 	}
 	if id.lacksOwnStore() {
 		return r, Save(staging, m.recoveredIdentity(id))
@@ -180,6 +190,32 @@ func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, er
 	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
 	id.Store = r.Store
 	return r, Save(staging, m.recoveredIdentity(id))
+}
+
+// secrets returns the node's secrets.json, or nil if no drive has one. If that of the mirror is damaged or missing,
+// it returns the copy that is saved with a registry backup.
+func (m Mirror) secrets() ([]byte, error) {
+	b, fault := readIntact(filepath.Join(m.Dir, SecretsFile), SecretsFile)
+	if !errors.Is(fault, errDamaged) && !errors.Is(fault, os.ErrNotExist) {
+		return b, fault
+	}
+	for _, drive := range m.drives {
+		dir := filepath.Join(drive, BackupCopyDir)
+		id, err := read(dir)
+		if err == nil && id.Node != m.Node {
+			continue
+		}
+		if err == nil {
+			b, err = readIntact(filepath.Join(dir, SecretsFile), SecretsFile)
+		}
+		if err == nil || ioerr.Inconclusive(err) {
+			return b, err
+		}
+	}
+	if errors.Is(fault, os.ErrNotExist) { // the secrets may all be in the settings
+		return nil, nil
+	}
+	return nil, fmt.Errorf("%w; replace it with your own copy, or remove it if the secrets are in the node's settings", fault)
 }
 
 func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorReport, error) {

@@ -131,6 +131,37 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 	}
 }
 
+func TestRecoverNeedsIntactSecrets(t *testing.T) {
+	testtier.Gate(t)
+	lost, store, old := mirroredNode(t)
+	secrets, saved := filepath.Join(store, MirrorDir, SecretsFile), filepath.Join(store, BackupCopyDir)
+	if err := errors.Join(os.Truncate(secrets, 10), os.Mkdir(saved, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	stranger, _, _ := oneNode(t)
+	if err := errors.Join(SaveSecrets(stranger, Secrets{ClusterSecret: "of another"}), MirrorFiles(stranger, saved)); err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if _, err := findMirror(t, store).Recover(t.Context(), dir); !errors.Is(err, errDamaged) || HasCluster(dir) {
+		t.Errorf("without an intact copy of the node's secrets: %v", err)
+	}
+
+	for _, prepare := range []func() error{
+		func() error { return MirrorFiles(lost, saved) },
+		func() error { return os.Remove(secrets) },
+	} {
+		if err := prepare(); err != nil {
+			t.Fatal(err)
+		}
+		dir = t.TempDir()
+		if _, err := findMirror(t, store).Recover(t.Context(), dir); err != nil {
+			t.Fatal(err)
+		}
+		checkRecovered(t, dir, old)
+	}
+}
+
 // If only the registry was discarded as damaged, Recover replaces it from the mirror and keeps the drive in the
 // data directory.
 func TestADamagedRegistryIsRecoveredFromItsMirror(t *testing.T) {
