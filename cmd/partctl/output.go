@@ -19,6 +19,18 @@ const (
 	formJSON  = "json"
 )
 
+// checkedWriter remembers its first error, because the code that prints text and tables does not check its writes.
+type checkedWriter struct {
+	to  io.Writer
+	err error
+}
+
+func (w *checkedWriter) Write(p []byte) (int, error) {
+	n, err := w.to.Write(p)
+	w.err = cmp.Or(w.err, err)
+	return n, err
+}
+
 // print writes v as JSON, or lets table write it for people.
 func (e *env) print(v any, table func(w io.Writer)) error {
 	if e.output != formJSON {

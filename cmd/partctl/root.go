@@ -68,11 +68,15 @@ func run(ctx context.Context, args []string, out, stderr io.Writer, getenv func(
 }
 
 func runWithInput(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer, getenv func(string) string) int {
-	e := &env{in: in, out: terminal.NewWriter(out), raw: out, err: stderr, getenv: getenv, output: formTable}
+	checked := &checkedWriter{to: out}
+	e := &env{in: in, out: terminal.NewWriter(checked), raw: out, err: stderr, getenv: getenv, output: formTable}
 	root := newRoot(e)
 	cliflag.Extend(root, getenv("HOME"))
 	root.SetArgs(args)
 	err := root.ExecuteContext(admin.WithAccount(ctx, cmp.Or(getenv("SUDO_USER"), getenv("USER"))))
+	if err == nil && checked.err != nil {
+		err = fmt.Errorf("the command has finished, but its output is incomplete: %w", checked.err)
+	}
 	if errors.Is(err, errUsage) {
 		err = cliflag.Names(root).Hide(err, args)
 	}
