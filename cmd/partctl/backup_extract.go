@@ -30,8 +30,9 @@ The data is verified, and decrypted unless it uses SSE-C or a key in Vault or
 OpenBao. No file is overwritten, and none is written outside TARGET. If the
 command is interrupted, repeat it: it skips the files that are already correct.
 
-The command names each object that it cannot write to TARGET, and continues. The
-exit status is then 3. With "--to -" it is 1, and you must discard the output.`,
+The command names each object that it must skip, and continues. The exit status
+is then 3. If TARGET is full or fails, the command stops with status 1. With
+"--to -", every failure has status 1, and you must discard the output.`,
 		Example: `  partctl backup extract /mnt/backup/partstore photos 2024/ --to recovered
   partctl backup extract /mnt/backup/partstore photos 2024/cat.jpg --backup 3 --to -`,
 	}

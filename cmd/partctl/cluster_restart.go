@@ -21,9 +21,11 @@ maintenance, finishes its requests, and executes the partd that is installed on
 its machine, with the same arguments and environment. No data moves. The next
 node follows when this one is back and healed.
 
-First, every node checks that the installed partd accepts its settings. If that
-is another release, the command backs up the registry and holds the cluster
-version, so that you can downgrade until you run "partctl upgrade --release".
+The command first waits until all nodes are ready and no data is being healed or
+moved, also with --dry-run. Then every node checks that the installed partd
+accepts its settings. If that is another release, the command backs up the
+registry and holds the cluster version, so that you can downgrade until you run
+"partctl upgrade --release".
 For a node of release 0.6 or earlier, it prints the manual step and waits.
 
 The command stops at the first problem, and continues when you run it again. The
@@ -45,7 +47,7 @@ func newClusterRestart(e *env) *cobra.Command {
 	}
 	cfg := rolling.Config{Connect: e.client}
 	flags := cmd.Flags()
-	flags.DurationVar(&cfg.Timeout, "timeout", 10*time.Minute, "maximum time to wait for each node to be back and healed")
+	flags.DurationVar(&cfg.Timeout, "timeout", 10*time.Minute, "maximum time to wait before the first node, and for each node to be back and healed")
 	flags.BoolVar(&cfg.DryRun, "dry-run", false, "make the checks and show the order, without changing anything")
 	override := flags.String("override", "", "`name` of an override: allow-downtime restarts nodes although requests may fail")
 	backupDir := flags.String("backup-dir", ".", "`directory` for the registry backup before an upgrade")
