@@ -47,7 +47,7 @@ func newClusterRestart(e *env) *cobra.Command {
 	}
 	cfg := rolling.Config{Connect: e.client}
 	flags := cmd.Flags()
-	flags.DurationVar(&cfg.Timeout, "timeout", 10*time.Minute, "maximum time to wait before the first node, and for each node to be back and healed")
+	flags.DurationVar(&cfg.Timeout, "timeout", 10*time.Minute, "maximum time to wait at the start, and for each node to be back and healed")
 	flags.BoolVar(&cfg.DryRun, "dry-run", false, "make the checks and show the order, without changing anything")
 	override := flags.String("override", "", "`name` of an override: allow-downtime restarts nodes although requests may fail")
 	backupDir := flags.String("backup-dir", ".", "`directory` for the registry backup before an upgrade")
