@@ -65,6 +65,11 @@ func (s *scene) unfencingWhilePaused() {
 	s.node.Heal = &Heal{LimitedBy: "paused"}
 }
 
+func (s *scene) movingToMaintenance() {
+	s.node.MaintenanceUntil = time.Unix(1, 0)
+	s.Rebuilds = []Rebuild{{Node: s.node.Ref(), Dir: "/mnt/d", TotalBytes: 100, LeftBytes: 60, Stalled: true}}
+}
+
 func (s *scene) confined() {
 	s.drive.State = StoreFenced
 	s.drive.Sandbox = &Sandbox{Unit: "minio", Lines: []string{"ReadWritePaths=-/mnt/d"}}
@@ -120,6 +125,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"replaced":   {(*scene).replaced, "Rebuilding n3:/mnt/d: ", "Nothing to do", "mount"},
 		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
+		"deferred":   {(*scene).movingToMaintenance, "Moving data to n3:/mnt/d", "maintenance n3 --end", "repair status"},
 		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
 		"sandbox":    {(*scene).confined, "n3: /mnt/d is read-only in the systemd sandbox", "ReadWritePaths=-/mnt/d", "dmesg"},

@@ -20,6 +20,8 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	switch {
 	case s.repairPaused():
 		c.Steps = []Remedy{resumeRepair()}
+	case slices.ContainsFunc(s.Rebuilds, s.awaitsMaintenance):
+		c.Steps = []Remedy{{Text: "no data moves to a node in maintenance; end it when the work is done", Commands: endMaintenance(s.Status)}}
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
 	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost)+len(s.Unhealed) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
@@ -31,6 +33,11 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 func (s causeSearch) repairPaused() bool {
 	return slices.ContainsFunc(s.evidence.Nodes, func(n Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" }) ||
 		slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused })
+}
+
+func (s causeSearch) awaitsMaintenance(r Rebuild) bool {
+	inMaintenance := func(n Node) bool { return n.ID == r.Node.ID && n.Alive && !n.MaintenanceUntil.IsZero() }
+	return r.Stalled && !r.Restores && slices.ContainsFunc(s.evidence.Nodes, inMaintenance)
 }
 
 func resumeRepair() Remedy {

@@ -48,6 +48,7 @@ type intake struct {
 	moves    bool // slots are arriving or planned, even if they are empty
 	restores bool
 	blocked  bool
+	deferred bool // a planned slot waits until the maintenance of the drive's node ends
 }
 
 type intakes map[layout.StoreID]*intake
@@ -78,6 +79,7 @@ func (c Cluster) Rebuilding() Rebuilding {
 		in.planned += bytes[s.Group][s.Slot]
 		in.moves = true
 		in.restores = in.restores || fleet.Offline[s.From]
+		in.deferred = in.deferred || c.awaitsMaintenance(fleet, s)
 	}
 	r.Drives, r.Total = c.sum(all)
 	for _, s := range r.Forecast.Waiting {
@@ -92,6 +94,15 @@ func (c Cluster) Rebuilding() Rebuilding {
 		r.Total = admin.Work{}
 	}
 	return r
+}
+
+// awaitsMaintenance reports whether the controller holds a step back, because it leads to a node in maintenance.
+func (c Cluster) awaitsMaintenance(fleet *layout.Fleet, s layout.Step) bool {
+	to := fleet.Places[s.To].Node
+	if s.Cause == layout.CauseLost || to == fleet.Places[s.From].Node {
+		return false
+	}
+	return slices.ContainsFunc(c.Nodes, func(n admin.Node) bool { return n.ID == to && !n.MaintenanceUntil.IsZero() })
 }
 
 // withNewDrivesUp counts a drive as up if its node has just opened it, and gossip does not show it yet. Otherwise the
@@ -214,7 +225,7 @@ func (c Cluster) sum(all intakes) (drives []admin.Rebuild, total admin.Work) {
 				Node: n.Ref(), Store: s.ID, Dir: s.Dir,
 				TotalBytes: done + left, LeftBytes: left,
 				Restores: in.restores,
-				Stalled:  in.blocked || s.State != admin.StoreUp,
+				Stalled:  in.blocked || s.State != admin.StoreUp || in.deferred && in.lacks == 0,
 			})
 		}
 	}

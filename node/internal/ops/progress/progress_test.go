@@ -2,6 +2,7 @@ package progress
 
 import (
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -80,6 +81,20 @@ func TestADrainAdvancesThroughItsBatches(t *testing.T) {
 	c.settle(3)
 	if r := c.Rebuilding(); len(r.Drives) > 0 || r.Total != (admin.Work{}) {
 		t.Errorf("in the end: %+v, %+v", r.Drives, r.Total)
+	}
+}
+
+func TestADrainStallsWhileItsDestinationIsInMaintenance(t *testing.T) {
+	c := mirrored()
+	c.markOld(metadata.DutyDraining)
+	c.Nodes[2].MaintenanceUntil = time.Now().Add(time.Hour)
+	c.move(0)
+	c.want(t, "while a slot arrives", "moving data: 0 %, 400.0 MiB left")
+	c.settle(0)
+	c.want(t, "afterwards", "moving data: 25 %, 300.0 MiB left, stalled")
+	c.markOld(metadata.DutyDead)
+	if c.Rebuilding().Total.Stalled {
+		t.Error("a rebuild counts as stalled")
 	}
 }
 
