@@ -67,7 +67,13 @@ func (s *scene) unfencingWhilePaused() {
 
 func (s *scene) movingToMaintenance() {
 	s.node.MaintenanceUntil = time.Unix(1, 0)
-	s.Rebuilds = []Rebuild{{Node: s.node.Ref(), Dir: "/mnt/d", TotalBytes: 100, LeftBytes: 60, Stalled: true}}
+	s.Rebuilds = []Rebuild{{Node: s.node.Ref(), Dir: "/mnt/d", TotalBytes: 100, LeftBytes: 60, Stalled: true, AwaitsMaintenance: true}}
+}
+
+func (s *scene) stalledDuringMaintenance() {
+	s.movingToMaintenance()
+	s.Rebuilds[0].AwaitsMaintenance = false
+	s.Groups.Moving = 1
 }
 
 func (s *scene) confined() {
@@ -126,6 +132,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
 		"deferred":   {(*scene).movingToMaintenance, "Moving data to n3:/mnt/d", "maintenance n3 --end", "repair status"},
+		"blocked":    {(*scene).stalledDuringMaintenance, "Moving data to n3:/mnt/d", "repair status", "no data moves"},
 		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
 		"sandbox":    {(*scene).confined, "n3: /mnt/d is read-only in the systemd sandbox", "ReadWritePaths=-/mnt/d", "dmesg"},

@@ -20,10 +20,10 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	switch {
 	case s.repairPaused():
 		c.Steps = []Remedy{resumeRepair()}
-	case slices.ContainsFunc(s.Rebuilds, s.awaitsMaintenance):
-		c.Steps = []Remedy{{Text: "no data moves to a node in maintenance; end it when the work is done", Commands: endMaintenance(s.Status)}}
-	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Stalled }):
+	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, Rebuild.isStalledByFault):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
+	case slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.AwaitsMaintenance }):
+		c.Steps = []Remedy{{Text: "no data moves to a node in maintenance; end it when the work is done", Commands: endMaintenance(s.Status)}}
 	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost)+len(s.Unhealed) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}
@@ -35,9 +35,8 @@ func (s causeSearch) repairPaused() bool {
 		slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.Paused })
 }
 
-func (s causeSearch) awaitsMaintenance(r Rebuild) bool {
-	inMaintenance := func(n Node) bool { return n.ID == r.Node.ID && n.Alive && !n.MaintenanceUntil.IsZero() }
-	return r.Stalled && !r.Restores && slices.ContainsFunc(s.evidence.Nodes, inMaintenance)
+func (r Rebuild) isStalledByFault() bool {
+	return r.Stalled && !r.AwaitsMaintenance
 }
 
 func resumeRepair() Remedy {

@@ -24,6 +24,8 @@ type Rebuild struct {
 	Paused bool `json:"paused"`
 	// Stalled is true if the drive cannot take the data, or the other drives cannot supply it.
 	Stalled bool `json:"stalled"`
+	// AwaitsMaintenance is true if the move is stalled only until the maintenance of the drive's node ends.
+	AwaitsMaintenance bool `json:"awaits_maintenance,omitempty"`
 }
 
 // Progress returns a text such as "40 %, 1.2 TiB and 3 hours left".

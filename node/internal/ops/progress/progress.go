@@ -221,11 +221,13 @@ func (c Cluster) sum(all intakes) (drives []admin.Rebuild, total admin.Work) {
 			if in.restores {
 				total.What = whatRebuilding
 			}
+			faulty := in.blocked || s.State != admin.StoreUp
+			awaitsMaintenance := in.deferred && in.lacks == 0 && !faulty
 			drives = append(drives, admin.Rebuild{
 				Node: n.Ref(), Store: s.ID, Dir: s.Dir,
 				TotalBytes: done + left, LeftBytes: left,
 				Restores: in.restores,
-				Stalled:  in.blocked || s.State != admin.StoreUp || in.deferred && in.lacks == 0,
+				Stalled:  faulty || awaitsMaintenance, AwaitsMaintenance: awaitsMaintenance,
 			})
 		}
 	}

@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -92,6 +93,14 @@ func TestADrainStallsWhileItsDestinationIsInMaintenance(t *testing.T) {
 	c.want(t, "while a slot arrives", "moving data: 0 %, 400.0 MiB left")
 	c.settle(0)
 	c.want(t, "afterwards", "moving data: 25 %, 300.0 MiB left, stalled")
+	if drive := c.Rebuilding().Drives[0]; !drive.AwaitsMaintenance {
+		t.Errorf("the maintenance is not the reason: %+v", drive)
+	}
+	c.Nodes[2].Stores[0].State = admin.StoreFenced
+	if slices.ContainsFunc(c.Rebuilding().Drives, func(r admin.Rebuild) bool { return r.AwaitsMaintenance }) {
+		t.Error("the maintenance is the reason, although the drive is fenced")
+	}
+	c.Nodes[2].Stores[0].State = admin.StoreUp
 	c.markOld(metadata.DutyDead)
 	if c.Rebuilding().Total.Stalled {
 		t.Error("a rebuild counts as stalled")
