@@ -88,8 +88,8 @@ func newNodeOKToStop(e *env) *cobra.Command {
 		Long: `Check whether the given nodes (names or IDs) can be stopped at the same time.
 They can if the registry keeps its quorum, and the reads and uploads that work
 now would still work. Otherwise the exit status is 4. Nodes in maintenance count
-as stopped. The command changes nothing, so a drain or a rebalance can outdate
-its result. "partctl node maintenance" keeps them from giving a node more slots.
+as stopped. A drain or a rebalance can move more data to the nodes after the
+check, and make the stop unsafe. To prevent that, use "partctl node maintenance".
 
 While chunks are being moved or healed, the check asks the drives where they
 are. The result is "not checked yet", also with status 4, if a needed drive does
