@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -266,7 +267,14 @@ func slowDrive(x *trial) func() {
 	x.seed(c.Client(1))
 	x.load(c.Client(1))
 	slow.Store(true)
-	return func() { x.partctl("store", "drain", x.storeOf(3)) }
+	// From then on, the node tests the drive with writes, which keep the alert firing even if the drive is empty.
+	x.await("the node reports its drive as slow", func() error {
+		if x.listNodes()[2].Stores[0].SlowLatencySeconds == 0 {
+			return errors.New("it reports no latency")
+		}
+		return nil
+	})
+	return func() { x.partctl("drive", "replace", x.storeOf(3), "--with", x.TempDir()) }
 }
 
 func hungDrive(x *trial) func() {

@@ -49,7 +49,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Drive {{ $labels.store }} on {{ $labels.instance }} syncs 10 times slower than the others"
-          description: "Check the drive and the kernel log (dmesg). To move its data to other drives, run partctl drive drain."
+          description: "Check the drive and the kernel log (dmesg). If the drive stays slow, replace it: partctl drive replace DRIVE --with PATH."
           runbook: docs/guides/troubleshooting.md#a-drive-is-slow
       - alert: PartstoreRegistrySlow
         expr: histogram_quantile(0.99, rate(partstore_registry_duration_seconds_bucket{do="log"}[5m])) > 0.1
