@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
@@ -92,7 +93,7 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 	d.watch.latest.Store(p)
 	d.watch.bypassed.Store(p.hung() && dm.readableWithout(d))
 
-	if p.stalled() || p.slowFor > 0 {
+	if p.stalled() || p.slowFor > 0 && !dm.markedDead(d) { // a dead drive gets no uploads, however fast it is
 		dm.startTrial(ctx, d, p)
 	}
 	if p.stalledAwake() {
@@ -107,6 +108,11 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 		dm.cfg.Logger.Info("drive is no longer slow", "store", d.ID(), "dir", d.Dir)
 	}
 	return p
+}
+
+func (dm *Manager) markedDead(d *Drive) bool {
+	t, _ := dm.open.Registry.LocalTopology()
+	return t.Duty(d.ID()).State == metadata.DutyDead
 }
 
 // readableWithout reports whether all placement groups can be read without d.
