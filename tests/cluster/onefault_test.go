@@ -173,6 +173,61 @@ func TestASlowDriveIsAvoidedAndNamedUntilItRecovers(t *testing.T) {
 	c.Eventually("uploads use the drive", gets(twoPlusOne))
 }
 
+func TestASlowDriveIsNotTestedOrReportedWhileItIsRetired(t *testing.T) {
+	testtier.Slow(t)
+	for name, tc := range map[string]struct {
+		nodes, extraDrives int
+		state              string
+	}{
+		"out on four nodes":  {4, 0, "out"},
+		"dead on four nodes": {4, 0, "dead"},
+		"out on one node":    {1, 3, "out"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := &faultyDrive{node: tc.nodes}
+			c := startWithBucket(t, tc.nodes, twoPlusOne, d.configure, func(cfg *node.Config) {
+				for range tc.extraDrives {
+					cfg.StoreDirs = append(cfg.StoreDirs, t.TempDir())
+				}
+			})
+			drive := func() admin.Store {
+				drives := nodeNamed(c, 1, d.node).Stores
+				return drives[slices.IndexFunc(drives, func(s admin.Store) bool { return vfs.Within(s.Dir, c.Dir(d.node)) })]
+			}
+			mark := func(state string) {
+				s := drive()
+				_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: state, NoRoom: true})
+				c.Must(err)
+			}
+			body := payload(1, 256<<10)
+			d.setDelay(200 * time.Millisecond)
+			defer d.setDelay(0)
+			c.Eventually("the drive is reported as slow", func() bool {
+				c.Must(c.Client(1).PutObject(t.Context(), bucket, "key", bytes.NewReader(body), int64(len(body))))
+				return drive().SlowLatencySeconds > 0
+			})
+
+			mark(tc.state)
+			c.Eventually("the drive is retired, and no longer reported", func() bool {
+				s := drive()
+				return s.Retired() && s.SlowLatencySeconds == 0
+			})
+			time.Sleep(time.Second) // the last trial write may have only just been started
+			begun := d.begun.Load()
+			time.Sleep(10 * time.Second)
+			if trials := d.begun.Load() - begun; trials > 0 {
+				t.Errorf("the retired drive got %d writes", trials)
+			}
+			if tc.state == "out" {
+				mark("in")
+				c.Eventually("the drive is tested and reported again", func() bool {
+					return d.begun.Load() > begun && drive().SlowLatencySeconds > 0
+				})
+			}
+		})
+	}
+}
+
 func TestAHungDriveGoesOfflineAndIsRebuilt(t *testing.T) {
 	testtier.Slow(t)
 	d := &faultyDrive{node: 3}

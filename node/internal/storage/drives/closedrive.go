@@ -50,7 +50,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 	if d.absentFor() == 0 && time.Since(d.unneededSince) < readersTimeout && d.Reading() {
 		return nil
 	}
-	if dm.markedDead(d) {
+	if t, _ := dm.open.Registry.LocalTopology(); t.Duty(d.ID()).State == metadata.DutyDead {
 		return errMarkedDead
 	}
 	if fenced == nil {

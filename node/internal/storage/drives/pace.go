@@ -40,6 +40,7 @@ type pace struct {
 	busyFor     time.Duration // how much longer load is assumed to explain the drive's delays
 	syncedFor   time.Duration // how much longer its last sync shows that the drive stores data
 	backlog     int64         // bytes that its running calls have to store
+	retired     bool          // the drive is slow, and the cluster no longer needs it
 }
 
 // update adds the activity since the previous check. tested says that a trial write has ended in that time.
@@ -132,8 +133,12 @@ func isOutlier(latency time.Duration, others []time.Duration) bool {
 	return latency >= slowFactor*median
 }
 
+// slowInUse reports whether the drive is slow and the cluster still uses it. A retired drive is not tested or reported.
+// It stays slow, so that it is still avoided if it is marked in again.
+func (p *pace) slowInUse() bool { return p.slowFor > 0 && !p.retired }
+
 // reportedSlow reports whether the drive has been slow for long enough to tell the operator.
-func (p *pace) reportedSlow() bool { return p.slowFor >= reportSlowAfter && !p.hung() }
+func (p *pace) reportedSlow() bool { return p.slowInUse() && p.slowFor >= reportSlowAfter && !p.hung() }
 
 // busy reports whether the drive is saturated, but completes I/O and is not much slower than the others.
 func (p *pace) busy() bool { return p.busyFor > 0 && p.slowFor == 0 && !p.stalled() }

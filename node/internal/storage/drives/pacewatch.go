@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/internal/cluster/view"
+	"github.com/partstore/partstore/node/internal/ops/plan"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -60,7 +61,7 @@ func (dm *Manager) WatchPace(ctx context.Context) error {
 			p := dm.checkPace(ctx, d, remote)
 			if p.stalled() {
 				report.Stalled = append(report.Stalled, d.ID())
-			} else if p.slowFor > 0 {
+			} else if p.slowInUse() {
 				report.Slow = append(report.Slow, d.ID())
 			} else if p.busy() {
 				report.Busy = append(report.Busy, d.ID())
@@ -90,10 +91,11 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 		others = append(dm.latencies(d), remote...)
 	}
 	p.compare(others)
+	p.retired = p.slowFor > 0 && dm.retired(d)
 	d.watch.latest.Store(p)
 	d.watch.bypassed.Store(p.hung() && dm.readableWithout(d))
 
-	if p.stalled() || p.slowFor > 0 && !dm.markedDead(d) { // a dead drive gets no uploads, however fast it is
+	if p.stalled() || p.slowInUse() {
 		dm.startTrial(ctx, d, p)
 	}
 	if p.stalledAwake() {
@@ -110,9 +112,14 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 	return p
 }
 
-func (dm *Manager) markedDead(d *Drive) bool {
+// retired reports whether the drive is out or dead, and other drives have all its data. Health ignores such a drive.
+func (dm *Manager) retired(d *Drive) bool {
 	t, _ := dm.open.Registry.LocalTopology()
-	return t.Duty(d.ID()).State == metadata.DutyDead
+	if state := t.Duty(d.ID()).State; state != metadata.DutyOut && state != metadata.DutyDead {
+		return false
+	}
+	slots := plan.CountSlots(t)[d.ID()]
+	return slots.Held+slots.Leaving == 0
 }
 
 // readableWithout reports whether all placement groups can be read without d.
@@ -140,8 +147,8 @@ func (dm *Manager) startTrial(ctx context.Context, d *Drive, p *pace) {
 // latencies returns the known latencies of this node's drives, except that of `skipped`, which may be nil.
 func (ds *Set) latencies(skipped *Drive) (all []time.Duration) {
 	for _, d := range ds.List() {
-		if latency := d.pace().latency; d != skipped && latency > 0 {
-			all = append(all, latency)
+		if p := d.pace(); d != skipped && p.latency > 0 && !p.retired {
+			all = append(all, p.latency)
 		}
 	}
 	return all
