@@ -132,7 +132,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
 		"deferred":   {(*scene).movingToMaintenance, "Moving data to n3:/mnt/d", "maintenance n3 --end", "repair status"},
-		"blocked":    {(*scene).stalledDuringMaintenance, "Moving data to n3:/mnt/d", "repair status", "no data moves"},
+		"blocked":    {(*scene).stalledDuringMaintenance, "Moving data to n3:/mnt/d", "repair status", "this move waits"},
 		"no target":  {func(s *scene) { s.replaced(); s.evidence.Stuck[s.drive.ID] = true }, "n3: /mnt/d is marked dead", "drive add /mnt/d --node n3", "Nothing to do"},
 		"fenced":     {func(s *scene) { s.drive.State = StoreFenced }, "n3: /mnt/d is fenced", "drive in n3:/mnt/d", "--override"},
 		"sandbox":    {(*scene).confined, "n3: /mnt/d is read-only in the systemd sandbox", "ReadWritePaths=-/mnt/d", "dmesg"},

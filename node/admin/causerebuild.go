@@ -23,7 +23,7 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, Rebuild.isStalledByFault):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
 	case slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.AwaitsMaintenance }):
-		c.Steps = []Remedy{{Text: "no data moves to a node in maintenance; end it when the work is done", Commands: endMaintenance(s.Status)}}
+		c.Steps = []Remedy{{Text: "this move waits for a node in maintenance; end the maintenance when the work is done", Commands: endMaintenance(s.Status)}}
 	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost)+len(s.Unhealed) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}

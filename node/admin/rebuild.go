@@ -22,7 +22,7 @@ type Rebuild struct {
 	Restores bool `json:"restores_redundancy"`
 	// Paused is true after "partctl repair pause".
 	Paused bool `json:"paused"`
-	// Stalled is true if the drive cannot take the data, or the other drives cannot supply it.
+	// Stalled is true if the drive cannot take the data, the other drives cannot supply it, or AwaitsMaintenance is true.
 	Stalled bool `json:"stalled"`
 	// AwaitsMaintenance is true if the move is stalled only until the maintenance of the drive's node ends.
 	AwaitsMaintenance bool `json:"awaits_maintenance,omitempty"`
