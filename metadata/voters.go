@@ -45,12 +45,16 @@ type serverState struct {
 	applied    uint64 // the applied index in the response
 	// the server has applied everything that the leader had applied a second or two ago (see leadership.recent)
 	caughtUp        bool
+	inMaintenance   bool          // the node may stop at any time
 	transferBlocked bool          // leadership must not be transferred to the server, for example because a transfer has just failed
 	freeSpace       spaceLevel    // the free space for the server's copy of the registry
 	latency         time.Duration // the latency of the server's log appends, or 0 if unknown
 }
 
 func (s serverState) mayVote() bool { return s.role == WishNone || s.role == WishVote }
+
+// dependable reports whether the server is online, and is expected to stay so.
+func (s serverState) dependable() bool { return s.responsive && !s.inMaintenance }
 
 // nextStep returns the next change towards the target set of voters, and the position in servers of the server
 // that the change affects. It returns changeNone if no change is needed, or if the needed changes must wait.
@@ -113,6 +117,9 @@ func replacementCatchingUp(servers []serverState) bool {
 // wantedVoters prefers servers with the desired role WishVote, then servers that are not leaving (see
 // serverState), then current voters. An offline voter therefore keeps its vote until its drives are marked out or
 // an operator removes it.
+//
+// A maintenance was judged safe with the current voters. A node in maintenance therefore does not take the vote of a
+// dependable server, and is among the first to lose its own if the number of voters shrinks.
 func wantedVoters(servers []serverState, self layout.NodeID) []bool {
 	members, able := 0, 0
 	for _, s := range servers {
@@ -131,7 +138,8 @@ func wantedVoters(servers []serverState, self layout.NodeID) []bool {
 	}
 	wanted := make([]bool, len(servers))
 	order := inOrder(servers, func(s serverState) int {
-		return rank(s.role == WishVote, !s.leaving, s.votes, s.node == self, s.responsive)
+		stays := !s.leaving && (s.votes || !s.inMaintenance)
+		return rank(s.role == WishVote, stays, s.votes && s.dependable(), !s.leaving, s.votes, s.node == self, s.responsive)
 	})
 	for _, i := range order {
 		if s := servers[i]; votes > 0 && s.mayVote() && (s.votes || s.caughtUp) {
@@ -183,6 +191,13 @@ func countVotes(servers []serverState) (voters, answering int) {
 		}
 	}
 	return voters, answering
+}
+
+// survivesMaintenance reports whether the voters keep a majority while all nodes in maintenance are stopped.
+func survivesMaintenance(servers []serverState) bool {
+	voters, _ := countVotes(servers)
+	_, left := countVotes(slices.DeleteFunc(slices.Clone(servers), func(s serverState) bool { return s.inMaintenance }))
+	return left > voters/2
 }
 
 // transferTarget returns the position of the voter that should receive leadership, or -1 if there is none. It
@@ -252,6 +267,8 @@ func validateOutcome(before, after []serverState, c MembersChange) error {
 	switch takes := c.takesOver(); {
 	case !takes.IsZero() && !votes(takes):
 		return fmt.Errorf("%w: all %d voters were chosen by an operator; demote one first", ErrMembersUnsafe, left)
+	case !c.Force && answering > left/2 && survivesMaintenance(before) && !survivesMaintenance(after):
+		return fmt.Errorf("%w: the quorum would depend on a node in maintenance; end the maintenance first", ErrMembersUnsafe)
 	case c.Verb == MembersPromote:
 		return nil
 	case votes(c.Node) && replacementCatchingUp(after):

@@ -150,10 +150,12 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 	defer cancel()
 	top, _ := r.LocalTopology()
 	leaving := topology.LeavingNodes(top)
+	inMaintenance := top.NodesInMaintenance(r.cfg.Now())
 	recent := min(r.lead.recent.Load(), r.fsm.applied.load())
 	return fanout.Map(r.servers(), func(server raft.Server) serverState {
 		s := serverState{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}
 		s.role, s.leaving = roles.Of[s.node], leaving[s.node]
+		s.inMaintenance = slices.Contains(inMaintenance, s.node)
 		if s.node == r.cfg.Node {
 			s.responsive, s.caughtUp, s.applied, s.freeSpace, s.latency = true, true, r.fsm.applied.load(), r.space.now(), r.slowness()
 			return s

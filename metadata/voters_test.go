@@ -250,6 +250,59 @@ func TestVotesLeaveWithTheirNodes(t *testing.T) {
 	}
 }
 
+func TestVotesDoNotMakeAMaintenanceUnsafe(t *testing.T) {
+	for name, tc := range map[string]struct {
+		members     string
+		maintenance []int // the positions of the members in maintenance, counted from 1
+		leaving     int
+		want        []int // the positions of the voters afterwards
+	}{
+		"a leaving voter waits":         {"VVVN", []int{2, 4}, 3, []int{1, 2, 3}},
+		"a leaving leader waits":        {"VVVN", []int{2, 4}, 1, []int{1, 2, 3}},
+		"another member takes the vote": {"VVVVVNN", []int{6}, 3, []int{1, 2, 4, 5, 7}},
+		"a lost voter is replaced":      {"VVvN", []int{4}, 3, []int{1, 2, 4}},
+		"a voter keeps its vote":        {"VVVN", []int{2}, 0, []int{1, 2, 3}},
+		"fewer voters are needed":       {"VVVV", []int{1, 2}, 0, []int{1, 3, 4}},
+	} {
+		servers := parseServers(tc.members)
+		for i := range servers {
+			servers[i].leaving = i+1 == tc.leaving
+			servers[i].inMaintenance = slices.Contains(tc.maintenance, i+1)
+		}
+		var got []int
+		for i, s := range simulateSteps(servers, servers[0].node) {
+			if s.votes {
+				got = append(got, i+1)
+			}
+		}
+		if !slices.Equal(got, tc.want) {
+			t.Errorf("%s: voters %v, want %v", name, got, tc.want)
+		}
+	}
+}
+
+func TestAChangeThatMakesAMaintenanceUnsafeNeedsForce(t *testing.T) {
+	for _, change := range []MembersChange{
+		{Verb: MembersRemove, Node: testNodeID(3)},
+		{Verb: MembersDemote, Node: testNodeID(3)},
+		{Verb: MembersReplace, Node: testNodeID(3), By: testNodeID(4)},
+	} {
+		servers := parseServers("VVVN")
+		servers[3].inMaintenance = true
+		if err := validateChange(servers, testNodeID(1), change); err != nil {
+			t.Errorf("%s with one node in maintenance: %v", change.Verb, err)
+		}
+		servers[1].inMaintenance = true
+		if err := validateChange(servers, testNodeID(1), change); !errors.Is(err, ErrMembersUnsafe) {
+			t.Errorf("%s with two: %v, want ErrMembersUnsafe", change.Verb, err)
+		}
+		change.Force = true
+		if err := validateChange(servers, testNodeID(1), change); err != nil {
+			t.Errorf("%s with Force: %v", change.Verb, err)
+		}
+	}
+}
+
 // parseServers builds server states from letters: V is a voter, N a non-voter that has caught up, and L a lagging
 // non-voter. Lowercase letters are unresponsive servers. The first server is the leader.
 func parseServers(s string) (servers []serverState) {

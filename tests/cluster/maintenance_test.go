@@ -114,3 +114,32 @@ func TestMaintenanceOutlastsTheLeaderAndExpires(t *testing.T) {
 	})
 	c.Await("the object is whole", func() error { return whole(c, asked, "object") })
 }
+
+func TestADrainMovesNoVoteToANodeInMaintenance(t *testing.T) {
+	testtier.Gate(t)
+	c := startNodes(t, 4, smallScheme)
+	spare := 0
+	c.Eventually("three of four nodes vote", func() bool {
+		nonvoters := slices.DeleteFunc([]int{1, 2, 3, 4}, func(i int) bool { return nodeNamed(c, 1, i).Role != admin.RoleNonvoter })
+		if len(nonvoters) == 1 {
+			spare = nonvoters[0]
+		}
+		return spare > 0
+	})
+	id, drained := nodeNamed(c, 1, spare).ID, spare%4+1
+	c.Await("the maintenance is accepted", func() error {
+		_, err := announce(c, 1, admin.MaintenanceRequest{Node: id, For: time.Hour})
+		return err
+	})
+	startDrain(c, 1, nodeNamed(c, 1, drained).Stores[0].ID)
+	for began := time.Now(); time.Since(began) < 7*time.Second; time.Sleep(100 * time.Millisecond) {
+		if role := nodeNamed(c, 1, spare).Role; role != admin.RoleNonvoter {
+			t.Fatalf("the node in maintenance became a %s", role)
+		}
+	}
+	_, err := admin.EndMaintenance.Call(t.Context(), c.Admin(1), id)
+	c.Must(err)
+	c.Eventually("the vote moves", func() bool {
+		return nodeNamed(c, 1, spare).Role != admin.RoleNonvoter && nodeNamed(c, 1, drained).Role == admin.RoleNonvoter
+	})
+}
