@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -79,4 +80,38 @@ func (c *cluster) recoverDir(stores string) (lost string) {
 		c.T.Fatalf("partd recover %s: %v, %s", confirm, err, done)
 	}
 	return string(store[1])
+}
+
+func TestTheMirrorLeavesARetiredDrive(t *testing.T) {
+	testtier.Slow(t)
+	first, second := otherDrive(t, t.TempDir()), otherDrive(t, t.TempDir())
+	dirs := strings.Join([]string{first, second, t.TempDir()}, ",") // the third shares the data directory's file system
+	s := startSmall(t, 1, nil, "PARTSTORE_STORE_DIRS="+dirs, "PARTSTORE_SCHEME=1+1")
+	awaitMirror := func(drive string) {
+		t.Helper()
+		s.AwaitStatus(1, "the mirror is on "+drive, func(st admin.Status) bool { return strings.HasPrefix(st.Mirror, drive) })
+	}
+	retire := func(drive string) {
+		s.name(1, drive)
+		s.do("partctl drive drain DRIVE --yes", "partctl wait --for clean", "partctl drive out DRIVE --yes")
+	}
+	awaitMirror(first)
+	retire(first)
+	awaitMirror(second)
+	s.Eventually("the former mirror is deleted", func() bool {
+		_, err := os.Stat(filepath.Join(first, datadir.MirrorDir))
+		return errors.Is(err, os.ErrNotExist)
+	})
+	s.Must(s.Stop(1))
+	s.Must(s.Start(1))
+	s.AwaitReady()
+	awaitMirror(second)
+
+	retire(second)
+	s.AwaitStatus(1, "the status says that there is no mirror", func(st admin.Status) bool {
+		return st.Mirror == "" && slices.ContainsFunc(st.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonOneDrive })
+	})
+	s.do("partctl drive in DRIVE")
+	awaitMirror(second)
+	s.verify()
 }

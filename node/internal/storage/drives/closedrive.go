@@ -135,6 +135,7 @@ func (t *table) closeUnlessHung(d *Drive) error {
 		go func() { // This goroutine blocks for as long as the drive hangs.
 			d.probes.trial.Wait()
 			d.probes.paceTrial.Wait()
+			d.probes.mirrorRemoval.Wait()
 			closed <- d.Close()
 		}()
 	}

@@ -30,6 +30,7 @@ type driveProbes struct {
 	identity, trial probe.Probe[struct{}]
 	trialFailed     atomic.Bool // the last trial ended with an error other than a lack of space
 	paceTrial       probe.Probe[struct{}]
+	mirrorRemoval   probe.Probe[struct{}]
 	hungAt          atomic.Pointer[time.Time] // when the drive was last found to hang; nil if never
 }
 

@@ -31,14 +31,14 @@ type mirror struct {
 	drop  func(error)
 }
 
-// mirrorDirs returns the directories that can hold the mirror: one on each drive that is present, is not fenced
-// (read-only after a failed fsync), and is on a different file system than the data directory. Every write to the
-// registry waits for the mirror, so slow drives are listed only if there are no others.
+// mirrorDirs returns the directories that can hold the mirror: one on each drive that is present, is not retired or
+// fenced (read-only after a failed fsync), and is on a different file system than the data directory. Every write to
+// the registry waits for the mirror, so slow drives are listed only if there are no others.
 func (ds *Set) mirrorDirs() (dirs []string) {
 	var slow []string
 	for _, d := range ds.List() {
 		switch {
-		case !d.separate || d.absence() != nil || d.Fenced() != nil:
+		case !d.separate || d.absence() != nil || d.Fenced() != nil || d.pace().retired:
 		case d.wouldDelayMirror():
 			slow = append(slow, d.MirrorDir())
 		default:
@@ -49,6 +49,14 @@ func (ds *Set) mirrorDirs() (dirs []string) {
 		return slow
 	}
 	return dirs
+}
+
+// removeStaleMirror starts to delete the former mirror on a retired drive, if another drive has a working one. The
+// registry would otherwise resume that mirror after a restart. The next check of the drive repeats a failed attempt.
+func (dm *Manager) removeStaleMirror(d *Drive) {
+	d.probes.mirrorRemoval.Start(func() (struct{}, error) {
+		return struct{}{}, dm.open.Registry.RemoveStaleMirror(d.MirrorDir())
+	})
 }
 
 // MirrorDir returns the directory that holds the mirror if it is placed on this drive.

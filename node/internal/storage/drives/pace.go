@@ -40,7 +40,7 @@ type pace struct {
 	busyFor     time.Duration // how much longer load is assumed to explain the drive's delays
 	syncedFor   time.Duration // how much longer its last sync shows that the drive stores data
 	backlog     int64         // bytes that its running calls have to store
-	retired     bool          // the drive is slow, and the cluster no longer needs it
+	retired     bool          // the cluster no longer needs the drive; see Manager.retired
 }
 
 // update adds the activity since the previous check. tested says that a trial write has ended in that time.

@@ -91,7 +91,7 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 		others = append(dm.latencies(d), remote...)
 	}
 	p.compare(others)
-	p.retired = p.slowFor > 0 && dm.retired(d)
+	p.retired = dm.retired(d)
 	d.watch.latest.Store(p)
 	d.watch.bypassed.Store(p.hung() && dm.readableWithout(d))
 
@@ -101,8 +101,11 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 	if p.stalledAwake() {
 		dm.abandonMirror(d)
 	}
+	if p.retired {
+		dm.removeStaleMirror(d)
+	}
 	switch {
-	case p.slowFor > 0 && before.slowFor == 0:
+	case p.slowFor > 0 && before.slowFor == 0, p.retired != before.retired:
 		dm.open.Registry.PlaceMirror()
 	case p.reportedSlow() && !before.reportedSlow():
 		dm.cfg.Logger.Warn("drive is much slower than the others; uploads avoid it", "store", d.ID(), "dir", d.Dir, "latency", p.latency)
