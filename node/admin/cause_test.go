@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -212,5 +213,25 @@ func TestIfLostGivesTheAdviceForALongOutage(t *testing.T) {
 	got.AssumeLost()
 	if !reflect.DeepEqual(got.Causes, late.Causes) || !reflect.DeepEqual(got.Reasons, late.Reasons) || got.Causes[0].LastResort == nil {
 		t.Errorf("got %+v\n%+v\nwant %+v\n%+v", got.Causes, got.Reasons, late.Causes, late.Reasons)
+	}
+}
+
+func TestAWaitingMoveNamesTheMaintenanceThatHoldsItUp(t *testing.T) {
+	stopped := func(s *scene) {
+		s.stopped(Installation{})
+		s.node.MaintenanceUntil = time.Unix(1, 0)
+		drained := &s.evidence.Nodes[0].Stores[0]
+		drained.Duty = "draining"
+		s.evidence.Stuck[drained.ID] = true
+	}
+	for summary, fault := range map[string]func(*scene){"Moving data": (*scene).movingToMaintenance, "n1: /mnt/d is draining": stopped} {
+		s := newScene()
+		s.evidence.Nodes[3].MaintenanceUntil = time.Unix(1, 0)
+		fault(s)
+		s.assess()
+		i := slices.IndexFunc(s.Causes, func(c Cause) bool { return strings.HasPrefix(c.Summary, summary) })
+		if i < 0 || fmt.Sprint(s.Causes[i].Steps[0].Commands) != "[[partctl node maintenance n3 --end]]" {
+			t.Errorf("%s: the first step must end the maintenance of n3 only: %+v", summary, s.Causes)
+		}
 	}
 }

@@ -158,8 +158,17 @@ func (s causeSearch) stuckDrive(d nodeDrive) Cause {
 		return Cause{}
 	}
 	c := Cause{Summary: "is " + when(d.Duty != "draining", "marked ") + d.Duty}
+	for _, n := range s.evidence.Nodes {
+		if !n.Alive && !n.MaintenanceUntil.IsZero() && slices.ContainsFunc(n.Stores, func(o Store) bool { return o.Duty == "in" }) {
+			c.Steps = append(c.Steps, Remedy{
+				Text:     n.Name + " is down for maintenance and may be able to take the data; when it runs again, end the maintenance",
+				Commands: [][]string{endMaintenanceOf(n.Name)},
+			})
+		}
+	}
 	if d.State == StoreUp && d.Duty != "dead" {
-		c.Steps = []Remedy{{Text: "to keep the drive, return it to service", Commands: commands("partctl", "drive", "in", d.argument())}}
+		keep := Remedy{Text: "to keep the drive, return it to service", Commands: commands("partctl", "drive", "in", d.argument())}
+		c.Steps = append(c.Steps, keep)
 	}
 	c.Steps = append(c.Steps, s.addDrive("to make space for its data, ", d.node.Name, s.replacementPath(d)), s.in.addNode("or "))
 	return c

@@ -23,11 +23,21 @@ func (s causeSearch) rebuildCause(faults []Cause) []Cause {
 	case s.Leader == nil || s.unreadable() || slices.ContainsFunc(s.Rebuilds, Rebuild.isStalledByFault):
 		c.Steps = []Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
 	case slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.AwaitsMaintenance }):
-		c.Steps = []Remedy{{Text: "this move waits for a node in maintenance; end the maintenance when the work is done", Commands: endMaintenance(s.Status)}}
+		c.Steps = []Remedy{s.endAwaitedMaintenance()}
 	case len(s.evidence.Stuck)+len(s.Upkeep.PartsLost)+len(s.Unhealed) == 0 && !slices.ContainsFunc(faults, s.needsOperator):
 		c.Summary += ". Nothing to do."
 	}
 	return []Cause{c}
+}
+
+func (s causeSearch) endAwaitedMaintenance() Remedy {
+	step := Remedy{Text: "this move waits for a node in maintenance; end the maintenance when the work is done"}
+	for _, n := range s.evidence.Nodes {
+		if slices.ContainsFunc(s.Rebuilds, func(r Rebuild) bool { return r.AwaitsMaintenance && r.Node.ID == n.ID }) {
+			step.Commands = append(step.Commands, endMaintenanceOf(n.Name))
+		}
+	}
+	return step
 }
 
 func (s causeSearch) repairPaused() bool {

@@ -144,7 +144,11 @@ func useAllDrives(s *Status) [][]string {
 
 func endMaintenance(s *Status) (all [][]string) {
 	for _, n := range s.Upkeep.Maintenance {
-		all = append(all, []string{"partctl", "node", "maintenance", n.Name, "--end"})
+		all = append(all, endMaintenanceOf(n.Name))
 	}
 	return all
+}
+
+func endMaintenanceOf(node string) []string {
+	return []string{"partctl", "node", "maintenance", node, "--end"}
 }
