@@ -41,6 +41,7 @@ type serverState struct {
 	votes      bool
 	role       Wish
 	leaving    bool   // the node has drives, but all of them are draining, out or dead
+	drained    bool   // the node is leaving, and has a drive that is draining, so it does not count as lost
 	responsive bool   // the server responded to the term request
 	applied    uint64 // the applied index in the response
 	// the server has applied everything that the leader had applied a second or two ago (see leadership.recent)
@@ -53,8 +54,8 @@ type serverState struct {
 
 func (s serverState) mayVote() bool { return s.role == WishNone || s.role == WishVote }
 
-// dependable reports whether the server is online, and is expected to stay so.
-func (s serverState) dependable() bool { return s.responsive && !s.inMaintenance }
+// dependable reports whether the server is expected to be online. A drained node that is offline may only be restarting.
+func (s serverState) dependable() bool { return (s.responsive || s.drained) && !s.inMaintenance }
 
 // nextStep returns the next change towards the target set of voters, and the position in servers of the server
 // that the change affects. It returns changeNone if no change is needed, or if the needed changes must wait.

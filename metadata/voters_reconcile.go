@@ -155,6 +155,9 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 	return fanout.Map(r.servers(), func(server raft.Server) serverState {
 		s := serverState{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}
 		s.role, s.leaving = roles.Of[s.node], leaving[s.node]
+		s.drained = s.leaving && slices.ContainsFunc(top.Stores, func(d Store) bool {
+			return d.Node == s.node && top.Duty(d.ID).State == DutyDraining
+		})
 		s.inMaintenance = slices.Contains(inMaintenance, s.node)
 		if s.node == r.cfg.Node {
 			s.responsive, s.caughtUp, s.applied, s.freeSpace, s.latency = true, true, r.fsm.applied.load(), r.space.now(), r.slowness()

@@ -126,17 +126,25 @@ func TestADrainMovesNoVoteToANodeInMaintenance(t *testing.T) {
 		}
 		return spare > 0
 	})
-	id, drained := nodeNamed(c, 1, spare).ID, spare%4+1
+	id, drained := nodeNamed(c, 1, spare).ID, 2
+	if spare == drained {
+		drained = 3
+	}
 	c.Await("the maintenance is accepted", func() error {
 		_, err := announce(c, 1, admin.MaintenanceRequest{Node: id, For: time.Hour})
 		return err
 	})
 	startDrain(c, 1, nodeNamed(c, 1, drained).Stores[0].ID)
-	for began := time.Now(); time.Since(began) < 7*time.Second; time.Sleep(100 * time.Millisecond) {
+	getsNoVote := func(while string) {
+		time.Sleep(7 * time.Second) // an idle leader checks the members every five seconds
 		if role := nodeNamed(c, 1, spare).Role; role != admin.RoleNonvoter {
-			t.Fatalf("the node in maintenance became a %s", role)
+			t.Fatalf("the node in maintenance became a %s while the drained node was %s", role, while)
 		}
 	}
+	getsNoVote("running")
+	c.Must(c.Stop(drained))
+	getsNoVote("stopped")
+	c.Must(c.Start(drained))
 	_, err := admin.EndMaintenance.Call(t.Context(), c.Admin(1), id)
 	c.Must(err)
 	c.Eventually("the vote moves", func() bool {
