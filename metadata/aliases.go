@@ -285,6 +285,7 @@ const (
 	Version9                 = txn.Version9
 	Version10                = txn.Version10
 	Version11                = txn.Version11
+	Version12                = txn.Version12
 	VersioningEnabled        = objects.VersioningEnabled
 	VersioningSuspended      = objects.VersioningSuspended
 	WishGone                 = topology.WishGone

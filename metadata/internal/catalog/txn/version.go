@@ -33,9 +33,10 @@ const (
 
 	Version10 Version = 10 // the commands that merge a source's changes into a bucket
 	Version11 Version = 11 // the formats of release 0.7
+	Version12 Version = 12 // the formats of release 0.8
 
 	// Known is the newest version that this binary supports.
-	Known = Version11
+	Known = Version12
 
 	// Never is higher than any real version. If a developer adds a kind of command and forgets to assign it a
 	// version, the command requires Never, and so cannot be proposed.
