@@ -92,7 +92,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: partd
-          image: "partstore:0.7.0"
+          image: "partstore:0.8.0"
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

@@ -10,7 +10,7 @@ import (
 )
 
 // release is the release that this code will become. Raise it after each release. scripts/lib reads this line.
-const release = "v0.7.0"
+const release = "v0.8.0"
 
 // stamp is set by the linker for packages and images; see build_static in scripts/lib.
 var stamp string
