@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/sts"
 )
 
@@ -50,8 +51,10 @@ func readRequest(r *http.Request, s *sts.ConsoleSession, o objectName) *http.Req
 // bareRequest returns an S3 request with no body, and only the headers that describe the client.
 func bareRequest(r *http.Request, s *sts.ConsoleSession, target *url.URL, allowed ...string) *http.Request {
 	inner := s3Request(r, s, target, allowed)
-	inner.Body, inner.ContentLength, inner.Header = http.NoBody, 0, http.Header{}
-	copyHeaders(inner.Header, r.Header, "User-Agent", "Referer", "X-Forwarded-For", "X-Forwarded-Proto")
+	inner.Body, inner.ContentLength = http.NoBody, 0
+	maps.DeleteFunc(inner.Header, func(name string, _ []string) bool {
+		return name != "User-Agent" && name != "Referer" && !front.IsForwardingHeader(name)
+	})
 	return inner
 }
 

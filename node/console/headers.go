@@ -4,12 +4,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/node/front"
 )
 
-// forwardedHeaders are the request headers that reach the S3 handler. A final * matches any text.
-// Signature headers are left out, because the session replaces the signature.
+// forwardedHeaders are the request headers that reach the S3 handler, besides those of proxies. A final * matches any
+// text. Signature headers are left out, because the session replaces the signature.
 var forwardedHeaders = strings.Fields(`
-	User-Agent Referer X-Forwarded-For X-Forwarded-Proto Expect Range
+	User-Agent Referer Expect Range
 	Content-Disposition Content-Encoding Content-Language Content-Length Content-Md5 Content-Type Expires
 	If-Match If-None-Match If-Modified-Since If-Unmodified-Since X-Amz-If-Match-*
 	X-Amz-Meta-* X-Amz-Tagging X-Amz-Storage-Class X-Amz-Website-Redirect-Location X-Amz-Server-Side-Encryption*
@@ -24,7 +26,7 @@ var forwardedHeaders = strings.Fields(`
 const storedCacheControl = "X-Object-Cache-Control"
 
 func isForwarded(name string) bool {
-	return slices.ContainsFunc(forwardedHeaders, func(pattern string) bool {
+	return front.IsForwardingHeader(name) || slices.ContainsFunc(forwardedHeaders, func(pattern string) bool {
 		start, open := strings.CutSuffix(pattern, "*")
 		return name == start || open && strings.HasPrefix(name, start)
 	})

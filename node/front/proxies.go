@@ -64,23 +64,8 @@ func (p Proxies) Listener(ln net.Listener) net.Listener {
 // not reach them. If all addresses are trusted, Source returns the leftmost one. If it reaches an entry that is
 // not an address, such as "unknown", it returns the zero Addr.
 func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
-	from := hostAddr(remote)
-	if !p.trusts(from) {
-		return from
-	}
-	chain := strings.Split(strings.Join(forwarded, ","), ",")
-	for i := len(chain) - 1; i >= 0 && p.trusts(from); i-- {
-		if hop := strings.TrimSpace(chain[i]); hop != "" {
-			from = hostAddr(hop)
-		}
-	}
+	from, _, _ := p.walk(remote, forwarded)
 	return from
-}
-
-// Untrusted reports whether a request has a forwarding header, but does not come from a trusted proxy.
-func (p Proxies) Untrusted(r *http.Request) bool {
-	h := r.Header
-	return len(h["X-Forwarded-For"])+len(h["X-Real-Ip"])+len(h["Forwarded"]) > 0 && !p.trusts(hostAddr(r.RemoteAddr))
 }
 
 // IsInternal reports whether the given address is one that is not routed on the Internet.
@@ -103,15 +88,7 @@ func (p Proxies) Secure(r *http.Request) bool {
 // proxyEndedTLS reports whether the PROXY header of a request's connection says that the
 // client used TLS. Listener reads that header only from trusted proxies.
 func proxyEndedTLS(r *http.Request) bool {
-	c, ok := r.Context().Value(connKey{}).(*conn)
-	if !ok {
-		return false
-	}
-	proxied, ok := c.Conn.(*proxyproto.Conn)
-	if !ok {
-		return false
-	}
-	header := proxied.ProxyHeader()
+	header := proxyHeader(r)
 	if header == nil || !header.Command.IsProxy() {
 		return false
 	}
@@ -119,6 +96,16 @@ func proxyEndedTLS(r *http.Request) bool {
 	return err == nil && slices.ContainsFunc(fields, func(f proxyproto.TLV) bool {
 		return tlvparse.IsSSL(f) && f.Value[0]&tlvparse.PP2_BITFIELD_CLIENT_SSL != 0
 	})
+}
+
+// proxyHeader returns the PROXY protocol header of a request's connection, or nil.
+func proxyHeader(r *http.Request) *proxyproto.Header {
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
+		if proxied, ok := c.Conn.(*proxyproto.Conn); ok {
+			return proxied.ProxyHeader()
+		}
+	}
+	return nil
 }
 
 // Scheme returns the URL scheme that the client used: "https" or "http".

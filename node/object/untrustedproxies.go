@@ -21,7 +21,7 @@ const (
 
 // forwarders records addresses that are probably proxies, but are missing from the setting trusted_proxies. An
 // address is recorded if it sends a request with a forwarding header, such as X-Forwarded-For, and a policy tests
-// the source address of that request. The policy then sees the proxy's address instead of the client's, so the
+// the source address of that request. The client's address is then unknown, which may refuse the request, so the
 // operator should be warned. Any client can send such a header. Only the address of the connection is recorded, so
 // the client cannot put text of its choice into the warning.
 type forwarders struct {

@@ -3,7 +3,7 @@ package policy
 import "slices"
 
 // DoubtsAddress reports whether a statement for this caller and action tests the source address of
-// a request that says it was forwarded. The address may be that of a proxy, and not the client's.
+// a request whose address is unknown; see Subject.Forwarded.
 func (r *Ruling) DoubtsAddress() bool { return r.testsAddress }
 
 // testsAddress reports whether the condition of a statement tests the source address.

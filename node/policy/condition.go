@@ -41,6 +41,9 @@ func (c condition) holds(r *request) bool {
 }
 
 func (t *test) passes(r *request) bool {
+	if t.key == keySourceIP && r.Forwarded {
+		return t.ifLost
+	}
 	values := r.values(t.key, t.tag)
 	if len(values) == 0 {
 		if t.key != keyClaim { // claim reports itself

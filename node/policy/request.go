@@ -33,6 +33,10 @@ type fetched struct {
 
 // meets reports whether the condition of a statement holds.
 func (r *request) meets(s *Statement) bool {
+	if origin, ok := s.Condition.(Origin); ok && r.Forwarded && s.testsAddress() {
+		origin.Networks, origin.NotNetworks = nil, nil // the address is unknown: an Allow fails, and a Deny depends on the rest
+		return !s.Allow && origin.Holds(r.effort, r.Subject)
+	}
 	c, ok := s.Condition.(condition)
 	if !ok {
 		return s.Condition.Holds(r.effort, r.Subject)

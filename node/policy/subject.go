@@ -16,7 +16,7 @@ type Subject struct {
 	Site       string // the host in the referer
 	HasReferer bool
 	From       netip.Addr
-	Forwarded  bool // From is no trusted proxy, but the request says that it was forwarded
+	Forwarded  bool // From may be a proxy, so the client's address is unknown
 	Alone      bool // permissions granted to all users do not apply to this subject
 
 	Agent  string // the program that asks

@@ -151,7 +151,7 @@ func (t translator) policy(d document) (statements []statement, notes []string) 
 		}
 		if slices.ContainsFunc(translated, statement.testsAddress) {
 			note("it tests aws:SourceIp, which MinIO reads from any X-Forwarded-For header. Behind a proxy, set trusted_proxies; " +
-				"otherwise it sees the proxy's address, and a rule for your network can allow everyone")
+				"otherwise the address is unknown, so an Allow fails and a Deny applies")
 		}
 		statements = append(statements, translated...)
 	}

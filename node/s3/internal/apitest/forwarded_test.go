@@ -17,16 +17,16 @@ func TestHealthWarnsOfAnUntrustedProxy(t *testing.T) {
 		trusted []string
 		send    func(*permissionLab)
 	}{
-		"bucket policy": {nil, func(l *permissionLab) { l.expectSuccess(viaS3, call("GET", "/object", "", forwarded)) }},
+		"bucket policy": {nil, func(l *permissionLab) { l.expectDenied(viaS3, call("GET", "/object", "", forwarded)) }},
 		"QingStor policy": {nil, func(l *permissionLab) {
 			l.prepare(viaQingStor, call("PUT", "?policy", `{"statement":[{"id":"1","user":"*","action":"get_object","effect":"allow",`+
 				`"resource":"mybucket/*","condition":{"ip_address":{"source_ip":["127.0.0.0/8"]}}}]}`))
-			l.expectSuccess(viaQingStor, call("GET", "/object", "", "X-Real-Ip: injected"))
+			l.expectDenied(viaQingStor, call("GET", "/object", "", "X-Real-Ip: injected"))
 		}},
 		"identity policy": {nil, func(l *permissionLab) {
 			l.setPolicy(l.bucket)
 			l.user = l.restrictedUser("inside", identityPolicy(l.bucket, rule("Allow", "", "GetObject:*", ourNetwork)))
-			l.expectSuccess(viaS3, call("GET", "/object", "", "Forwarded: for=injected"))
+			l.expectDenied(viaS3, call("GET", "/object", "", "Forwarded: for=injected"))
 		}},
 		"trusted": {[]string{"127.0.0.1"}, func(l *permissionLab) {
 			l.expectDenied(viaS3, call("GET", "/object", "", "X-Forwarded-For: 203.0.113.9"))
