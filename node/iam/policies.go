@@ -37,7 +37,7 @@ func checkDocument(kind string, doc []byte) (warnings []string, err error) {
 	if len(doc) > metadata.MaxPolicySize {
 		return nil, invalid("the %s has %d bytes; at most %d are allowed", kind, len(doc), metadata.MaxPolicySize)
 	}
-	p, err := policy.ParseIdentity(doc)
+	p, err := policy.ParseNewIdentity(doc)
 	if err != nil {
 		return nil, invalid("the %s was rejected: %v", kind, err)
 	}

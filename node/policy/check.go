@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,7 +21,7 @@ func CheckNew(text []byte, bucket string) error {
 	}
 	p := newParser(currentFormat, version)
 	for i, written := range statements {
-		if err := p.checkActions(written, bucket); err != nil {
+		if err := cmp.Or(p.checkActions(written, bucket), written.checkEnforced()); err != nil {
 			return inStatement(i, err)
 		}
 	}

@@ -34,6 +34,9 @@ type Dialect struct {
 // document includes the original text if both fit the size limit.
 func (l Dialect) Translate(text []byte) (stored []byte, notes []string, err error) {
 	statements, notes, err := l.translator().exactly(text)
+	if err == nil {
+		err = checkDenies(text)
+	}
 	if err != nil {
 		return nil, nil, iam.InvalidError(err.Error())
 	}
@@ -42,6 +45,19 @@ func (l Dialect) Translate(text []byte) (stored []byte, notes []string, err erro
 		return encode(statements...), append(notes, "the policy is too large to keep its original text"), nil
 	}
 	return stored, notes, err
+}
+
+// checkDenies refuses a valid policy with a Deny that the translation would leave out, although a request can use a KMS key.
+func checkDenies(text []byte) error {
+	d, err := decode(withoutPublicPrincipals(text))
+	for i, s := range d.Statement {
+		for _, action := range s.Action {
+			if err := policy.CheckDeniedAction(action); err != nil && !s.allows() {
+				return fmt.Errorf("statement %d is not supported: %w", i+1, err)
+			}
+		}
+	}
+	return err
 }
 
 func (l Dialect) translator() translator { return translator{inline: l.Inline, root: l.Root} }

@@ -32,6 +32,7 @@ func TestTranslateRefusesWhatItWouldChange(t *testing.T) {
 		readsFiles + `, "Unless": "x"`,
 		`"Effect": "Deny", "Action": "s3:DeleteObjcet", "Resource": "arn:aws:s3:::*"`,
 		`"Effect": "Deny", "Action": "s3:DeleteObject"`,
+		`"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "arn:aws:s3:::*"`,
 	} {
 		if stored, _, err := (Dialect{}).Translate(policyOf(statement)); err == nil {
 			t.Errorf("%s became %s", statement, stored)
