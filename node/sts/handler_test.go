@@ -70,6 +70,8 @@ func sizedPolicy(n int) string {
 	return strings.Replace(readPolicy, "[", "["+more, 1)
 }
 
+const denyDecrypt = `{"Statement":[{"Effect":"Deny","Action":"kms:Decrypt","Resource":"*"}]}`
+
 func TestParameters(t *testing.T) {
 	f := newFixture(t)
 	f.addRole(nil)
@@ -77,7 +79,10 @@ func TestParameters(t *testing.T) {
 	for _, pairs := range [][]string{
 		{},
 		{"RoleArn", "arn:xxx:xxx:xxx:xxxx"},
-		{"RoleArn", "arn:aws:iam::1:role/ann"}, // a user, which the caller does not become
+		{"RoleArn", RoleARN("any")},
+		{"RoleArn", "readonly"},
+		{"RoleArn", RoleARN("readonly"), "Policy", readPolicy},
+		{"RoleArn", "arn:aws:iam::1:role/ann", "Policy", readPolicy}, // a user, which the caller does not become
 		{"RoleArn", "", "RoleSessionName", ""},
 		{"DurationSeconds", "43200"},
 		{"Policy", "\ufeff\r\n" + readPolicy + strings.Repeat(" ", 8<<10)},
@@ -104,6 +109,13 @@ func TestParameters(t *testing.T) {
 		form(assumeRole, "RoleSessionName", "a"):                                 validationError,
 		form(assumeRole, "RoleSessionName", "name\n"):                            validationError,
 		form(assumeRole, "RoleArn", strings.Repeat("a", maxRoleARN+1)):           validationError,
+		form(assumeRole, "RoleArn", RoleARN("readonly")):                         accessDenied,
+		form(assumeRole, "RoleArn", RoleARN("ann")):                              accessDenied,
+		form(assumeRole, "RoleArn", RoleARN("path/readonly")):                    accessDenied,
+		form(assumeRole, "RoleArn", RoleARN("read only")):                        accessDenied,
+		form(assumeRole, "RoleArn", RoleARN(strings.Repeat("r", 65))):            accessDenied,
+		form(assumeRole, "RoleArn", "arn:aws:iam:1:role/readonly"):               accessDenied,
+		form(assumeRole, "Policy", denyDecrypt):                                  malformedPolicyDocument,
 		form(assumeRole, "RoleArn", "arn:aws:iam::1:role/path/reader"):           accessDenied,
 		form(assumeRole, "PolicyArns.member.1.arn", "arn:aws:iam::aws:policy/A"): validationError,
 		form(assumeRole, "policy", readPolicy):                                   validationError,

@@ -30,7 +30,7 @@ func (s *Service) canIssue() error {
 
 // assumeRole issues a session with the permissions of an access key, narrowed by the request.
 func (s *Service) assumeRole(ctx context.Context, parent iam.Principal, r request) (grant, error) {
-	if err := s.checkNoRole(ctx, r.role); err != nil {
+	if err := s.checkNoRole(ctx, r); err != nil {
 		return grant{}, err
 	}
 	x, err := s.newSession(parent.User, r, cmp.Or(r.duration, defaultDuration))
@@ -43,20 +43,25 @@ func (s *Service) assumeRole(ctx context.Context, parent iam.Principal, r reques
 	return grant{x, token}, err
 }
 
-// checkNoRole refuses the name of an existing role: the caller would expect its permissions, and
-// get their own. Any other name is a placeholder, which the AWS SDKs require.
-func (s *Service) checkNoRole(ctx context.Context, name string) error {
-	if name == "" {
+// placeholderRole is the name that the manual gives to clients that require a role ARN.
+const placeholderRole = "any"
+
+// checkNoRole refuses a request whose caller would expect the permissions of a role, and get their own. The name of
+// an unknown role is only a placeholder if a session policy says what the caller wants.
+func (s *Service) checkNoRole(ctx context.Context, r request) error {
+	if r.role == "" {
 		return nil
 	}
-	u, err := s.Principals.User(ctx, identity.UserPrefix+name)
+	u, err := s.Principals.User(ctx, identity.UserPrefix+r.role)
 	switch {
-	case errors.Is(err, metadata.ErrUserNotFound):
-		return nil
-	case err != nil:
+	case err != nil && !errors.Is(err, metadata.ErrUserNotFound):
 		return err
-	case u.IsRole():
-		return refuse(accessDenied, "The role %s can only be assumed with a web identity token. To narrow your own permissions, omit RoleArn or use a name that is not a role.", name)
+	case err == nil && u.IsRole():
+		return refuse(accessDenied, "The role %s can only be assumed with a web identity token. "+
+			"To narrow your own permissions, send a Policy, and omit RoleArn or use a name that is not a role.", r.role)
+	case r.policy == nil && r.role != placeholderRole:
+		return refuse(accessDenied, "The role %.100q does not exist, and the session would have all of your own permissions. "+
+			"To narrow them, send a Policy. To keep them, use the RoleArn %s.", r.role, RoleARN(placeholderRole))
 	}
 	return nil
 }

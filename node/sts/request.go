@@ -2,6 +2,7 @@ package sts
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/url"
@@ -96,6 +97,8 @@ var (
 	sessionNamePattern = regexp.MustCompile(`^[\w+=,.@-]{2,64}$`)
 	// roleARNPattern accepts any partition, service, region, account and path.
 	roleARNPattern = regexp.MustCompile(`^arn:[^:]*:[^:]*:[^:]*:[^:]*:role/(?:.*/)?([\w+=,.@-]{1,64})$`)
+	// anyRolePattern also matches a role whose name is invalid.
+	anyRolePattern = regexp.MustCompile(`(?s)^\s*arn:.*:role/(.*)$`)
 )
 
 // request validates the parameters of an action.
@@ -163,6 +166,9 @@ func parseRole(a action, arn string) (string, error) {
 	if arn != "" && a == assumeRoleWithWebIdentity {
 		return "", refuse(validationError, "RoleArn must have the form arn:aws:iam::%s:role/NAME.", account)
 	}
+	if match := anyRolePattern.FindStringSubmatch(arn); match != nil {
+		return cmp.Or(match[1], arn), nil
+	}
 	return "", nil
 }
 
@@ -179,7 +185,7 @@ func compactPolicy(text string) ([]byte, error) {
 	if compact.Len() > maxPolicy {
 		return nil, refuse(packedPolicyTooLarge, "Policy has %d bytes without white space, and the limit is %d.", compact.Len(), maxPolicy)
 	}
-	if _, err := policy.ParseIdentity(compact.Bytes()); err != nil {
+	if _, err := policy.ParseNewIdentity(compact.Bytes()); err != nil {
 		return nil, refuse(malformedPolicyDocument, "%v", err)
 	}
 	return compact.Bytes(), nil
