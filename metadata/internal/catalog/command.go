@@ -86,6 +86,7 @@ var kinds = [256]struct {
 	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, allowOneCopy: true},
+	txn.KindSignOut:        {empty: func() txn.Command { return &access.SignOut{} }, since: txn.Version12, allowOneCopy: true},
 
 	// RecordComparison stores the result of comparing a bucket with its copy elsewhere. It does not set `grows`,
 	// so that a full registry can still replace an outdated result.

@@ -170,6 +170,7 @@ func samples() []txn.Command {
 			Request: testRequest(210), Node: testNodeID(1), At: time.Unix(1700000060, 0).UTC(), Reasons: []string{"why"},
 			Settings: topology.ClusterSettings{Revision: 1, Values: map[string]string{"b": "2", "a": "1"}, Unset: []string{"c"}},
 		},
+		&access.SignOut{Session: "ASIAEXAMPLE"},
 		&maintenance.ExpectBackups{Request: testRequest(215), Schedule: maintenance.BackupSchedule{
 			Every: time.Hour, Machine: "node1", Directory: "/backup", Since: time.Unix(1700000000, 0).UTC(), Failure: "full",
 		}},

@@ -42,6 +42,11 @@ func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 func (m *Machine) raiseVersion(to txn.Version) error {
 	before := m.Meta.Version()
 	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(to))
+	if before < txn.Version12 && to >= txn.Version12 {
+		if err := m.MarkOldGrants(); err != nil {
+			return err
+		}
+	}
 	if before < txn.Version7 && to >= txn.Version7 {
 		// start to build the secondary index, which version 7 adds; in a new or small cluster, this one call
 		// completes it

@@ -171,6 +171,8 @@ const (
 	KindReplaceClusterSettings Kind = 210
 
 	KindExpectBackups Kind = 215
+
+	KindSignOut Kind = 220
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A

@@ -92,6 +92,9 @@ const (
 
 	RowLastBackup = '3' // single row: the last complete backup
 
+	RowSignOut   = '4' // session ID: no value; records that a session of the web console has ended
+	RowOldGrants = '5' // digest of a bucket policy or ACL: no value; records that it was stored below cluster version 12
+
 	RowClusterSettings = '7' // single row: the values of the cluster settings
 
 	RowBackupSchedule = '8' // single row: how often a backup is expected, and the last failure

@@ -256,6 +256,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 
 	txn.RowComparisons: (*rowCheck).comparisonsRow,
 
+	txn.RowSignOut:   (*rowCheck).nothing,
+	txn.RowOldGrants: (*rowCheck).nothing,
+
 	txn.RowHold:      (*rowCheck).nothing,
 	txn.RowMarker:    (*rowCheck).currentMarker,
 	txn.RowVersionID: (*rowCheck).versionID,
@@ -385,7 +388,7 @@ func (k *rowCheck) expiry(key, value []byte) error {
 		return codec.ErrMalformed
 	}
 	switch key[8] {
-	case txn.RowAttempt, txn.RowDone, txn.RowRequest:
+	case txn.RowAttempt, txn.RowDone, txn.RowRequest, txn.RowSignOut:
 	default:
 		k.problem("row %q has an unexpected expiry entry", key[8:])
 	}
