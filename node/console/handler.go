@@ -92,6 +92,7 @@ func NewHandler(cfg Config) http.Handler {
 	h.handle("/api/", func(http.ResponseWriter, *http.Request) error { return errNoRoute })
 	h.public("GET /api/config", h.getConfig)
 	h.public("POST /api/session", h.signIn)
+	h.public("DELETE /api/session", h.signOut)
 	h.public("GET /content", h.getContent)
 	h.private("GET /api/session", h.getSession)
 	h.private("GET /api/permissions", h.getPermissions)
@@ -178,15 +179,19 @@ func (h *handler) private(pattern string, serve func(http.ResponseWriter, *http.
 // sessionHeader carries the page's token, which leaves Authorization to a proxy that asks for a password.
 const sessionHeader = "X-Partstore-Session"
 
-func (h *handler) openSession(r *http.Request) (*sts.ConsoleSession, error) {
+// sessionToken returns the token of a request, or "".
+func sessionToken(r *http.Request) string {
 	if token := r.Header.Get(sessionHeader); token != "" {
-		return h.Sessions.OpenConsoleSession(r.Context(), token)
+		return token
 	}
-	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !ok {
-		return nil, sts.ErrSessionEnded
+	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
+		return token
 	}
-	return h.Sessions.OpenConsoleSession(r.Context(), token)
+	return ""
+}
+
+func (h *handler) openSession(r *http.Request) (*sts.ConsoleSession, error) {
+	return h.Sessions.OpenConsoleSession(r.Context(), sessionToken(r))
 }
 
 // withBody reads the body of a request within the memory budget, and calls serve with a request that has it.

@@ -50,6 +50,15 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, map[string]string{"token": token})
 }
 
+// signOut ends the session of the request.
+func (h *handler) signOut(w http.ResponseWriter, r *http.Request) error {
+	if err := h.Sessions.SignOut(r.Context(), sessionToken(r)); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
 func tooManyAttempts(w http.ResponseWriter, wait time.Duration) error {
 	seconds := int(wait/time.Second) + 1
 	w.Header().Set("Retry-After", strconv.Itoa(seconds))

@@ -88,6 +88,33 @@ func (s *Service) OpenConsoleSession(ctx context.Context, token string) (*Consol
 	return s.openForConsole(ctx, sealing.ConsoleSession, token)
 }
 
+// SignOut ends the session of a token, and its tickets, on every node. It also ends a session whose key or user is
+// disabled, because enabling that would revive it. The error is metadata.ErrNotYet below cluster version 12.
+func (s *Service) SignOut(ctx context.Context, token string) error {
+	x, err := s.openConsoleToken(sealing.ConsoleSession, token)
+	if err != nil {
+		return err
+	}
+	if err := s.checkSignedIn(ctx, x); err != nil {
+		return err
+	}
+	if err := s.Registry.SignOut(ctx, x.keyID); err != nil {
+		return err
+	}
+	if _, err := s.consolePrincipal(ctx, x, iam.Recent); errors.Is(err, ErrSessionEnded) {
+		return err // it did not work before either
+	}
+	return nil
+}
+
+func (s *Service) checkSignedIn(ctx context.Context, x *session) error {
+	ended, err := s.Registry.SignedOut(ctx, x.keyID)
+	if err == nil && ended {
+		return ErrSessionEnded
+	}
+	return err
+}
+
 // IssueTicket returns a token that stands for a session, but only for one download.
 func (s *Service) IssueTicket(c *ConsoleSession, t Ticket) (token string, expires time.Time, err error) {
 	x, err := s.derive(c, ticketDuration)
@@ -95,7 +122,7 @@ func (s *Service) IssueTicket(c *ConsoleSession, t Ticket) (token string, expire
 		return "", time.Time{}, err
 	}
 	x.endBy(c.Expires)
-	x.Ticket = t
+	x.keyID, x.Ticket = c.content.keyID, t // with the session's ID, it ends at the sign-out
 	token, err = s.sealForConsole(sealing.ConsoleTicket, x)
 	return token, x.expires, err
 }
@@ -126,7 +153,7 @@ func (s *Service) Delegate(c *ConsoleSession, name string, policy []byte, d time
 	return Temporary{AccessKeyID: x.keyID, Secret: x.Secret, Token: token, Issued: issued, Expires: x.expires}, err
 }
 
-// derive returns a new session that is revoked together with c.
+// derive returns a new session that is revoked together with the key or user of c.
 func (s *Service) derive(c *ConsoleSession, d time.Duration) (*session, error) {
 	x, err := s.newSession(c.User, request{sessionName: consoleName}, d)
 	if err != nil {
@@ -150,6 +177,14 @@ func (s *Service) sealForConsole(purpose sealing.Purpose, x *session) (string, e
 }
 
 func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, text string) (*ConsoleSession, error) {
+	x, err := s.openConsoleToken(purpose, text)
+	if err != nil {
+		return nil, err
+	}
+	return s.consoleSession(ctx, x)
+}
+
+func (s *Service) openConsoleToken(purpose sealing.Purpose, text string) (*session, error) {
 	now, err := s.Principals.Now()
 	if err != nil {
 		return nil, err
@@ -159,11 +194,14 @@ func (s *Service) openForConsole(ctx context.Context, purpose sealing.Purpose, t
 	if err != nil { // also if the key has left the ring, because signing in again solves that
 		return nil, ErrSessionEnded
 	}
-	return s.consoleSession(ctx, x)
+	return x, nil
 }
 
 // consoleSession gives the content of a token the present permissions of its user.
 func (s *Service) consoleSession(ctx context.Context, x *session) (*ConsoleSession, error) {
+	if err := s.checkSignedIn(ctx, x); err != nil {
+		return nil, err
+	}
 	p, err := s.consolePrincipal(ctx, x, iam.Recent)
 	if errors.Is(err, ErrSessionEnded) { // the session may be newer than this node's copy of the registry
 		p, err = s.consolePrincipal(ctx, x, iam.Linearizable)

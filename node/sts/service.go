@@ -20,9 +20,11 @@ type Principals interface {
 	Now() (time.Time, error)
 }
 
-// Registry tells whether all nodes can use sessions.
+// Registry tells whether all nodes can use sessions, and stores the sign-outs of the console.
 type Registry interface {
 	Require(v metadata.Version) error
+	SignOut(ctx context.Context, session string) error
+	SignedOut(ctx context.Context, session string) (bool, error)
 }
 
 // Service issues and checks sessions. It is safe for concurrent use.

@@ -109,9 +109,15 @@ function signOut(reason) {
   signIn({root: app, reason, signal: shown.signal, onSignedIn: start});
 }
 
+// The browser forgets the token at once, even if the server cannot be reached to end the session.
 function signOutEverywhere() {
+  const request = api('DELETE', 'session');
   signOutOtherTabs();
   signOut();
+  request.catch(error => {
+    if (error.status === 401 || hasToken()) return;
+    signOut(`This browser is signed out, but the server could not end the session, which stays valid until it expires. ${error.message}`);
+  });
 }
 
 async function start() {
