@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/cluster/upgrade"
 	"github.com/partstore/partstore/node/internal/cluster/view"
+	"github.com/partstore/partstore/node/internal/grants"
 	"github.com/partstore/partstore/node/internal/keys/keycheck"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/internal/minio/takeover"
@@ -175,7 +176,8 @@ const lifecyclePace = 5 * time.Millisecond
 func (c *core) createServices(suspects *background.Suspects) {
 	cfg := c.cfg
 	c.iam = &iam.Service{
-		Registry: c.registry, Ring: c.ring, RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
+		Registry: grants.Registry{Raft: c.registry}, Ring: c.ring,
+		RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
 		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(c.clock.Read()) },
 	}
 	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume, DialS3: cfg.DialS3}
@@ -217,7 +219,7 @@ func (c *core) clocks() clock.Peers {
 func (c *core) createManagement() {
 	cfg := c.cfg
 	consoleURL, s3URL, _ := cfg.publicURLs() // Config.Validate has already checked the URLs
-	naming := configured.NamingRegistry{Raft: c.registry, Hosts: c.objects.Hosts}
+	naming := configured.NamingRegistry{Registry: grants.Registry{Raft: c.registry}, Hosts: c.objects.Hosts}
 	provisioner := provision.Service{Registry: naming, Now: cfg.Now, KMS: c.kms}
 	c.manager = &manage.Operator{
 		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,

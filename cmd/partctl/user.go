@@ -61,8 +61,7 @@ usr-NAME. Any other user can create buckets and has full control of them; its ID
 is random unless you set --id. You cannot change this later.
 
 Other commands accept the name in place of the ID, as long as it is unique and
-does not start with "usr-". Reusing the ID of a deleted user restores the
-permissions that bucket policies and ACLs grant to it.`,
+does not start with "usr-".`,
 		Example: `  partctl user create alice --policy readonly
   partctl user create bob --group staff
   partctl user create tenant --id usr-tenant`,
@@ -159,7 +158,8 @@ func newUserChange(e *env, verb, short, long, done string, change func(context.C
 func newUserDelete(e *env) *cobra.Command {
 	return e.newDelete("USER", "partctl user delete alice --yes", "Delete a user who has no access keys or buckets",
 		`Delete a user, given by name or ID. Delete the user's access keys and buckets
-first.`, findUser, (*admin.Client).DeleteUser)
+first. What policies and ACLs grant to the user ends, so a new user with the
+same ID does not get it.`, findUser, (*admin.Client).DeleteUser)
 }
 
 // finder turns a command's argument into an ID.

@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/capability"
+	"github.com/partstore/partstore/node/internal/grants"
 	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 	"github.com/partstore/partstore/node/object"
 )
@@ -16,7 +17,7 @@ import (
 // bucket may then create a bucket named files.example.com. NamingRegistry applies the same rule to buckets that
 // are created through the admin API or from the node's settings.
 type NamingRegistry struct {
-	*metadata.Raft
+	grants.Registry
 	Hosts func() object.Hosts
 }
 

@@ -8,11 +8,14 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/grants"
 	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/sts"
 )
 
-func (o *Operator) webIdentities() oidc.Manager { return oidc.Manager{Registry: o.Registry} }
+func (o *Operator) webIdentities() oidc.Manager {
+	return oidc.Manager{Registry: grants.Registry{Raft: o.Registry}}
+}
 
 // Providers implements admin.WebIdentityService.
 func (o *Operator) Providers(ctx context.Context) (list []admin.Provider, _ error) {
