@@ -78,12 +78,18 @@ func (c *core) newClientAPIs(
 		ClockUsable: c.clock.Verify, Logger: c.log, Observer: c.observe,
 	}
 	s3API := s3.NewHandler(s3Config)
-	return servers.ClientAPIs{
+	apis := servers.ClientAPIs{
 		QingStor: kept.qingStor,
 		S3:       source.RefuseLoops(c.dir.Cluster().String(), c.withMinIOAdmin(v, kept, sessions, sts.Route(stsAPI, s3API))),
 		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.WithClusterValues(v).websiteHosts()),
 		Console:  c.newConsole(v, kept, sessions, s3API),
 	}
+	if c.iam.ImplicitRootKey {
+		for _, api := range []*http.Handler{&apis.QingStor, &apis.S3, &apis.Website, &apis.Console} {
+			*api = front.MarkRemote(*api)
+		}
+	}
+	return apis
 }
 
 // newSTS returns the Security Token Service, which issues and verifies temporary credentials, and its HTTP

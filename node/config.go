@@ -136,6 +136,10 @@ type Config struct {
 	//     missing values, and also SealingKeys if that field is empty.
 	AccessKeyID, SecretAccessKey string
 
+	// ImplicitRootKey says that those credentials are a well-known default. They and their sessions then work only
+	// from a loopback address, and not through a proxy.
+	ImplicitRootKey bool
+
 	// AllowShortSecrets allows imported and provisioned access keys to have secrets shorter than 16 bytes.
 	AllowShortSecrets bool
 

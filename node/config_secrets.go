@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -74,6 +75,9 @@ func (c Config) withJoinSettings(saved datadir.Secrets) Config {
 // withSavedSecrets returns a copy of c whose unset secrets and seeds are taken from `saved`.
 func (c Config) withSavedSecrets(saved datadir.Secrets) Config {
 	merged := c.secretsAndSeeds().Or(saved)
+	if c.SecretAccessKey == "" && merged.SecretAccessKey == iam.DefaultRootKey { // from a join token, a backup or a drive
+		c.ImplicitRootKey = true
+	}
 	c.AccessKeyID = merged.AccessKeyID
 	c.SecretAccessKey = merged.SecretAccessKey
 	c.ClusterSecret = merged.ClusterSecret

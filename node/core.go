@@ -177,7 +177,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	cfg := c.cfg
 	c.iam = &iam.Service{
 		Registry: grants.Registry{Raft: c.registry}, Ring: c.ring,
-		RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
+		RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey, ImplicitRootKey: cfg.ImplicitRootKey,
 		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(c.clock.Read()) },
 	}
 	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring, OpenVolume: c.openMinIOVolume, DialS3: cfg.DialS3}

@@ -31,6 +31,7 @@ func newServer(environ []string) *cobra.Command {
 
 MinIO's defaults apply: short secrets, any CORS origin, ignored ACL headers, and
 the root key minioadmin unless you set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.
+That default key works only from loopback, and not through a proxy.
 Empty folders in DIR become buckets.
 
 If DIR is the volume of a stopped single-drive MinIO, the node serves its objects
@@ -82,6 +83,7 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	c, err := build(values)
 	if err == nil {
 		c.node.MinIOKMSSecretKey = cmp.Or(c.node.MinIOKMSSecretKey, server.KMSKey) // also without a volume: its name is the default KMS key
+		c.node.ImplicitRootKey = server.ImplicitKey
 		err = useVolume(&c.node, server, environ)
 	}
 	if err == nil && onlyChecks(environ) {

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/sts"
 )
@@ -50,6 +51,8 @@ func refusalOf(err error) *refusal {
 	switch {
 	case errors.Is(err, sts.ErrSessionEnded):
 		return refuse(http.StatusUnauthorized, "SessionEnded", "Your session has ended. Sign in again.")
+	case errors.Is(err, iam.ErrImplicitKey):
+		return refuse(http.StatusForbidden, "AccessDenied", "%s", iam.ErrImplicitKey.Message)
 	case errors.Is(err, sts.ErrTokenTooLarge):
 		return invalid("The object key or the claims of your sign-in are too long to fit in a token.")
 	case errors.Is(err, shares.ErrBusy):

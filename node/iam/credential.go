@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/sealing"
@@ -36,6 +37,13 @@ var (
 	ErrKeyExpired   = errors.New("the access key has expired")
 	ErrUserDisabled = errors.New("the user is disabled")
 )
+
+// DefaultRootKey is both the ID and the secret of MinIO's default root key.
+const DefaultRootKey = "minioadmin"
+
+// ErrImplicitKey refuses a root key that nobody chose, and its sessions, in a request that is front.IsRemote.
+var ErrImplicitKey = &object.Refusal{Kind: object.ErrDenied, Message: "The default root key works only from loopback, " +
+	"and not through a proxy or a container's published port. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD on the server, and restart it."}
 
 // Inactive reports whether err says that a key or user is unknown, disabled or expired. Any other
 // error of a lookup means that this node cannot tell.
@@ -86,6 +94,9 @@ func (s *Service) KeyPrincipal(ctx context.Context, keyID string, f Freshness) (
 	}
 	if rows.Key.Disabled {
 		return Principal{}, ErrKeyDisabled
+	}
+	if keyID == s.RootKeyID && s.ImplicitRootKey && front.IsRemote(ctx) {
+		return Principal{}, ErrImplicitKey
 	}
 	if expires := rows.Key.Expires; !expires.IsZero() {
 		now, err := s.Now()
@@ -227,7 +238,7 @@ func (s *Service) parse(doc []byte) parsed {
 
 // WithSessionPolicy returns the principal as limited by a session policy.
 func (p Principal) WithSessionPolicy(document []byte) (Principal, error) {
-	session, err := policy.ParseIdentity(document)
+	session, err := policy.ParseNewIdentity(document)
 	if err != nil {
 		return Principal{}, invalid("the session policy was rejected: %v", err)
 	}

@@ -56,6 +56,7 @@ type Service struct {
 	Ring     sealing.Ring // encrypts the secrets in the registry
 
 	RootKeyID, RootSecret string // from the node's settings
+	ImplicitRootKey       bool   // nobody chose that key; see ErrImplicitKey
 	AllowShortSecrets     bool   // of imported keys
 
 	// Clock returns the cluster's wall clock, or an error if this node's clock is too far off.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -60,6 +61,7 @@ var errorTable = []struct {
 	{ErrExpiredIdentityToken, expiredIdentityToken, ""},
 	{ErrProviderUnreachable, idpCommunicationError, ""},
 	{ErrAccessDenied, accessDenied, ""},
+	{iam.ErrImplicitKey, accessDenied, iam.ErrImplicitKey.Message},
 	{front.ErrLongDocument, validationError, fmt.Sprintf("The request body may have at most %d bytes.", maxBody)},
 	{front.ErrSlowDocument, validationError, "The request body was sent too slowly."},
 	{front.ErrIncompleteBody, validationError, "The request body is shorter than its Content-Length."},

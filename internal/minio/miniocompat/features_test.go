@@ -65,7 +65,7 @@ func TestVariablesOfFeatures(t *testing.T) {
 		{env: rootKey + "MINIO_KMS_AUTO_ENCRYPTION=ON MINIO_KMS_SECRET_KEY=k:" + oneKey, want: "default_encryption=true primary_sealing_key=" + oneKey},
 		{env: rootKey + "MINIO_KMS_AUTO_ENCRYPTION=off", want: "default_encryption="},
 		{env: rootKey + imageVariables, want: "access_key_id=user primary_sealing_key="},
-		{env: imageVariables, want: "access_key_id=minioadmin", warning: "INSECURE"},
+		{env: imageVariables, want: "access_key_id=minioadmin", warning: "only from loopback"},
 		{files: "run/secrets/access_key run/secrets/secret_key", env: imageVariables, want: "secret_access_key=secret_key"},
 		{env: rootKey + "MINIO_CONFIG_ENV_FILE=/missing.env", warning: "/missing.env does not exist"},
 		{env: rootKey + "MINIO_UID=7", warning: "MINIO_UID"},

@@ -10,10 +10,11 @@ import (
 
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/iam"
 )
 
 const (
-	defaultKey = "minioadmin"
+	defaultKey = iam.DefaultRootKey
 	// defaultKeyMarker is an empty file in a data directory that last ran with the default key.
 	defaultKeyMarker = ".default-key"
 )
@@ -36,7 +37,11 @@ func (s *Server) applyRootKey(secretsDir string) error {
 			return err
 		}
 	}
-	if s.defaultKey = s.Settings["access_key_id"] == defaultKey && s.Settings["secret_access_key"] == defaultKey; s.defaultKey {
+	s.defaultKey = s.Settings["access_key_id"] == defaultKey && s.Settings["secret_access_key"] == defaultKey
+	if s.ImplicitKey {
+		s.warn("no root key is set, so the default minioadmin:minioadmin works, but only from loopback and not through a proxy. " +
+			"For other clients, set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD")
+	} else if s.defaultKey {
 		s.warn("INSECURE: the root key is the default minioadmin:minioadmin, so anyone who can connect can read and delete all data. " +
 			"Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD")
 	}
@@ -95,6 +100,7 @@ func (s *Server) applyDefaultKey() error {
 		return fmt.Errorf("%s last ran with its own root key, so the default key is not allowed. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD", s.dir())
 	default:
 		s.Settings["access_key_id"], s.Settings["secret_access_key"] = defaultKey, defaultKey
+		s.ImplicitKey = true
 	}
 	return nil
 }

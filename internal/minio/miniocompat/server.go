@@ -43,6 +43,8 @@ type Server struct {
 	Warnings []string
 	Alone    bool // neither the settings nor the data directory name another node
 
+	ImplicitKey bool // no root key is set or stored, so it is MinIO's default
+
 	Webhooks        []target.Webhook
 	RemovedWebhooks []string // names of those that only an earlier start had
 	Account         *Account // nil: the user does not change

@@ -251,6 +251,9 @@ func (c *call) keepRootAccess(ctx context.Context, was, k metadata.AccessKey) er
 	if iam.Inactive(err) {
 		return refuse(keyNotAllowed, "The root key in the settings is disabled, so root may depend on this key. Use partctl key.")
 	}
+	if errors.Is(err, iam.ErrImplicitKey) { // it still works on the server
+		return nil
+	}
 	return err
 }
 
