@@ -41,16 +41,23 @@ func (c *core) replicationProgress() *replicate.Progress {
 	return &replicate.Progress{Registry: c.registry}
 }
 
-// removeStoredURLs converts the notification rules that earlier releases wrote, by replacing the webhook URLs in
-// them with the names of targets. It acts only on the leader, and only from cluster version 8 on. It retries until
-// the conversion has succeeded, and then does nothing until the node restarts.
+// removeStoredURLs converts the webhook URLs that earlier releases stored unencrypted. From cluster version 8 on, it
+// replaces those in notification rules with the names of targets. From version 12 on, it encrypts the paths of
+// targets. It acts only on the leader. It retries until each conversion has succeeded, and then does nothing until
+// the node restarts.
 func (c *core) removeStoredURLs(ctx context.Context) error {
-	done := false
+	done, sealed := false, c.ring.First() == ""
 	return tick.EveryWhileLeading(ctx, c.registry.Leads, 10*c.cfg.FeedInterval, nil, func(ctx context.Context) {
 		if !done && c.registry.Knows(metadata.Version8) {
 			err := notify.RemoveStoredURLs(ctx, c.registry)
 			if done = err == nil; !done {
 				c.log.Debug("cannot remove the URLs from notification rules", "err", err)
+			}
+		}
+		if !sealed && c.registry.Knows(metadata.Version12) {
+			err := c.targets.SealPaths(ctx, func() bool { return len(c.status.OtherKeyUsers(ctx)) == 0 })
+			if sealed = err == nil; !sealed {
+				c.log.Debug("cannot encrypt the paths of webhooks", "err", err)
 			}
 		}
 	})

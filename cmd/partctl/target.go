@@ -47,7 +47,8 @@ For an S3 store that needs the bucket in the host name, add --virtual-host and
 leave the bucket out of --url. Temporary credentials need --session-token-file.
 
 The secret is a token, or with --username a password. It is stored encrypted
-and never shown again, and so are the user, password and query in a URL.
+and never shown again, and so are the user, password, path and query in a
+webhook's URL.
 
 This command does not contact the server. Run "partctl target test" next.`,
 		Example: `  partctl target add hook --type webhook --url https://app.example.com/events --users alice,bob

@@ -58,7 +58,7 @@ type TargetRequest struct {
 type Target struct {
 	Name   string   `json:"name"`
 	Type   string   `json:"type"`
-	URL    string   `json:"url"` // without user, password and query
+	URL    string   `json:"url"` // without user, password and query, and without the path of a webhook
 	ARN    string   `json:"arn"` // for bucket settings
 	Users  []string `json:"users"`
 	UsedBy []string `json:"used_by"` // buckets

@@ -18,7 +18,7 @@ func targetARN(name string) string { return "arn:aws:sqs:::" + name }
 
 func (r Rule) hasURL() bool { return r.Kind == QingStor && !strings.HasPrefix(r.Destination, "arn:") }
 
-// URL returns the notify_url to show for a stored rule. It has no credentials, and selects the same
+// URL returns the notify_url to show for a stored rule. It has no credentials and no path, and selects the same
 // target if it is put again. If no such URL exists, it is the target's ARN. s may be nil.
 func (s *Service) URL(ctx context.Context, r Rule, owner string) (string, error) {
 	if r.hasURL() { // RemoveStoredURLs has not run yet
@@ -26,7 +26,7 @@ func (s *Service) URL(ctx context.Context, r Rule, owner string) (string, error)
 		if err != nil {
 			return "", errors.New("a stored notification rule has a malformed URL")
 		}
-		return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path, RawPath: u.RawPath}).String(), nil
+		return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(), nil
 	}
 	name, _, err := parseARN(r.Destination)
 	if err != nil || s == nil {
@@ -34,12 +34,12 @@ func (s *Service) URL(ctx context.Context, r Rule, owner string) (string, error)
 	}
 	t, err := s.cfg.Targets.Granted(ctx, name, owner)
 	if err == nil {
-		t, err = s.cfg.Targets.WebhookByURL(ctx, t.URL, owner)
+		t, err = s.cfg.Targets.WebhookByURL(ctx, target.PublicURL(t), owner)
 	}
 	if errors.Is(err, target.ErrUnknown) || err == nil && t.Name != name {
 		return r.Destination, nil
 	}
-	return t.URL, err
+	return target.PublicURL(t), err
 }
 
 // ruleStore is the part of the registry that RemoveStoredURLs needs.

@@ -18,7 +18,7 @@ func TestStoredURLsAreRemoved(t *testing.T) {
 	}
 	rules := []Rule{
 		{ID: "1", Kind: QingStor, Destination: "https://user:TOKEN@example.com/a", Events: []string{"create_object"}},
-		{ID: "2", Kind: QingStor, Destination: "https://example.com/b?token=TOKEN", Events: []string{"create_object"}},
+		{ID: "2", Kind: QingStor, Destination: "https://example.com/TOKEN?token=TOKEN", Events: []string{"create_object"}},
 	}
 	old := encode(rules)
 	must(registry.CreateBucket(ctx, metadata.Bucket{Name: "b"}))

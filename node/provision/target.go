@@ -37,7 +37,7 @@ func (c *compiler) target(t manifest.Target) (item, error) {
 		if was.Type != kind {
 			return nil, fmt.Errorf("the target has the type %s, which cannot change; choose another name", was.Type)
 		}
-		row, err := directory.Draft(was, settings)
+		row, err := directory.DraftFor(was, settings, e.review.require(metadata.Version12) == nil)
 		if err != nil {
 			return nil, err
 		}

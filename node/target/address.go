@@ -57,11 +57,25 @@ func splitWebhookURL(text string) (public string, c credentials, err error) {
 		return "", c, err
 	}
 	c.Query, u.RawQuery, u.ForceQuery = u.RawQuery, "", false
-	if u.Path == "/" {
-		u.Path = ""
+	if u.Path != "/" {
+		c.Path = u.EscapedPath()
 	}
+	u.Path, u.RawPath = "", ""
 	return u.String(), c, nil
 }
+
+// plainPath returns the path of a webhook if it is stored unencrypted.
+func plainPath(t metadata.Target) string {
+	_, address, _ := strings.Cut(t.URL, "://")
+	if i := strings.IndexByte(address, '/'); i >= 0 && t.Type == metadata.TargetWebhook {
+		return address[i:]
+	}
+	return ""
+}
+
+// PublicURL returns the part of a target's URL that may be shown. For a webhook, that is the scheme, the host and the
+// port, because services such as Slack have their token in the path.
+func PublicURL(t metadata.Target) string { return strings.TrimSuffix(t.URL, plainPath(t)) }
 
 // brokers is the URL of a NATS or Kafka target.
 type brokers struct {

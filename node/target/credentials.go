@@ -25,8 +25,25 @@ const purpose sealing.Purpose = "partstore target 1"
 type credentials struct {
 	User   string `json:"user,omitempty"`   // some services use a token as the user name
 	Secret string `json:"secret,omitempty"` // the password if there is a user, else a token or a secret access key
+	Path   string `json:"path,omitempty"`   // of a webhook's URL, escaped; encrypted from cluster version 12
 	Query  string `json:"query,omitempty"`  // of a webhook's URL
 	Token  string `json:"token,omitempty"`  // the session token of an S3 target
+}
+
+// store puts c into t, whose URL has no path. Unless sealPath is set and there is a key, the path stays in the URL:
+// release 0.7 would send messages without an encrypted one.
+func (d *Directory) store(t *metadata.Target, c credentials, sealPath bool) (err error) {
+	if !sealPath || d.Ring.First() == "" {
+		t.URL, c.Path = t.URL+c.Path, ""
+	}
+	t.Sealed, err = d.seal(t.Name, c)
+	return err
+}
+
+// sealsPaths reports whether the cluster version allows encrypted paths.
+func (d *Directory) sealsPaths() bool {
+	r, ok := d.Registry.(versionRegistry)
+	return ok && r.Knows(metadata.Version12)
 }
 
 // seal returns nil if there are no credentials, so that such targets need no key.
@@ -43,6 +60,13 @@ func (d *Directory) seal(name string, c credentials) ([]byte, error) {
 		return nil, fmt.Errorf("cannot encrypt the credentials of target %q; set sealing_keys on every node: %w", name, err)
 	}
 	return sealed, nil
+}
+
+// load returns the credentials of t, with the path of a webhook wherever store has put it.
+func (d *Directory) load(t metadata.Target) (credentials, error) {
+	c, err := d.open(t)
+	c.Path = cmp.Or(c.Path, plainPath(t))
+	return c, err
 }
 
 func (d *Directory) open(t metadata.Target) (c credentials, _ error) {
@@ -63,8 +87,8 @@ func same(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byt
 
 const (
 	maxErrorSize = 500
-	// minQueryToken keeps values such as the 1 of "v=1" from being replaced all over a message.
-	minQueryToken = 8
+	// minURLToken keeps values such as the 1 of "v=1" from being replaced all over a message.
+	minURLToken = 8
 )
 
 // redact removes the credentials from an error, since libraries quote what a server sent, and a
@@ -75,9 +99,12 @@ func (c credentials) redact(err error) error {
 	}
 	secrets := []string{c.Secret, afterScheme(c.Secret), c.Query, c.Token, base64.StdEncoding.EncodeToString([]byte(c.User + ":" + c.Secret))}
 	query, _ := url.ParseQuery(c.Query) // it returns the values that are valid
+	path, _ := url.PathUnescape(c.Path) // it was valid in a URL
+	tokens := strings.Split(c.Path+path, "/")
 	for _, values := range query {
-		secrets = append(secrets, slices.DeleteFunc(values, func(v string) bool { return len(v) < minQueryToken })...)
+		tokens = append(tokens, values...)
 	}
+	secrets = append(append(secrets, c.Path, path), slices.DeleteFunc(tokens, func(v string) bool { return len(v) < minURLToken })...)
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	var pairs []string
 	for _, s := range secrets {

@@ -9,6 +9,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,14 +117,16 @@ func (d *Directory) WebhookByURL(ctx context.Context, url, owner string) (metada
 		return metadata.Target{}, err
 	}
 	var shortened []metadata.Target
+	var unreadable error // of a target that may be the one
 	for _, t := range targets {
-		if t.Type != metadata.TargetWebhook || t.URL != public || !t.Grants(owner) {
+		if t.Type != metadata.TargetWebhook || PublicURL(t) != public || !t.Grants(owner) {
 			continue
 		}
-		c, err := d.open(t)
+		c, err := d.load(t)
 		switch {
 		case err != nil:
-			return metadata.Target{}, err
+			unreadable = err
+		case !same(given.Path, c.Path):
 		case given.User != "" && !(same(given.User, c.User) && same(given.Secret, c.Secret)):
 		case same(given.Query, c.Query):
 			return t, nil
@@ -131,8 +134,8 @@ func (d *Directory) WebhookByURL(ctx context.Context, url, owner string) (metada
 			shortened = append(shortened, t)
 		}
 	}
-	if len(shortened) != 1 {
-		return metadata.Target{}, ErrUnknown
+	if unreadable != nil || len(shortened) != 1 {
+		return metadata.Target{}, cmp.Or(unreadable, ErrUnknown)
 	}
 	return shortened[0], nil
 }
@@ -236,7 +239,7 @@ func (d *Directory) client(t metadata.Target) (*client, error) {
 
 // newClient does not connect yet.
 func (d *Directory) newClient(t metadata.Target) (*client, error) {
-	secrets, err := d.open(t)
+	secrets, err := d.load(t)
 	if err != nil {
 		return nil, err
 	}

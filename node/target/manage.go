@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -29,36 +30,48 @@ func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetTy
 	return t, d.Registry.CreateTarget(ctx, t)
 }
 
-// Draft validates settings and returns t with them applied. It does not use the registry. Sealed
+// Draft validates settings and returns t with them applied. It does not write to the registry. Sealed
 // changes only if the credentials do.
 func (d *Directory) Draft(t metadata.Target, s Settings) (metadata.Target, error) {
+	return d.DraftFor(t, s, d.sealsPaths())
+}
+
+// DraftFor is Draft for a Directory without a registry. sealPath says that the cluster has version 12.
+func (d *Directory) DraftFor(t metadata.Target, s Settings, sealPath bool) (metadata.Target, error) {
 	if err := checkIdentity(t.Name, t.Type); err != nil {
 		return t, err
 	}
-	c, err := d.open(t)
+	c, err := d.load(t)
 	if err != nil {
 		return t, err
 	}
-	was := c
-	if err = s.apply(&t, &c); err == nil && c != was {
-		t.Sealed, err = d.seal(t.Name, c)
-	}
+	err = d.edit(&t, c, s, sealPath, false)
 	return t, err
+}
+
+// edit applies settings to a target and its credentials. It stores those again if they change, or if force is set.
+func (d *Directory) edit(t *metadata.Target, c credentials, s Settings, sealPath, force bool) error {
+	was, path := c, plainPath(*t)
+	t.URL = PublicURL(*t)
+	if err := s.apply(t, &c); err != nil {
+		return err
+	}
+	if c != was || force {
+		return d.store(t, c, sealPath)
+	}
+	t.URL += path
+	return nil
 }
 
 // Update changes some settings of a target. Buckets keep their backlog for it.
 func (d *Directory) Update(ctx context.Context, name string, s Settings) (metadata.Target, error) {
 	return d.change(ctx, name, func(t *metadata.Target) error {
-		c, err := d.open(*t)
+		c, err := d.load(*t)
 		if err != nil && (s.URL == nil || s.Secret == nil) { // both together replace all that was encrypted
 			return fmt.Errorf("%w; if the key is lost, give the URL and the secret again", err)
 		}
-		was := c
-		if err = s.apply(t, &c); err == nil && s.URL != nil {
+		if err = d.edit(t, c, s, d.sealsPaths(), s.Secret != nil); err == nil && s.URL != nil {
 			err = d.admitVolume(ctx, *t)
-		}
-		if err == nil && (c != was || s.Secret != nil) {
-			t.Sealed, err = d.seal(name, c)
 		}
 		return err
 	})
@@ -88,16 +101,35 @@ func (d *Directory) Stale(t metadata.Target) bool {
 
 // Reseal encrypts with the first key-encryption key all credentials that use another one, and returns
 // their number. It continues after a target that it cannot decrypt.
-func (d *Directory) Reseal(ctx context.Context) (n int, err error) {
+func (d *Directory) Reseal(ctx context.Context) (n int, err error) { return d.reseal(ctx, d.Stale) }
+
+// SealPaths encrypts the paths of the webhooks that were stored below cluster version 12, or without a key. It does
+// nothing while either is still the case. It fails unless shared reports that all nodes have the same key, because the
+// others could no longer deliver events.
+func (d *Directory) SealPaths(ctx context.Context, shared func() bool) error {
+	plain := func(t metadata.Target) bool { return plainPath(t) != "" }
+	targets, err := d.Registry.Targets(ctx)
+	switch {
+	case err != nil, !d.sealsPaths(), d.Ring.First() == "", !slices.ContainsFunc(targets, plain):
+	case !shared():
+		err = errors.New("a node is offline, or has another key-encryption key")
+	default:
+		_, err = d.reseal(ctx, plain)
+	}
+	return err
+}
+
+func (d *Directory) reseal(ctx context.Context, due func(metadata.Target) bool) (n int, err error) {
 	targets, err := d.Registry.Targets(ctx)
 	for _, t := range targets {
-		if !d.Stale(t) {
+		if !due(t) {
 			continue
 		}
 		_, failed := d.change(ctx, t.Name, func(t *metadata.Target) error {
-			c, err := d.open(*t)
+			c, err := d.load(*t)
 			if err == nil {
-				t.Sealed, err = d.seal(t.Name, c)
+				t.URL = PublicURL(*t)
+				err = d.store(t, c, d.sealsPaths())
 			}
 			return err
 		})

@@ -151,14 +151,14 @@ func (s Settings) applyURL(t *metadata.Target, c *credentials) (err error) {
 	switch t.Type {
 	case metadata.TargetWebhook:
 		t.URL, in, err = splitWebhookURL(*s.URL)
-		c.Query = in.Query
+		c.Path, c.Query = in.Path, in.Query
 	case metadata.TargetS3:
 		if isVolume(*s.URL) {
 			t.URL, err = cleanVolumeURL(*s.URL)
 			break
 		}
 		t.URL, in, err = splitWebhookURL(*s.URL)
-		if err == nil && (in != credentials{} || strings.Count(t.URL, "/") > 2) {
+		if err == nil && in != (credentials{}) {
 			err = invalid("the URL of an s3 target must have the form https://HOST[:PORT]; set the bucket and the access key separately")
 		}
 	default:

@@ -25,7 +25,7 @@ type webhook struct {
 }
 
 func newWebhook(t metadata.Target, c credentials, roots *x509.CertPool) *webhook {
-	return &webhook{url: t.URL, credentials: c, transport: &http.Transport{
+	return &webhook{url: PublicURL(t) + c.Path, credentials: c, transport: &http.Transport{
 		DialContext:            (&net.Dialer{Timeout: sendTimeout}).DialContext,
 		TLSClientConfig:        &tls.Config{RootCAs: roots},
 		TLSHandshakeTimeout:    sendTimeout,

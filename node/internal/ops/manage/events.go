@@ -2,6 +2,7 @@ package manage
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,12 +23,9 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 	events := make([]admin.Event, len(kept))
 	for i, e := range kept {
 		events[i] = admin.Event{
-			Sequence: e.Sequence, RegistryMillis: uint64(e.Time), Kind: e.Kind, Reason: e.Reason,
+			Sequence: e.Sequence, RegistryMillis: uint64(e.Time), Kind: e.Kind, Reason: shownReason(e),
 			Time: times[i].UTC().Truncate(time.Second), TimeEstimated: e.At.IsZero(),
 			AgeSeconds: max(0, now.Sub(times[i])).Truncate(time.Millisecond).Seconds(),
-		}
-		if e.Kind == metadata.EventRepairChanged {
-			events[i].Reason = repairWording.Replace(e.Reason)
 		}
 		if !e.Node.IsZero() {
 			events[i].Node = new(o.Ref(e.Node))
@@ -38,6 +36,19 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 	}
 	return events, nil
 }
+
+func shownReason(e metadata.Event) string {
+	switch e.Kind {
+	case metadata.EventRepairChanged:
+		return repairWording.Replace(e.Reason)
+	case metadata.EventSettings:
+		return webhookPath.ReplaceAllString(e.Reason, "$1")
+	}
+	return e.Reason
+}
+
+// webhookPath matches the URL in the events that release 0.7 stored for a new or changed webhook. Its path may be a token.
+var webhookPath = regexp.MustCompile(`( type="webhook" url="https?://[^/"]*)/(?:[^"\\]|\\.)*`)
 
 // eventTimes returns the wall-clock time of each event. For an event without a stored time it
 // counts back, in registry time, from the next event that has one, or else from now. Registry time

@@ -54,7 +54,7 @@ func (o *Operator) targetUse() (map[string][]string, error) {
 
 func (o *Operator) describeTarget(t metadata.Target, usedBy []string) admin.Target {
 	described := admin.Target{
-		Name: t.Name, Type: string(t.Type), URL: t.URL, ARN: "arn:minio:sqs::" + t.Name + ":" + string(t.Type),
+		Name: t.Name, Type: string(t.Type), URL: target.PublicURL(t), ARN: "arn:minio:sqs::" + t.Name + ":" + string(t.Type),
 		Users: append([]string{}, t.Users...), UsedBy: append([]string{}, usedBy...), OnFull: string(t.OnFull), CA: t.CA,
 		HasCredentials: len(t.Sealed) > 0, Stale: o.TargetDirectory.Stale(t), JetStream: t.JetStream, SASL: t.SASL,
 		Bucket: t.Bucket, Region: t.Region, AccessKeyID: t.AccessKeyID, Bandwidth: t.Bandwidth,
