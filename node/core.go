@@ -233,7 +233,7 @@ func (c *core) createManagement() {
 	}
 	c.createTakeover()
 	c.configured = configured.NewApplier(configured.Config{
-		Registry: c.registry, Manager: c.manager, IAM: c.iam, Targets: c.targets, Provisioner: provisioner, Logger: c.log,
+		Registry: c.registry, Manager: c.manager, IAM: c.iam, Targets: c.targets, Provisioner: provisioner, Logger: c.log, DataDir: cfg.DataDir,
 		Buckets: cfg.Buckets, Webhooks: cfg.Webhooks, RemovedWebhooks: cfg.RemovedWebhooks, WebhookCreated: cfg.WebhookCreated, Provision: cfg.Provision,
 	})
 	c.status = status.NewCluster(c.reporter, status.ClusterConfig{

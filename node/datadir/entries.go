@@ -24,7 +24,7 @@ func IsOwnFolder(name string) bool {
 func IsOwnEntry(name string) bool {
 	name = strings.TrimSuffix(strings.TrimSuffix(name, vfs.TempSuffix), copySuffix)
 	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
-		name == TakeoverNote || name == TakeoverList || name == freedNote || name == TokensName || name == ReplacementFile
+		name == ProvisionNote || name == TakeoverNote || name == TakeoverList || name == freedNote || name == TokensName || name == ReplacementFile
 }
 
 // ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix

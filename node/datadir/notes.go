@@ -14,9 +14,13 @@ const (
 	ExpiryNote   = ".upload-expiry"
 	WebhooksNote = ".webhooks"
 	TakeoverNote = ".takeover" // the progress of a node that was started on a MinIO volume
+
+	// ProvisionNote has digests of the provisioning document that the node last started with. It returns with a restored
+	// registry, so that edits since the backup are applied again.
+	ProvisionNote = ".provisioned"
 )
 
-var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote}
+var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote, ProvisionNote}
 
 // LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
 // cannot read.

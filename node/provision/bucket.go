@@ -30,7 +30,7 @@ type bucketPlan struct {
 
 func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 	p := &bucketPlan{Bucket: b, owner: userID(cmp.Or(b.Owner, identity.Root))}
-	it := item{Item: b.Item, id: bucketID(b.Name), needs: []metadata.ProvisionID{p.owner}, merge: p.merge}
+	it := item{Item: b.Item, id: bucketID(b.Name), source: withoutSettings(b), needs: []metadata.ProvisionID{p.owner}, merge: p.merge}
 	if m := encryptionOf(b); m != nil && m.IsKMS() {
 		it.encryptionNeeds = metadata.Version9
 	} else if m != nil && m.Encrypts() {
@@ -40,6 +40,15 @@ func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 		return it, errors.New("invalid bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end")
 	}
 	return it, cmp.Or(p.encodeRetention(), checkQuota(b.Quota), p.encodeSettings())
+}
+
+// withoutSettings clears the fields that are items of their own. Whether there is a website also decides the policy.
+func withoutSettings(b manifest.Bucket) manifest.Bucket {
+	b.Lifecycle, b.Encryption, b.KMSKey, b.Notifications, b.Replication = nil, nil, nil, nil, nil
+	if b.Website != nil {
+		b.Website = &manifest.Website{Enabled: b.Website.Enabled}
+	}
+	return b
 }
 
 func (p *bucketPlan) encodeRetention() error {

@@ -73,7 +73,7 @@ func (c *compiler) user(u manifest.User) (item, error) {
 	if restricted == nil && (u.Policies != nil || u.Groups != nil) {
 		restricted = new(true)
 	}
-	return userItem(u.Item, u.Policies, u.Groups, restricted != nil && *restricted, func(_ *edit, row *metadata.User, _ bool) error {
+	it, err := userItem(u.Item, u.Policies, u.Groups, restricted != nil && *restricted, func(_ *edit, row *metadata.User, _ bool) error {
 		switch {
 		case row.IsRole():
 			return errors.New("a role has this name")
@@ -82,6 +82,9 @@ func (c *compiler) user(u manifest.User) (item, error) {
 		}
 		return nil
 	})
+	u.Quota = manifest.Quota{} // an item of its own
+	it.source = u
+	return it, err
 }
 
 // userItem is what users and roles have in common. finish completes the row.

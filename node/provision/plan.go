@@ -30,6 +30,9 @@ type item struct {
 	kind string // as operators know it
 	manifest.Item
 	id metadata.ProvisionID
+	// source is the part of the document that decides the item, with its secrets. A Record stores a digest of its JSON,
+	// so a new field in package manifest needs the tag omitzero.
+	source any
 
 	needs []metadata.ProvisionID // must exist
 	reads []metadata.ProvisionID // may exist
@@ -124,6 +127,9 @@ func add[T any](c *compiler, kind string, section []T, compile func(T) (item, er
 	first := len(c.items)
 	for _, entry := range section {
 		it, err := compile(entry)
+		if it.source == nil {
+			it.source = entry
+		}
 		if it.kind = kind; err != nil {
 			errs = append(errs, it.invalid(err))
 		} else {

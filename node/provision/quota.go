@@ -29,6 +29,7 @@ func usersWithQuota(users []manifest.User) []manifest.User {
 func (c *compiler) userQuota(u manifest.User) (item, error) {
 	user := userID(u.Name)
 	it := item{Item: u.Item, id: metadata.ProvisionID{Kind: metadata.ProvisionQuota, Name: user.Name}, needs: []metadata.ProvisionID{user}}
+	it.source = u.Quota
 	it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 		row, _ := current(e, e.id, metadata.UserLimit{User: user.Name})
 		setQuota(e, &row.Quota, u.Quota)

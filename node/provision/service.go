@@ -23,11 +23,12 @@ type Registry interface {
 	Provision(ctx context.Context, was metadata.Provisioned, revision uint64, item metadata.ProvisionItem) error
 }
 
-// Service applies plans. It is safe for concurrent use, also on several nodes.
+// Service applies plans. Without a Record, it is safe for concurrent use. Several nodes can apply plans at once.
 type Service struct {
 	Registry Registry
 	Now      func() time.Time
-	KMS      KMS // needed only to create KMS keys
+	KMS      KMS     // needed only to create KMS keys
+	Record   *Record // optional; of the plan that Converge gets
 }
 
 // Preview returns what Apply would do.
@@ -46,8 +47,9 @@ func (s Service) Apply(ctx context.Context, p *Plan) (admin.Provisioned, error) 
 	return r.result, err
 }
 
-// Converge writes each item that has no record yet, or a lower revision than the plan. It returns
-// the items that it created or changed, and a line for each item that still differs from the plan.
+// Converge writes each item that was never provisioned, that has a lower revision than the plan, or that has the same
+// revision and is edited according to s.Record. It returns the items that it created or changed, and a line for each
+// item that still differs from the plan.
 // Names are in double quotes, so that a support bundle hides them.
 func (s Service) Converge(ctx context.Context, p *Plan) (written []admin.ProvisionedItem, problems []string, err error) {
 	r, err := s.run(ctx, p, byRevision)
@@ -109,6 +111,9 @@ func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 		}
 		r.conflicts[it.id] = outcome.Result == admin.ProvisionConflict
 		r.result.Items = append(r.result.Items, outcome)
+		if m == byRevision && !r.conflicts[it.id] {
+			s.Record.settle(it)
+		}
 	}
 	if m == byRevision { // Converge returns no warnings
 		return r, nil
@@ -188,7 +193,7 @@ var refusals = []error{
 // decide returns the row to write, or nil, and the outcome that writing it has.
 func (r *run) decide(it item) (metadata.ProvisionItem, admin.ProvisionedItem) {
 	was, e := r.state[it.id], edit{state: r.state, id: it.id, line: it.Line, now: r.Now(), kms: r.KMS, review: r.review}
-	due := was.Revision < r.result.Revision
+	due := was.Revision < r.result.Revision || was.Revision == r.result.Revision && r.Record.edited(it)
 	outcome := admin.ProvisionedItem{Kind: it.kind, Name: it.Name}
 	if was.Item == nil && !due && r.mode == byRevision {
 		outcome.Result, outcome.Note = skipped, "was deleted"

@@ -38,7 +38,7 @@ func addSetting[T any](c *compiler, kind string, name metadata.Setting, field fu
 	buckets := slices.DeleteFunc(slices.Clone(c.buckets), func(b manifest.Bucket) bool { return field(b) == nil })
 	return add(c, kind, buckets, func(b manifest.Bucket) (item, error) {
 		s, unset := compile(*field(b)), metadata.BucketDocument{Bucket: b.Name, Setting: name}
-		it := item{Item: b.Item, id: unset.ProvisionID(), needs: append(s.needs, bucketID(b.Name)), sees: s.sees}
+		it := item{Item: b.Item, id: unset.ProvisionID(), source: field(b), needs: append(s.needs, bucketID(b.Name)), sees: s.sees}
 		it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 			row, _ := current(e, e.id, unset)
 			was := row.Document

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testtier"
+	"github.com/partstore/partstore/node/datadir"
 )
 
 // A new single node has only a root key and an inline document.
@@ -56,10 +57,20 @@ func TestProvisioningOnOneNode(t *testing.T) {
 
 	// The secret changes, but the revision does not.
 	second := run(next, "partd", "serve")
-	if status := firstStatus(second, next); status != http.StatusForbidden {
-		t.Errorf("the same revision was applied again: status %d", status)
+	if status := firstStatus(second, next); status != http.StatusOK {
+		t.Errorf("the new secret: status %d", status)
 	}
-	second.health(`key "web": differs in secret`, true)
+	second.Stop(syscall.SIGTERM)
+
+	// Without its record, as after release 0.7, the node cannot tell an edit from an operator's change.
+	if err := os.Remove(filepath.Join(m.dir, datadir.ProvisionNote)); err != nil {
+		t.Fatal(err)
+	}
+	third := run(secret, "partd", "serve")
+	if status := firstStatus(third, secret); status != http.StatusForbidden {
+		t.Errorf("an item was changed without a record: status %d", status)
+	}
+	third.health(`key "web": differs in secret`, true)
 	file := filepath.Join(t.TempDir(), "provision.yaml")
 	write := func(text string) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -70,12 +81,12 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	command(next, "partctl", 1, "Nothing was written", "apply", "-f", file)
 	write(document)
 	command("confidential", "partctl", 1, "line 3: key web: the secret has 12 bytes", "apply", "-f", file)
-	command(next, "partctl", 0, "0 to create, 1 to change, 1 unchanged", "apply", "-f", file, "--dry-run")
-	command(next, "partctl", 0, `"result": "changed"`, "apply", "-f", file, "-o", "json")
-	if status := firstStatus(second, next); status != http.StatusOK {
+	command(secret, "partctl", 0, "0 to create, 1 to change, 1 unchanged", "apply", "-f", file, "--dry-run")
+	command(secret, "partctl", 0, `"result": "changed"`, "apply", "-f", file, "-o", "json")
+	if status := firstStatus(third, secret); status != http.StatusOK {
 		t.Errorf("the applied secret: status %d", status)
 	}
-	second.health("provisioning_differs", false)
+	third.health("provisioning_differs", false)
 
 	command(next, "partctl", 0, `apply provisioning document revision="1" changed="key web"`, "events")
 	bundle := run(next, "partctl", "support", "bundle", "-") // has the settings, log, metrics and events
@@ -88,7 +99,7 @@ func TestProvisioningOnOneNode(t *testing.T) {
 	if err != nil || !strings.Contains(string(content), `"provision": "(hidden)"`) {
 		t.Errorf("the bundle lacks the setting: %v", err)
 	}
-	for _, text := range append(printed, string(content), first.Stdout.String(), first.Stderr.String(), second.Stdout.String(), second.Stderr.String()) {
+	for _, text := range append(printed, string(content), first.Output(), second.Output(), third.Output()) {
 		if strings.Contains(text, "confidential") {
 			t.Errorf("a secret or the document is shown: %s", line(text, "confidential"))
 		}

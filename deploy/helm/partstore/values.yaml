@@ -46,7 +46,7 @@ persistence:
 # here overrides "partctl config set", as do the domains that the ingresses set.
 settings: {}
 # The provisioning document, as a map or as text: docs/reference/provisioning.md.
-# Raise its revision when you change an item or its secret. Helm converts unquoted names such as
+# After you change only a secret, restart the pods. Helm converts unquoted names such as
 # 007 and off: quote them, or use --set-file provisioning=provision.yaml.
 provisioning:
 

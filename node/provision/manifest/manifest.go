@@ -41,7 +41,7 @@ type Document struct {
 // Item is the name and position of an entry.
 type Item struct {
 	Name string
-	Line int
+	Line int `json:"-"` // so that a moved entry does not count as edited
 }
 
 // Policy is a named identity policy.

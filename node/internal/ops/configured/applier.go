@@ -28,6 +28,7 @@ type Config struct {
 	Targets     *target.Directory
 	Provisioner provision.Service
 	Logger      *slog.Logger
+	DataDir     string
 
 	Buckets         []string
 	Webhooks        []target.Webhook
@@ -40,6 +41,7 @@ type Config struct {
 type Applier struct {
 	cfg     Config
 	finding atomic.Pointer[string] // the result of Problems: a summary of how the registry differs from the provisioning document
+	saved   []byte                 // the content of datadir.ProvisionNote
 }
 
 // NewApplier returns an Applier. Nothing is applied until Run is called.

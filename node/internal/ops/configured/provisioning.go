@@ -14,9 +14,8 @@ import (
 )
 
 // The provisioning document (Config.Provision) is a file in which an operator declares buckets, users and similar
-// items. The document has a revision number, and edits to existing items take effect only when the operator raises
-// that number. The code in this file writes the items to the registry, and reports where the registry differs from
-// the document.
+// items. An existing item is written when the operator has edited it, or has raised the document's revision number.
+// The code in this file writes the items to the registry, and reports where the registry differs from the document.
 
 const (
 	provisionInterval = 3 * time.Second // how often provision checks whether the registry has changed
@@ -34,6 +33,9 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	}
 	for _, warning := range plan.Warnings {
 		ap.cfg.Logger.Warn("the provisioning document may have a mistake", "warning", warning)
+	}
+	if ap.cfg.Provisioner.Record, err = ap.loadRecord(plan); err != nil {
+		return err
 	}
 	for {
 		if err := ap.converge(ctx, plan); err == nil || errors.Is(err, provision.ErrKeyService) {
@@ -53,13 +55,14 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	})
 }
 
-// converge applies plan, the compiled document. It writes each item that is missing from the registry, or that was
-// last written from an older revision of the document. It saves a summary of the remaining differences, which
+// converge applies plan, the compiled document. It writes the items that provision.Service.Converge
+// selects, and notes in the data directory which edits are done. It saves a summary of the remaining differences, which
 // Problems returns. It returns an error only if ctx is done or the caller should retry (see registryIsStarting
 // and provision.ErrKeyService).
 func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	topology, _ := ap.cfg.Registry.LocalTopology()
 	written, problems, err := ap.cfg.Provisioner.Converge(ctx, plan)
+	ap.saveRecord()
 	for _, it := range written {
 		ap.cfg.Logger.Info("provisioned", "item", fmt.Sprintf("%s %q", it.Kind, it.Name), "result", it.Result, "fields", it.Fields, "revision", plan.Revision)
 	}
