@@ -130,6 +130,9 @@ func (d *verifyDocument) end(report *admin.VerifyReport) error {
 
 func printVerifyFinding(w io.Writer, f admin.VerifyFinding) error {
 	line := fmt.Sprintf("%-20s  %s", f.Kind, terminal.Word(f.Key))
+	if f.Key == "" {
+		line = fmt.Sprintf("%-20s  (unlisted objects)", f.Kind)
+	}
 	if f.VersionID != "" {
 		line += " (version " + terminal.Word(f.VersionID) + ")"
 	}

@@ -32,6 +32,9 @@ If they differ, the differences are listed and the migration stays open. Resolve
 them with "partctl migrate catch-up". On the MinIO volume that the node runs on,
 --drop-failed also works before the copy has ended; the migration stays open.
 
+A MinIO server can hide objects from its listing, so its own object count must
+match too. The command waits up to 75 seconds for MinIO's scanner.
+
 The exit status is 0 only if the state is finished. It is 3 if there are
 differences, if versions were dropped, and with --skip-check. With --all, it is 0
 only if every bucket that the source has now is finished.`,
@@ -41,6 +44,7 @@ only if every bucket that the source has now is finished.`,
 	var o admin.EndOptions
 	drop := cmd.Flags().Bool("drop-failed", false, "remove the versions that could not be copied from the bucket; the source keeps them")
 	cmd.Flags().BoolVar(&o.SkipCheck, "skip-check", false, "end the migration without comparing, even if the source differs or is gone")
+	cmd.Flags().BoolVar(&o.SkipCount, "skip-count", false, "finish even if MinIO's object count is unreadable or out of date")
 	cmd.Flags().BoolVar(&o.KeepSettings, "keep-settings", false, "keep the bucket settings here, even if the source has changed its own since the start")
 	yes := cmd.Flags().Bool("yes", false, yesSkipsQuestion)
 	addDifferencesFlag(cmd, &o.Limit)
@@ -140,7 +144,8 @@ func refuseToFinish(m admin.Migration, drop bool) error {
 	return nil
 }
 
-const unlistedCaveat = "No comparison finds objects that the source does not list. MinIO hides a/b while any version or delete marker of a exists."
+const unlistedCaveat = "MinIO hides a/b while any version or delete marker of a exists. " +
+	"With several drives, it does not count such objects either, so no comparison finds them."
 
 func printFinished(w io.Writer, c admin.MigrationComparison, compared bool) {
 	if c.Left > 0 {

@@ -30,6 +30,8 @@ type EndOptions struct {
 
 	// KeepSettings ends it even if the source has changed its bucket settings since they were copied.
 	KeepSettings bool `query:"keep_settings,omitzero"`
+	// SkipCount ends it even if a MinIO server's object count is unreadable or out of date, but not if that is too high.
+	SkipCount bool `query:"skip_count,omitzero"`
 }
 
 // MigrationDifference is a version in which a bucket and its source differ.
@@ -54,8 +56,9 @@ type MigrationComparison struct {
 var (
 	CatchUpMigration = changes[CatchUpRequest, MigrationComparison]("POST /v1/migration/catch-up", metadata.EventMigration, "catch up with the source", "bucket", "delete", "undelete", "reopen").
 				withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
-	EndMigration = changes[EndRequest, MigrationComparison]("POST /v1/migration/end", metadata.EventMigration, "compare and finish migration", "bucket", "skip_check", "keep_settings").
-			withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
+	EndMigration = changes[EndRequest, MigrationComparison]("POST /v1/migration/end", metadata.EventMigration,
+		"compare and finish migration", "bucket", "skip_check", "keep_settings", "skip_count").
+		withLimit("limit", DefaultMigrationDifferences, 0, MaxMigrationDifferences)
 )
 
 // CatchUpRequest is the request of CatchUpMigration.

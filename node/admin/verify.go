@@ -89,7 +89,7 @@ type VerifyReport struct {
 // VerifyFinding is an object or version that differs, or that could not be compared.
 type VerifyFinding struct {
 	Kind      string `json:"kind"`
-	Key       string `json:"key"`
+	Key       string `json:"key"`                  // "" for the objects that a MinIO server counts but does not list
 	RawKey    []byte `json:"key_base64,omitempty"` // only if the key is not valid UTF-8
 	VersionID string `json:"version_id,omitempty"`
 	Detail    string `json:"detail,omitempty"`

@@ -156,6 +156,14 @@ func (c *Client) WithBucket(name string) (*Client, error) {
 	return &with, nil
 }
 
+// MinIOAPI returns a client whose keys are the paths below /minio/ of the same store, where MinIO has its own APIs. It
+// shares the connections and the bandwidth limit of c.
+func (c *Client) MinIOAPI() *Client {
+	with := *c
+	with.bucket, with.virtualHost = "minio", false
+	return &with
+}
+
 // DialWith makes c open its connections with dial. Call it before c is used.
 func (c *Client) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
 	if network, ok := c.transport.(*http.Transport); ok {
@@ -195,6 +203,8 @@ type Request struct {
 	Size int64
 	// Unpaced exempts the request from the bandwidth limit, because a client is waiting for it.
 	Unpaced bool
+	// Anonymous sends the request without credentials.
+	Anonymous bool
 }
 
 // Do sends r once. A status of 300 or more is an *Error. The caller closes the response's body.
@@ -207,7 +217,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			req.Header.Add(name, v) // the signer needs canonical names
 		}
 	}
-	if c.token != "" {
+	if c.token != "" && !r.Anonymous {
 		req.Header.Set("X-Amz-Security-Token", c.token)
 	}
 	hash := hashOfNothing
@@ -221,7 +231,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	}
 	accepted := req.Header[acceptHeader]
 	delete(req.Header, acceptHeader) // proxies rewrite it, which would break the signature
-	c.signer.Sign(req, cmp.Or(req.Header.Get(hashHeader), hash), time.Now())
+	if !r.Anonymous {
+		c.signer.Sign(req, cmp.Or(req.Header.Get(hashHeader), hash), time.Now())
+	}
 	if accepted != nil {
 		req.Header[acceptHeader] = accepted
 	}

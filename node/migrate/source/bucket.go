@@ -67,6 +67,8 @@ type request struct {
 	key    string
 	query  url.Values
 	header http.Header
+
+	anonymous bool
 }
 
 func (b Bucket) read(ctx context.Context, r request) (*http.Response, error) {
@@ -74,16 +76,21 @@ func (b Bucket) read(ctx context.Context, r request) (*http.Response, error) {
 	if r.head {
 		method = http.MethodHead
 	}
-	resp, err := b.client.Do(ctx, remote.Request{Method: method, Key: r.key, Query: r.query, Header: r.header, Unpaced: b.Urgent})
+	resp, err := b.client.Do(ctx, remote.Request{
+		Method: method, Key: r.key, Query: r.query, Header: r.header, Unpaced: b.Urgent, Anonymous: r.anonymous,
+	})
 	return resp, failed(err)
 }
 
 // Check returns nil if the bucket responds with a listing.
-func (b Bucket) Check(ctx context.Context) error {
+func (b Bucket) Check(ctx context.Context) error { return b.listOne(ctx, false) }
+
+func (b Bucket) listOne(ctx context.Context, anonymous bool) error {
 	var listing struct {
 		XMLName xml.Name `xml:"ListBucketResult"`
 	}
-	return failed(b.client.XML(ctx, remote.Request{Method: http.MethodGet, Query: url.Values{"list-type": {"2"}, "max-keys": {"1"}}}, &listing))
+	r := remote.Request{Method: http.MethodGet, Query: url.Values{"list-type": {"2"}, "max-keys": {"1"}}, Anonymous: anonymous}
+	return failed(b.client.XML(ctx, r, &listing))
 }
 
 // Outage reports whether err is the response of something other than an S3 store, such as a proxy

@@ -78,7 +78,7 @@ func factsOf(h http.Header, stub metadata.Object) Facts {
 // minioHostID matches MinIO's X-Amz-Id-2, which identifies it behind a proxy that replaces the Server header.
 var minioHostID = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// isMinIO reports whether the response for an encrypted object is from MinIO or from its volume.
+// isMinIO reports whether a response is from MinIO or, for an encrypted object, from its volume.
 func isMinIO(h http.Header) bool {
 	return strings.HasPrefix(h.Get("Server"), "MinIO") || minioHostID.MatchString(h.Get("X-Amz-Id-2")) || h.Get(miniovolume.HeaderDetectsDamage) == "true"
 }

@@ -15,6 +15,9 @@ func (b Bucket) Buckets(ctx context.Context) ([]string, error) {
 	return list.Names, failed(err)
 }
 
+// minioOwner is the display name of the owner of everything in MinIO.
+const minioOwner = "minio"
+
 // IsMinIO reports whether the store is known to be MinIO. It goes by the owner of the buckets,
 // because proxies replace the Server header.
 func (b Bucket) IsMinIO(ctx context.Context) (bool, error) {
@@ -22,7 +25,7 @@ func (b Bucket) IsMinIO(ctx context.Context) (bool, error) {
 	if remote.Status(err) == http.StatusForbidden {
 		return false, nil
 	}
-	return list.Owner == "minio", failed(err)
+	return list.Owner == minioOwner, failed(err)
 }
 
 // Document returns a subresource such as "cors", or nil if it is not in use, and its name in Uncopied.

@@ -85,6 +85,9 @@ func (o *Operator) endMigration(ctx context.Context, bucket string, options admi
 		if c, err = o.Migrator.Compare(ctx, row, migrate.Options{Limit: options.Limit}); err != nil || c.Left > 0 {
 			return err
 		}
+		if err := o.refuseHiddenObjects(ctx, row, options.SkipCount); err != nil {
+			return err
+		}
 		return o.Migrator.End(ctx, row, metadata.ConcludeFinished)
 	})
 	switch { // cluster version 7 records neither

@@ -92,7 +92,7 @@ type comparison struct {
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	ctx = kms.WithUser(ctx, metadata.RootUser)
 	c := &comparison{Config: cfg}
-	for _, step := range []func(context.Context) error{c.plan, c.compareBucket, c.compareTarget} {
+	for _, step := range []func(context.Context) error{c.plan, c.compareBucket, c.compareTarget, c.findHidden} {
 		if err := step(ctx); err != nil {
 			return Result{}, cmp.Or(ctx.Err(), err)
 		}

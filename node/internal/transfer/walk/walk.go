@@ -6,7 +6,7 @@
 // of the listing too early. A walk avoids most of this, because a folder's listing does not enter
 // other folders. It also asks for more after the end of every folder that took several pages.
 //
-// A walk cannot find what a store leaves out of every listing. MinIO hides a/b while a exists.
+// A walk cannot find what a store leaves out of every listing. MinIO hides a/b while a exists; see source.Census.
 package walk
 
 import (
