@@ -69,9 +69,9 @@ const (
 var errNamesUsers = errors.New("it names users of the source")
 
 type policyConverter struct {
-	bucket     string
-	minio      bool // the source applies its bucket policies only to anonymous requests
-	restricted bool // Block Public Access keeps the source's public statements from granting anything
+	bucket  string
+	minio   bool  // the source applies its bucket policies only to anonymous requests
+	blocked error // why the source's public statements may grant nothing there
 }
 
 // convert returns the stored form of a bucket policy, or nil if nothing of it is left.
@@ -160,8 +160,8 @@ func (c policyConverter) parse(text []byte) (s statement, err error) {
 	switch {
 	case bytes.Contains(text, []byte("${")):
 		return s, errors.New("its variables may have other values here")
-	case s.allows() && c.restricted:
-		return s, errors.New("the source has Block Public Access")
+	case s.allows() && c.blocked != nil:
+		return s, c.blocked
 	case s.allows() && c.minio && slices.ContainsFunc(versionForms, func(pair [2]string) bool { return s.names(pair[1]) && !s.names(pair[0]) }):
 		return s, errors.New("it allows an action only for versions, which has no effect in MinIO")
 	case s.allows():

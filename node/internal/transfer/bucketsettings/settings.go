@@ -134,11 +134,7 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		}
 		c := policyConverter{bucket: to.Bucket, minio: minio}
 		if !minio {
-			_, block, err := from.Document(ctx, "publicAccessBlock")
-			if err != nil {
-				return nil, nil, err
-			}
-			c.restricted = bytes.Contains(block, []byte("<RestrictPublicBuckets>true<"))
+			return c.convertUnlessBlocked(ctx, from, document)
 		}
 		return c.convert(document)
 	case metadata.SettingEncryption:
