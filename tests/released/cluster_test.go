@@ -65,7 +65,7 @@ var allBinaries = flag.Bool("all", false, "build and run the binaries of every r
 
 // deployed lists the cluster versions of the releases that people upgrade from.
 var deployed = []metadata.Version{
-	metadata.Version1, metadata.Version6, metadata.Version7, metadata.Version8, metadata.Version9, metadata.Version10,
+	metadata.Version1, metadata.Version6, metadata.Version7, metadata.Version8, metadata.Version9, metadata.Version10, metadata.Version11,
 }
 
 // runsBinaries reports whether the tests build and run the binaries of a release. Its stored data

@@ -52,7 +52,7 @@ func namesOf(t *testing.T, r released.Release) names {
 	check := exec.CommandContext(t.Context(), p.partd, "config", "check")
 	check.Env = []string{}
 	out, _ := check.Output() // what is required is missing
-	for _, m := range regexp.MustCompile(`(?m)^ *([a-z][a-z0-9_]*) +(\S.*?) +(\S+) *$`).FindAllStringSubmatch(string(out), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^ *([a-z][a-z0-9_]*) +(\S.*?) +(default, .*|\S+) *$`).FindAllStringSubmatch(string(out), -1) {
 		n.Settings[m[1]] = m[2]
 	}
 	return n

@@ -30,8 +30,10 @@ func TestDirectoriesOfAPartlyFreedVolumeAreCompleted(t *testing.T) {
 	for _, r := range releases(t)[freesAsCopiedSince-1:] {
 		t.Run(r.String(), func(t *testing.T) {
 			archive := filepath.Join("testdata", fmt.Sprintf("partly-freed-%d.tar.gz", r.Version))
-			if *update == r.Version {
+			if *update == r.Version && r.Version == int(freesAsCopiedSince) {
 				recordPartlyFreed(t, programsOf(t, r), archive)
+			} else if *update == r.Version {
+				recordResumedFreeing(t, programsOf(t, r), archive)
 			}
 			v := &volume{t: t, dir: t.TempDir()}
 			v.must(unpack(archive, v.dir))
@@ -72,6 +74,17 @@ func recordPartlyFreed(t *testing.T, p programs, archive string) {
 	v.stop() // ends the running transfer
 	v.start(p)
 	v.ctl("target", "update", admin.TakeoverTarget, "--bandwidth", "0")
+	v.awaitTakeover(admin.TakeoverIncomplete)
+	v.ctlFails("migrate free --as-copied --yes", "only partly deleted")
+	v.process.Stop(syscall.SIGKILL)
+	v.must(pack(v.dir, archive))
+}
+
+// recordResumedFreeing lets a later release go on with that volume. It would not begin to free one with such objects.
+func recordResumedFreeing(t *testing.T, p programs, archive string) {
+	v := &volume{t: t, dir: t.TempDir()}
+	v.must(unpack(filepath.Join("testdata", fmt.Sprintf("partly-freed-%d.tar.gz", freesAsCopiedSince)), v.dir))
+	v.start(p)
 	v.awaitTakeover(admin.TakeoverIncomplete)
 	v.ctlFails("migrate free --as-copied --yes", "only partly deleted")
 	v.process.Stop(syscall.SIGKILL)
