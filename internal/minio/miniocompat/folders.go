@@ -35,6 +35,8 @@ func (s *Server) findFolders() error {
 		case !e.IsDir(), name[0] == '.', vfs.IsSystemEntry(name), hasNode && datadir.IsOwnFolder(name), s.isConfigured(path):
 		case !object.IsBucketName(name):
 			s.warn("folder %q is ignored because its name is not a valid bucket name", path)
+		case datadir.IsMountPoint(path) && !datadir.HasCluster(s.dir()):
+			return fmt.Errorf("%s is a mount point, but a bucket's objects are not stored in its folder; mount the volume at %s", path, s.folderRoot)
 		case isEmptyTree(path):
 			s.folders = append(s.folders, name)
 			s.addBucket(name, "")
