@@ -186,10 +186,6 @@ func (m *settingsMerge) plan(ctx context.Context) error {
 	}
 	for _, setting := range []metadata.Setting{metadata.SettingPolicy, metadata.SettingLifecycle, metadata.SettingTags, metadata.SettingEncryption} {
 		there, err := bucketsettings.Convert(ctx, from, to, setting)
-		if err != nil && setting == metadata.SettingEncryption && ctx.Err() == nil {
-			m.warn("its default encryption is not taken over: %v", err) // a key service that is down must not stop the start
-			continue
-		}
 		if err == nil {
 			err = m.planDocument(ctx, setting, there)
 		}
