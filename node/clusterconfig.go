@@ -18,13 +18,20 @@ func (c *core) newClusterConfig() *clusterconfig.Service {
 }
 
 // catchUpSettings implements servers.Config.CatchUp. A node that serves clients has a core.
-func (n *Node) catchUpSettings(ctx context.Context) error { return n.core.Load().follower.CatchUp(ctx) }
+func (n *Node) catchUpSettings(ctx context.Context) error {
+	c := n.core.Load()
+	err := c.follower.CatchUp(ctx)
+	if err == nil {
+		c.clusterConfig.FollowPeers(ctx)
+	}
+	return err
+}
 
 // promoteSettings implements membership.Config.BeforeJoin. Neither seeds nor the token that a new cluster prints need an invite.
 func (n *Node) promoteSettings(ctx context.Context) error {
 	c := n.core.Load()
 	if !c.member.IsAlone() || len(n.settings.Explicit()) == 0 {
-		return nil
+		return c.clusterConfig.ShareEncryption(ctx)
 	}
 	c.upgrade.AwaitFirstRaise(ctx)
 	shared, err := c.clusterConfig.Promote(ctx, "join of a new node")

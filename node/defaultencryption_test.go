@@ -73,7 +73,9 @@ func TestDefaultEncryptionCoversEveryWrite(t *testing.T) {
 
 func TestDoctorComparesSettings(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, 3, layout.Scheme{}, func(cfg *node.Config) { cfg.DefaultEncryption = cfg.Name != "node3" })
+	c := testcluster.Start(t, 3, layout.Scheme{}, func(cfg *node.Config) {
+		cfg.DefaultEncryption, cfg.SettingSources = cfg.Name != "node3", map[string]string{"default_encryption": "flag"}
+	})
 	found, err := c.Admin(1).Doctor(t.Context())
 	c.Must(err)
 	passed := map[string]bool{}

@@ -64,6 +64,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("events", func(ctx context.Context) error { return c.events.Run(ctx, c.registry) })
 	w.spawn("bucket logs", c.bucketLog.Run)
 	w.spawn("greeting", c.greet)
+	w.spawn("default encryption", c.clusterConfig.KeepEncryption)
 
 	// If the registry was just recovered from its mirror (a copy on another drive), it may lack the most recent
 	// object locks, and would allow the deletion of object versions that should be locked. After such a recovery,

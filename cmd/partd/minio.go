@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -55,7 +56,20 @@ func (c serveConfig) rootKeyOfAnyMode(environ []string) (datadir.Secrets, error)
 	return keys, err
 }
 
-// warnOfMinIOEncryption warns if the node lacks the encryption settings that "partd server" would take
+// takeMinIOEncryption turns default_encryption on if MinIO's variable does, and no setting says otherwise. A service that
+// changes from "partd server" to another command keeps that variable.
+func (v *value) takeMinIOEncryption() error {
+	if v.key != "default_encryption" || v.text != "" && v.origin != clustersettings.SourceDefault {
+		return nil
+	}
+	on, err := miniocompat.AutoEncryption(v.environ)
+	if on {
+		v.text, v.origin = "true", miniocompat.AutoEncryptionVariable
+	}
+	return err
+}
+
+// warnOfMinIOEncryption warns if the node lacks the key that "partd server" would take
 // from MinIO's variables.
 func (c serveConfig) warnOfMinIOEncryption(log *slog.Logger, environ []string) {
 	const advice = "set PARTSTORE_PRIMARY_SEALING_KEY to the part of MINIO_KMS_SECRET_KEY after the colon"
@@ -67,8 +81,6 @@ func (c serveConfig) warnOfMinIOEncryption(log *slog.Logger, environ []string) {
 		case value == "":
 		case strings.TrimSuffix(name, "_FILE") == "MINIO_KMS_SECRET_KEY" && c.node.PrimarySealingKey == "":
 			log.Warn(name + " is ignored; " + advice)
-		case name == "MINIO_KMS_AUTO_ENCRYPTION" && value != "off" && !c.node.DefaultEncryption:
-			log.Warn(name + ` is ignored; run "partctl config set default_encryption true" instead, unless that is already set`)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -80,11 +81,29 @@ func TestMinIOConsoleVariablesAreNotIgnoredSilently(t *testing.T) {
 
 func TestServeWarnsOfMinIOEncryption(t *testing.T) {
 	environ := []string{"MINIO_KMS_SECRET_KEY=a:b", "MINIO_KMS_AUTO_ENCRYPTION=on"}
-	for warnings, cfg := range map[int]node.Config{2: {}, 0: {PrimarySealingKey: "b", DefaultEncryption: true}} {
+	for warnings, cfg := range map[int]node.Config{1: {}, 0: {PrimarySealingKey: "b"}} {
 		var log strings.Builder
 		serveConfig{node: cfg}.warnOfMinIOEncryption(slog.New(slog.NewTextHandler(&log, nil)), environ)
-		if got := strings.Count(log.String(), "set PARTSTORE_PRIMARY") + strings.Count(log.String(), "partctl config set"); got != warnings {
+		if got := strings.Count(log.String(), "set PARTSTORE_PRIMARY"); got != warnings {
 			t.Errorf("log %q, want %d warnings", log.String(), warnings)
+		}
+	}
+}
+
+func TestServeAppliesMinIOsAutoEncryption(t *testing.T) {
+	for variables, want := range map[string]string{
+		"MINIO_KMS_AUTO_ENCRYPTION=on":                                    "true MINIO_KMS_AUTO_ENCRYPTION",
+		"MINIO_KMS_AUTO_ENCRYPTION=off":                                   "false default",
+		"MINIO_KMS_AUTO_ENCRYPTION=on PARTSTORE_DEFAULT_ENCRYPTION=false": "false environment",
+		"MINIO_KMS_AUTO_ENCRYPTION=maybe":                                 `MINIO_KMS_AUTO_ENCRYPTION must be on or off, not "maybe"`,
+	} {
+		c, err := readSettings(newServe(nil).Flags(), strings.Fields(variables))
+		got := fmt.Sprint(c.node.DefaultEncryption, " ", c.node.SettingSources["default_encryption"])
+		if err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", variables, got, want)
 		}
 	}
 }

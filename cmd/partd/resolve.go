@@ -77,7 +77,7 @@ func resolveWith(flags *pflag.FlagSet, environ []string, file source) ([]value, 
 		if v.environ, v.settingsFile = environ, file.path; s.key != provisionKey { // a document has its own syntax
 			err = errors.Join(err, v.interpret(home))
 		}
-		errs = append(errs, err)
+		errs = append(errs, err, v.takeMinIOEncryption())
 		values = append(values, v)
 	}
 	values[0].suspicions = append(values[0].suspicions, file.suspicions[wholeFile]...)

@@ -18,7 +18,7 @@ const (
 )
 
 func (s *Server) applyEncryption(secretsDir string) error {
-	const auto = "MINIO_KMS_AUTO_ENCRYPTION"
+	const auto = AutoEncryptionVariable
 	if s.Volume != "" { // older releases of MinIO took their key in this form; here it only decrypts their files
 		s.KMSKey = s.env.take("MINIO_KMS_MASTER_KEY")
 	}

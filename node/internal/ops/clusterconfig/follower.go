@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,8 @@ type Follower struct {
 	log      *slog.Logger
 
 	seen atomic.Pointer[uint64] // a version of the topology whose values are in effect
+
+	peerEncrypts atomic.Bool // another node has default_encryption in its own settings
 
 	mu      sync.Mutex
 	applied metadata.ClusterSettings
@@ -102,11 +105,29 @@ func (f *Follower) apply(stored metadata.ClusterSettings) {
 	if stored.Revision <= f.applied.Revision {
 		return
 	}
-	if err := f.live.SetCluster(stored.Values); err != nil {
+	f.putInEffect(stored)
+	f.log.Info("applied the cluster settings", "revision", stored.Revision)
+}
+
+// inheritEncryption turns default_encryption on until the cluster has a value for it.
+func (f *Follower) inheritEncryption() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.peerEncrypts.Store(true)
+	f.putInEffect(f.applied)
+}
+
+// putInEffect needs f.mu.
+func (f *Follower) putInEffect(stored metadata.ClusterSettings) {
+	values := map[string]string{}
+	if f.peerEncrypts.Load() && !isChosen(stored) {
+		values[encryptionKey] = "true"
+	}
+	maps.Copy(values, stored.Values)
+	if err := f.live.SetCluster(values); err != nil {
 		f.log.Warn("some cluster settings do not apply to this node", "err", err)
 	}
 	f.applied = stored
-	f.log.Info("applied the cluster settings", "revision", stored.Revision)
 }
 
 // current returns the record that is in effect. The caller must not modify it.

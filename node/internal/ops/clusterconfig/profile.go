@@ -46,6 +46,9 @@ func (s *Service) Profile() Profile {
 			p.Own[setting.Key] = OwnValue{value, clustersettings.SourceDefault}
 		}
 	}
+	if s.peerEncrypts.Load() && !isChosen(s.current()) {
+		p.Own[encryptionKey] = OwnValue{"true", clustersettings.SourceDefault}
+	}
 	for _, e := range s.live.List() {
 		if e.Overrides() {
 			p.Own[e.Key] = OwnValue{e.Value, e.Source}

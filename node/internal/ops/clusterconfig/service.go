@@ -42,6 +42,8 @@ type Service struct {
 	cfg Config
 
 	released sync.Map // the releasedProfile of each layout.NodeID that runs 0.6 or earlier
+
+	askedPeers sync.Once // by FollowPeers
 }
 
 // New returns a Service.
