@@ -140,8 +140,7 @@ func (r *Raft) runAudits() {
 			return
 		}
 		proposed, first, audited = time.Now(), false, r.Changes()+1
-		r.wakeUp(r.ctx)
-		if _, err := r.propose(r.ctx, &catalog.TakeDigest{}); err != nil {
+		if _, err := (replica{r}).Propose(r.ctx, &catalog.TakeDigest{}); err != nil {
 			r.log.Info("cannot start a registry consistency check; will retry", "err", err)
 			if wanted {
 				d.audits.want(true)

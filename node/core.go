@@ -199,7 +199,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.carrier = c.newCarrier()
 	c.lifecycle = &object.Lifecycle{
 		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, Logger: c.log,
-		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
+		Agree: c.expiryDate, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
 		Held: c.gate.KeepsObjects, LiveMaxAge: c.pace.maxUploadAge,
 	}
 	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)

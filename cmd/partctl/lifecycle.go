@@ -13,7 +13,8 @@ import (
 
 func newLifecycle(e *env) *cobra.Command {
 	rules := lifecycleCommands(e)
-	return group("lifecycle", "Delete old objects and versions automatically", newLifecycleSet(e), rules.newShow(), rules.newRemove(), newLifecycleStatus(e))
+	return group("lifecycle", "Delete old objects and versions automatically", newLifecycleSet(e), rules.newShow(), rules.newRemove(),
+		newLifecycleStatus(e), newLifecycleConfirmDate(e))
 }
 
 func newLifecycleStatus(e *env) *cobra.Command {

@@ -653,6 +653,14 @@ var findings = []finding{
 		cure:  migrationStatusCommands,
 	},
 	{
+		code: ReasonClock, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "the cluster's date has jumped ahead by over 35 days, because its clocks are wrong or it was off for that long",
+		risk:  "objects expire late, and governance locks last longer. If the date is wrong, both end gradually too early",
+		do: "if the date is wrong, correct the clocks: `timedatectl set-ntp true`. If it is right, wait until expiry has " +
+			"[caught up](background-work.md#downtime-and-wrong-clocks), or run `partctl lifecycle confirm-date` with today's date",
+		found: (*Status).clockJump,
+	},
+	{
 		code: ReasonDeletionBlocked, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "for 5 minutes, the named nodes could not confirm that it is safe to delete data, or a backup has held their chunks for a day",
 		risk:  "deleted and expired objects keep using space, and drives fill up",

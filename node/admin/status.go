@@ -90,6 +90,7 @@ type Status struct {
 	// not known which are wrong.
 	WrongClocks  []WrongClock `json:"wrong_clocks,omitempty"`
 	ClocksDiffer bool         `json:"clocks_differ,omitempty"`
+	ClockJump    *ClockJump   `json:"clock_jump,omitempty"`
 
 	// Absentees are the retired nodes that still vote.
 	Absentees []NodeRef `json:"absentees,omitempty"`

@@ -169,6 +169,8 @@ var kinds = [256]struct {
 
 	txn.KindExpectBackups: {empty: func() txn.Command { return &maintenance.ExpectBackups{} }, since: txn.Version11, allowOneCopy: true},
 
+	txn.KindConfirmDate: {empty: func() txn.Command { return &maintenance.ConfirmDate{} }, since: txn.Version12, allowOneCopy: true},
+
 	txn.KindReplaceClusterSettings: {
 		empty: func() txn.Command { return &topology.ReplaceClusterSettings{} }, since: txn.Version11, allowOneCopy: true,
 	},

@@ -171,6 +171,7 @@ func samples() []txn.Command {
 			Settings: topology.ClusterSettings{Revision: 1, Values: map[string]string{"b": "2", "a": "1"}, Unset: []string{"c"}},
 		},
 		&access.SignOut{Session: "ASIAEXAMPLE"},
+		&maintenance.ConfirmDate{Request: testRequest(240), Day: time.Unix(1699920000, 0).UTC()},
 		&maintenance.ExpectBackups{Request: testRequest(215), Schedule: maintenance.BackupSchedule{
 			Every: time.Hour, Machine: "node1", Directory: "/backup", Since: time.Unix(1700000000, 0).UTC(), Failure: "full",
 		}},

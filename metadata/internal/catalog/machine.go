@@ -101,7 +101,11 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 		m.Origin = *x.Origin
 		defer func() { m.Origin = txn.Origin{} }()
 	}
-	return m.dispatch(x.Command)
+	r, err := m.dispatch(x.Command)
+	if !m.Now.IsZero() {
+		m.ObserveDate(kinds[x.CommandKind()].grows && r.Code == txn.CodeOK)
+	}
+	return r, err
 }
 
 // TakeDigest is a command that changes no row. It makes every node compute a digest (a hash) of its rows at the

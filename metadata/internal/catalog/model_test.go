@@ -30,6 +30,7 @@ import (
 // model is a reference implementation of the registry, with plain maps and no regard for speed. Unlike the
 // registry, it never expires stored results. The tests apply random commands to both, and compare the results.
 type model struct {
+	calendar modelCalendar
 	buckets  map[string]*modelBucket
 	uploads  map[layout.UploadID]*modelUpload
 	ended    map[layout.UploadID]string // identifies the request that created the object; "" if aborted
@@ -796,6 +797,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			if err := feeds.follow(commands[i], got, answers); err != nil {
 				t.Fatalf("step %d, clock %s: %T %+v: %v", step, m.now.Format(time.RFC3339Nano), commands[i], commands[i], err)
 			}
+			m.observeDate(kinds[commands[i].CommandKind()].grows && got.Code == txn.CodeOK)
 		}
 		feeds.compare(t, one)
 		if step == upgrade || r.IntN(10) == 0 {

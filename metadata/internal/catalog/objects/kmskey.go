@@ -168,6 +168,10 @@ func (s KMSKeyDeletionStep) scan(rows pebble.Reader, k *access.KMSKey) (checked 
 	if err != nil {
 		return 0, nil, err
 	}
+	calendar, err := txn.ReadCalendar(rows)
+	if err != nil {
+		return 0, nil, err
+	}
 	var use error
 	checked, next, err = walkDataKeys(rows, []byte(k.Deletion.Cursor), s.Rows, func(held HeldKey, l Lock) {
 		h, _, isKMS := sse.SplitDataKey(held.DataKey)
@@ -175,6 +179,7 @@ func (s KMSKeyDeletionStep) scan(rows pebble.Reader, k *access.KMSKey) (checked 
 			return
 		}
 		locked := held.Object && (l.Hold == HoldOn || l.Mode != 0 && l.Until.After(s.Now) || l.Mode == txn.Compliance && l.NotBefore > position.Time)
+		locked = locked || held.Object && l.Mode == txn.Governance && l.catchUpLeft(calendar, s.Now, position.Time) > 0
 		if held.Hidden() {
 			held.Bucket, held.Key = held.Destination()
 		}

@@ -81,22 +81,36 @@ func refuseLocked(e txn.LockedError) (r txn.Result, err error) {
 }
 
 // timeLeft returns how long a retention still lasts, or 0 if it has ended. The retention lasts until l.Until on
-// the wall clock. Unless endsAtDate is true, it also lasts until l.NotBefore in registry time.
+// the wall clock. Unless endsAtDate is true, it also lasts until l.NotBefore in registry time. A governance retention
+// outlasts a jump of the date.
 func (b *BucketState) timeLeft(l Lock) time.Duration {
 	if l.Mode == 0 {
 		return 0
 	}
 	left := max(0, l.Until.Sub(b.Now())) // Sub returns the maximum Duration instead of overflowing
-	if b.M.endsAtDate(l.Mode) {
-		return left
-	}
-	if now := b.M.Meta.Time; l.NotBefore > now {
-		if l.NotBefore-now > math.MaxInt64/layout.RegistryTime(time.Millisecond) {
-			return math.MaxInt64
-		}
-		left = max(left, time.Duration(l.NotBefore-now)*time.Millisecond)
+	switch {
+	case !b.M.endsAtDate(l.Mode):
+		return max(left, l.runningTimeLeft(b.M.Meta.Time))
+	case l.Mode == txn.Governance:
+		return max(left, l.catchUpLeft(b.M.Meta.Calendar, b.Now(), b.M.Meta.Time))
 	}
 	return left
+}
+
+// runningTimeLeft returns the time until l.NotBefore.
+func (l Lock) runningTimeLeft(now layout.RegistryTime) time.Duration {
+	left := max(l.NotBefore, now) - now
+	if left > math.MaxInt64/layout.RegistryTime(time.Millisecond) {
+		return math.MaxInt64
+	}
+	return time.Duration(left) * time.Millisecond
+}
+
+// catchUpLeft returns how long a retention outlasts a jump of the date: until the date for expiry, which runs at twice
+// the normal speed, has reached l.Until, or until the cluster has run for the whole period.
+func (l Lock) catchUpLeft(k txn.Calendar, date time.Time, now layout.RegistryTime) time.Duration {
+	behind := max(0, l.Until.Sub(k.ExpiryDate(date, now)))
+	return min(behind-behind/2, l.runningTimeLeft(now))
 }
 
 // endsAtDate reports whether a retention ends as soon as the wall clock reaches its retain-until date, regardless

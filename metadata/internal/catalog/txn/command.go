@@ -172,7 +172,8 @@ const (
 
 	KindExpectBackups Kind = 215
 
-	KindSignOut Kind = 220
+	KindSignOut     Kind = 220
+	KindConfirmDate Kind = 240
 )
 
 // Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A

@@ -161,6 +161,7 @@ type Meta struct {
 	Incarnation     layout.Incarnation
 	TopologyVersion uint64
 	Scheme          layout.Scheme
+	Calendar        Calendar
 }
 
 func (m *Meta) Code(c *codec.Coder) {
@@ -179,6 +180,7 @@ func (m *Meta) Code(c *codec.Coder) {
 	c.Uint32((*uint32)(&m.Incarnation))
 	c.Uint(&m.TopologyVersion)
 	CodeScheme(c, &m.Scheme)
+	CodeEnd(c, &m.Calendar, (*Calendar).Code)
 }
 
 func BucketKey(name string) []byte { return RowKey(RowBucket, []byte(name)) }

@@ -83,7 +83,12 @@ func (e *LockedError) Error() string {
 		hold = "a legal hold and by "
 	}
 	text := fmt.Sprintf("%v by %s%v retention until %s (%s left)", ErrObjectLocked, hold, e.Mode, e.Until.UTC().Format(time.RFC3339), formatLeft(e.Left))
-	if !e.Ends.IsZero() {
+	switch {
+	case e.Ends.IsZero():
+	case e.Mode == Governance:
+		text += fmt.Sprintf("; it ends at %s if the cluster keeps running, because the server's date has jumped ahead and is not confirmed",
+			e.Ends.UTC().Format(time.RFC3339))
+	default:
 		text += fmt.Sprintf("; it ends at %s if the cluster keeps running, because downtime and clock changes do not count unless the server sets trust_clock",
 			e.Ends.UTC().Format(time.RFC3339))
 	}

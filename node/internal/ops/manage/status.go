@@ -9,6 +9,7 @@ import (
 // AddToStatus fills in the state of the index, access keys, buckets, feeds and migrations.
 func (o *Operator) AddToStatus(s *admin.Status) {
 	s.IndexBuild = o.indexBuild()
+	s.ClockJump = o.clockJump()
 	s.ExpiringKeys = o.expiringKeys()
 	s.MissingGrants = o.missingGrants()
 	s.Restores = o.runningRestores()

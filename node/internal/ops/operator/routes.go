@@ -62,7 +62,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.NeededPartsEndpoint(), o.BeginBackupRepairEndpoint(), o.StorePartsEndpoint(), o.PartOwnersEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
 		o.ShowRestartEndpoint(), o.CheckRestartEndpoint(), o.RestartNodeEndpoint(), o.FinishRestartEndpoint(),
-		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),
+		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(), o.ConfirmDateEndpoint(),
 		o.ShowNotificationEndpoint(), o.SetNotificationEndpoint(), o.RemoveNotificationEndpoint(),
 		o.ShowReplicationEndpoint(), o.SetReplicationEndpoint(), o.RemoveReplicationEndpoint(),
 		o.ShowPublicEndpoint(), o.GrantPublicEndpoint(), o.RemovePublicEndpoint(),
