@@ -164,13 +164,20 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 // updated, so that a client that has cached another object under the new key notices the change. In a versioned
 // bucket, the source version remains and is hidden by a delete marker.
 func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
+	return s.MoveIf(ctx, Target{Bucket: bucket, Key: key}, metadata.Condition{}, source)
+}
+
+// MoveIf is like Move, with a precondition on the object that the move replaces.
+func (s *Service) MoveIf(
+	ctx context.Context, to Target, guard metadata.Condition, source func(context.Context) (metadata.Object, error),
+) (metadata.Object, error) {
 	return findAndCommit(ctx, source, func(source metadata.Object) (metadata.Object, error) {
-		if source.Bucket == bucket && source.Key == key {
-			if versioned, err := s.isVersioned(ctx, bucket); !versioned {
-				return source, err
+		if source.Bucket == to.Bucket && source.Key == to.Key {
+			if versioned, err := s.isVersioned(ctx, to.Bucket); !versioned {
+				return source, cmp.Or(err, guard.Judge(&source))
 			}
 		}
-		return s.move(ctx, source, Target{Bucket: bucket, Key: key}, metadata.Condition{}, "")
+		return s.move(ctx, source, to, guard, "")
 	})
 }
 
@@ -277,7 +284,7 @@ func (s *Service) CopyPart(ctx context.Context, ref metadata.UploadRef, number l
 
 // UploadPartCopy stores a range of the source object as a part of an upload, and returns the part and the range.
 // The argument `bytes` is an HTTP range, or "" for the whole object. The data is always rewritten, because a part
-// cannot share the chunks of another part.
+// cannot share the chunks of another part. An unencrypted upload inherits the server-side encryption of the source.
 func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number layout.PartNumber, source *Reader, bytes string, encryption *CustomerKey) (metadata.Part, Span, error) {
 	copied := Span{0, source.info.Size}
 	key, err := s.partKey(ctx, u, encryption)
@@ -295,6 +302,11 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	}
 	if source, err = source.withKMSKey(ctx); err != nil { // before the write reserves memory
 		return metadata.Part{}, copied, err
+	}
+	if key == nil {
+		if key, err = s.inheritKey(ctx, u, source.info); err != nil {
+			return metadata.Part{}, copied, err
+		}
 	}
 	p, done := source.payload(ctx, copied)
 	defer done()

@@ -74,6 +74,10 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may have been completed already; CompleteUpload recognizes such a retry
 		return metadata.Object{}, err
 	}
+	return s.completeEncrypted(ctx, c)
+}
+
+func (s *Service) commitUpload(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	if err := checkCommit(ctx); err != nil { // authorize again, because the API may have spent minutes verifying the parts' checksums
 		return metadata.Object{}, err
 	}

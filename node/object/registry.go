@@ -75,6 +75,7 @@ type optionalMethods struct {
 	extender   capability.Extender
 	hidden     capability.HiddenUploads
 	encryption capability.EncryptionDefaults
+	uploads    capability.UploadEncrypter
 	hosts      capability.Hosts
 	stubs      capability.Stubs
 	partRows   capability.PartRows
@@ -91,6 +92,7 @@ func optionalMethodsOf(r Registry) (m optionalMethods) {
 	m.extender, _ = r.(capability.Extender)
 	m.hidden, _ = r.(capability.HiddenUploads)
 	m.encryption, _ = r.(capability.EncryptionDefaults)
+	m.uploads, _ = r.(capability.UploadEncrypter)
 	m.hosts, _ = r.(capability.Hosts)
 	m.stubs, _ = r.(capability.Stubs)
 	m.partRows, _ = r.(capability.PartRows)

@@ -23,7 +23,12 @@ type bothAPIs struct {
 
 func newBothAPIs(t *testing.T) *bothAPIs {
 	t.Helper()
-	registry, now := newTestStore(t), func() time.Time { return testNow }
+	return newBothAPIsOn(t, newTestStore(t))
+}
+
+func newBothAPIsOn(t *testing.T, registry *testStore) *bothAPIs {
+	t.Helper()
+	now := func() time.Time { return testNow }
 	objects := registry.service(s3.Settings{}, now, object.Limits{})
 	qs := NewHandler(Config{Registry: registry, Notifications: registry.notifications(), Objects: objects, Keys: testKeys, Now: now, BaseDomains: []string{"qs.test"}, Fetcher: fakeFetcher()})
 	return &bothAPIs{t, registry, s3.NewHandler(s3.Config{Registry: registry, Objects: objects, Keys: testKeys, Now: now}), qs}

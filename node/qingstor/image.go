@@ -88,12 +88,20 @@ func (c *call) processImage(ctx context.Context) error {
 	if done, err := c.checkConditions(info); done || err != nil {
 		return err
 	}
-	result, release, err := c.developed(ctx, source, action, stamps)
+	inputs := []*object.Reader{source}
+	for _, name := range stamps {
+		stamp, err := c.openPicture(ctx, name)
+		if err != nil {
+			return err
+		}
+		inputs = append(inputs, stamp)
+	}
+	result, release, err := c.developed(ctx, source, action, inputs[1:])
 	if err != nil {
 		return err
 	}
 	defer release()
-	if err := c.saveResult(ctx, action.SaveTo(), result); err != nil {
+	if err := c.saveResult(ctx, action.SaveTo(), result, inputs); err != nil {
 		return err
 	}
 	header := c.w.Header()
@@ -106,7 +114,7 @@ func (c *call) processImage(ctx context.Context) error {
 }
 
 // developed applies the action. The memory for the result stays reserved until the caller calls release.
-func (c *call) developed(ctx context.Context, source *object.Reader, action picture.Action, stamps []object.Target) (r picture.Result, release func(), err error) {
+func (c *call) developed(ctx context.Context, source *object.Reader, action picture.Action, stamps []*object.Reader) (r picture.Result, release func(), err error) {
 	leave, err := c.pictures.enter(ctx)
 	if err != nil {
 		return r, nil, err
@@ -119,11 +127,7 @@ func (c *call) developed(ctx context.Context, source *object.Reader, action pict
 		return r, nil, err
 	}
 	var stampBytes [][]byte
-	for _, name := range stamps {
-		stamp, err := c.openPicture(ctx, name)
-		if err != nil {
-			return r, nil, err
-		}
+	for _, stamp := range stamps {
 		b, err := readPicture(ctx, stamp)
 		if err != nil {
 			return r, nil, err
@@ -253,12 +257,20 @@ func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do objec
 	return anonymous.check(op, do.Need(), rights, key)
 }
 
-// saveResult stores a result as PUT Object would.
-func (c *call) saveResult(ctx context.Context, to *picture.Target, r picture.Result) error {
+// saveResult stores a result as PUT Object would, but encrypts it like a copy of the first encrypted input.
+func (c *call) saveResult(ctx context.Context, to *picture.Target, r picture.Result, inputs []*object.Reader) (err error) {
 	if to == nil {
 		return nil
 	}
-	_, err := c.Objects.Put(ctx, object.Draft{Bucket: to.Bucket, Key: to.Key, Attributes: object.Attributes{"content-type": r.Type}},
-		object.Payload{Body: bytes.NewReader(r.Bytes), Size: int64(len(r.Bytes))})
+	d := object.Draft{Bucket: to.Bucket, Key: to.Key, Attributes: object.Attributes{"content-type": r.Type}}
+	for _, input := range inputs {
+		if d.SSE, err = c.Objects.SSEOfCopy(ctx, object.Copy{Bucket: to.Bucket}, input.Info()); err != nil {
+			return err
+		}
+		if d.SSE.Encrypts() {
+			break
+		}
+	}
+	_, err = c.Objects.Put(ctx, d, object.Payload{Body: bytes.NewReader(r.Bytes), Size: int64(len(r.Bytes))})
 	return err
 }

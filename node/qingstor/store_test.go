@@ -33,7 +33,12 @@ type testStore struct {
 
 func newTestStore(t testing.TB) *testStore {
 	t.Helper()
-	s := &testStore{Registry: metadatatest.New(t, metadata.Known), t: t, afterLookup: func(string) {}}
+	return newTestStoreAt(t, metadata.Known)
+}
+
+func newTestStoreAt(t testing.TB, version metadata.Version) *testStore {
+	t.Helper()
+	s := &testStore{Registry: metadatatest.New(t, version), t: t, afterLookup: func(string) {}}
 	s.view = &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}
 	scheme, group := layout.Scheme{Data: 1, Parity: 1}, layout.Group{Epoch: 1}

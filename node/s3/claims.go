@@ -123,10 +123,10 @@ func (c *call) compare(ctx context.Context, ref metadata.UploadRef, wanted []met
 // claimed returns the object that a completion would create, and its parts. If the request
 // is a retry, the object exists already.
 func (c *call) claimed(ctx context.Context, ref metadata.UploadRef, wanted []metadata.CompletePart) (metadata.Object, []metadata.Part, error) {
-	var page metadata.PartPage
-	u, err := c.Registry.UploadOpen(ctx, ref)
-	if err == nil {
-		page, err = c.Registry.Parts(ctx, ref, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
+	var u metadata.Upload
+	page, err := c.Registry.Parts(ctx, ref, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
+	if err == nil { // after the parts, because copying one may have given the upload its key
+		u, err = c.Registry.UploadOpen(ctx, ref)
 	}
 	o := metadata.Object{ID: ref.ID, Headers: u.Headers, Optional: u.Optional}
 	if errors.Is(err, metadata.ErrUploadNotFound) {

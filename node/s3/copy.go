@@ -189,6 +189,11 @@ func (c *call) copyPart(ctx context.Context) error {
 		return err
 	}
 	headers(c.w.Header())
+	if part.Sealed() && key == nil && len(u.DataKey) == 0 { // the upload has just inherited its encryption
+		if u, err := c.Registry.UploadOpen(ctx, u.UploadRef); err == nil {
+			c.tellEncryption(ctx, u.Headers, u.DataKey)
+		}
+	}
 	return c.copied("CopyPartResult", hexETag(part.ETag), part.Modified, sumOf(part.Checksum))
 }
 

@@ -14,6 +14,7 @@ type Objects interface {
 	Extender
 	HiddenUploads
 	EncryptionDefaults
+	UploadEncrypter
 	Hosts
 	Stubs
 	PartRows
@@ -42,6 +43,13 @@ type HiddenUploads interface {
 // EncryptionDefaults is the part of the registry that knows which type of default encryption a bucket has.
 type EncryptionDefaults interface {
 	DefaultEncryption(ctx context.Context, bucket string) (sse.Mode, error)
+}
+
+// UploadEncrypter holds the registry methods for encrypting an upload after its creation.
+type UploadEncrypter interface {
+	EncryptUpload(ctx context.Context, ref metadata.UploadRef, dataKey []byte) (metadata.Upload, error)
+	Upload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
+	Parts(ctx context.Context, ref metadata.UploadRef, after, limit int) (metadata.PartPage, error)
 }
 
 // Hosts looks up the claims on a host name. Both methods read this node's copy of the registry. If that

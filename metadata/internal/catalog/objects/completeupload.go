@@ -242,6 +242,8 @@ func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenP
 			chosen.refusal = txn.ErrPartTooSmall
 		case chosen.size > txn.MaxObjectSize:
 			chosen.refusal = txn.ErrObjectTooLarge
+		case u.lateKey && p.Size > 0 && !p.Sealed():
+			chosen.refusal = txn.ErrPartChanged // the caller must encrypt it first
 		}
 		if chosen.refusal != nil {
 			return chosen, nil

@@ -50,12 +50,16 @@ func (u *Upload) codeBare(c *codec.Coder) {
 type UploadRow struct {
 	Upload
 	seq uint64
+	// lateKey is set if the data key is from EncryptUpload, so that some parts may be unencrypted.
+	lateKey bool
 }
 
 func (u *UploadRow) Code(c *codec.Coder) {
 	u.codeBare(c)
 	c.Uint(&u.seq)
-	u.Optional.CodeAlone(c)
+	if u.Optional.codeEnd(c, &u.lateKey); u.lateKey {
+		txn.Needs(c, txn.Version12)
+	}
 }
 
 func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.seq) }

@@ -161,6 +161,8 @@ const (
 
 	KindPutParts Kind = 185
 
+	KindEncryptUpload Kind = 232
+
 	KindAddStore Kind = 186
 
 	KindDeleteKMSKey Kind = 195

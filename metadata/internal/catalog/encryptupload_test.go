@@ -1,0 +1,32 @@
+package catalog
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/objects"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+)
+
+func TestAnUploadKeepsItsFirstKeyAndCompletesOnlyEncrypted(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: txn.Version12})
+	ref := b.open(1, "k")
+	b.must(commitOf(ref, testPart(1, txn.MinPartSize, b.attempt(1))))
+	b.want(&objects.EncryptUpload{Ref: ref}, txn.ErrInvalid)
+	b.want(&objects.EncryptUpload{Ref: objects.UploadRef{Bucket: ref.Bucket, Key: "other", ID: ref.ID}, DataKey: []byte{1}}, txn.ErrUploadNotFound)
+	b.must(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 1}})
+	b.must(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 2}})
+
+	complete := objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 1}}}
+	b.want(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete}, txn.ErrPartChanged)
+	sealed := testPart(1, layout.SealedSize(txn.MinPartSize), b.attempt(2))
+	sealed.Size = txn.MinPartSize
+	b.must(commitOf(ref, sealed))
+	b.must(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete})
+	if keys, _ := b.allDataKeys(10, func() {}); len(keys) != 1 || !keys[0].Object || !bytes.Equal(keys[0].DataKey, []byte{1, 1}) {
+		t.Errorf("the data keys are %+v", keys)
+	}
+	b.want(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 3}}, txn.ErrUploadNotFound)
+}
