@@ -95,7 +95,7 @@ func (l location) head(ctx context.Context) (entry, http.Header, error) {
 	}
 	return entry{
 		location: l, size: aws.ToInt64(out.ContentLength), modified: aws.ToTime(out.LastModified), etag: strings.Trim(aws.ToString(out.ETag), `"`),
-		version: aws.ToString(out.VersionId), encryption: string(out.ServerSideEncryption),
+		version: aws.ToString(out.VersionId), encryption: string(out.ServerSideEncryption), kmsKey: aws.ToString(out.SSEKMSKeyId),
 	}, metadata, nil
 }
 

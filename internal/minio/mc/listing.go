@@ -20,6 +20,7 @@ type entry struct {
 	modified             time.Time
 	etag, class, version string
 	encryption           string // only from head
+	kmsKey               string
 }
 
 func (e entry) isFolder() bool { return strings.HasSuffix(e.path, "/") }

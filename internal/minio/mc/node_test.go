@@ -25,6 +25,7 @@ func TestWithANode(t *testing.T) {
 		"headers":   attributesApplyOrAreRefused,
 		"paths":     pathsFromScriptsGiveOrdinaryKeys,
 		"snowball":  aStoredSnowballArchiveIsCopied,
+		"encrypted": aCopyBetweenAliasesStaysEncrypted,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -58,6 +59,25 @@ func downloadsStayInTheirTarget(t *testing.T, sh shell, node testnodes.S3) {
 	if got, want := describeFolder(t, ".")+describeFolder(t, outside), "out/safe \"theirs\"\n"+outside+"/file \"mine\"\n"; got != want {
 		t.Errorf("the files are\n%swant\n%s", got, want)
 	}
+}
+
+func aCopyBetweenAliasesStaysEncrypted(t *testing.T, _ shell, node testnodes.S3) {
+	sh := newShell(t, "MC_HOST_s="+hostOf(node), "MC_HOST_other="+hostOf(node))
+	copiedWith := func(algorithm, want string) {
+		t.Helper()
+		send(t, node, http.MethodPut, "/encrypted/source", "secret", "X-Amz-Server-Side-Encryption", algorithm)
+		sh.ok("cp s/encrypted/source other/encrypted/copy")
+		r, err := node.OK(t.Context(), http.MethodGet, "/encrypted/copy", "")
+		must(t, err)
+		if got := r.Header.Get("X-Amz-Server-Side-Encryption"); got != want || r.Body != "secret" {
+			t.Errorf("the copy of an object with %s is %q with %q, want %s", algorithm, r.Body, got, want)
+		}
+	}
+	copiedWith("AES256", "AES256")
+	copiedWith("aws:kms", "aws:kms")
+	send(t, node, http.MethodPut, "/encrypted?encryption", `<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>
+		<SSEAlgorithm>aws:kms</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>`)
+	copiedWith("AES256", "aws:kms")
 }
 
 func aStoredSnowballArchiveIsCopied(t *testing.T, _ shell, node testnodes.S3) {

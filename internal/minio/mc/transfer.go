@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/internal/s3header"
+	"github.com/partstore/partstore/internal/sse"
 )
 
 const (
@@ -150,6 +152,7 @@ func copyObject(ctx context.Context, from, to location, header http.Header) erro
 	if s3header.AsksToExtract(metadata) && !s3header.AsksToExtract(header) {
 		metadata.Del(s3header.AutoExtract) // the upload would be refused, or extracted by MinIO
 	}
+	inheritEncryption(ctx, source, to, metadata)
 	return to.upload(ctx, source.size, metadata, func(offset, length int64) (io.ReadSeeker, error) {
 		part := make([]byte, length) // a retry needs it again
 		if length == 0 {
@@ -164,6 +167,33 @@ func copyObject(ctx context.Context, from, to location, header http.Header) erro
 		defer out.Body.Close()
 		_, err = io.ReadFull(out.Body, part)
 		return bytes.NewReader(part), err
+	})
+}
+
+// inheritEncryption adds the headers that keep an uploaded copy encrypted, unless the command or the target's bucket
+// chooses an encryption. Another server has other KMS keys, so it uses its default key.
+func inheritEncryption(ctx context.Context, source entry, to location, header http.Header) {
+	if source.encryption == "" || header.Get(sse.AlgorithmHeader) != "" || to.encryptsByDefault(ctx) {
+		return
+	}
+	m := sse.Mode{Algorithm: sse.S3}
+	if source.encryption != string(sse.S3) {
+		m.Algorithm = sse.KMS
+	}
+	if source.name == to.name {
+		m.KeyID = source.kmsKey
+	}
+	m.SetHeader(header)
+}
+
+// encryptsByDefault reports whether the bucket of l is known to have default encryption.
+func (l location) encryptsByDefault(ctx context.Context) bool {
+	out, err := l.GetBucketEncryption(ctx, &s3.GetBucketEncryptionInput{Bucket: new(l.bucket())})
+	if err != nil || out.ServerSideEncryptionConfiguration == nil {
+		return false
+	}
+	return slices.ContainsFunc(out.ServerSideEncryptionConfiguration.Rules, func(r types.ServerSideEncryptionRule) bool {
+		return r.ApplyServerSideEncryptionByDefault != nil
 	})
 }
 
