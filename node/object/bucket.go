@@ -62,13 +62,26 @@ func (s *Service) CreateBucket(ctx context.Context, name, owner string) error {
 
 // CreateLockedBucket is like CreateBucket, but enables versioning and object lock from the start.
 func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) error {
-	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
-		return err
+	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner, ObjectLock: true})
+}
+
+// CreateBucketAs is CreateBucket or CreateLockedBucket for a client. If the caller will not own the bucket, it is
+// recorded as the creator; see CheckStrayHost.
+func (s *Service) CreateBucketAs(ctx context.Context, caller *Credential, name string, locked bool) error {
+	b := metadata.Bucket{Name: name, Owner: caller.BucketOwner(), ObjectLock: locked}
+	if b.Owner != caller.Owner {
+		b.Creator = caller.Owner
 	}
-	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner, Versioning: metadata.VersioningEnabled, ObjectLock: true})
+	return s.createBucket(ctx, b)
 }
 
 func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
+	if b.ObjectLock {
+		if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
+			return err
+		}
+		b.Versioning = metadata.VersioningEnabled
+	}
 	b.Created = s.cfg.Now()
 	if err := cmp.Or(s.admitBucket(ctx, b), s.admitName(ctx, b)); err != nil {
 		return err

@@ -121,11 +121,8 @@ func (c *call) createBucket(ctx context.Context) error {
 			return err
 		}
 	}
-	create := c.Objects.CreateBucket
-	if locked, _ := readFlag(c.r.Header, lockBucketHeader); locked { // checkLockHeaders has validated it
-		create = c.Objects.CreateLockedBucket
-	}
-	err = create(ctx, name, c.caller.BucketOwner())
+	locked, _ := readFlag(c.r.Header, lockBucketHeader) // checkLockHeaders has validated it
+	err = c.Objects.CreateBucketAs(ctx, c.caller, name, locked)
 	if errors.Is(err, metadata.ErrBucketExists) {
 		if b, found := c.Registry.Bucket(ctx, name); found == nil && (b.Owner == c.caller.Owner || b.Owner == c.caller.BucketOwner()) {
 			return errBucketOwnedByYou

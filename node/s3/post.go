@@ -67,7 +67,7 @@ func (c *call) postObject(ctx context.Context) error {
 	if c.body.form.SHA256, err = formSHA256(f); err != nil {
 		return err
 	}
-	if err := c.authorise(ctx); err != nil {
+	if err := dialect.InOrder(ctx, c.checkHost, c.authorise); err != nil {
 		return err
 	}
 	ctx = c.share(ctx) // the caller is now known, and the fields are no longer needed

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -49,19 +50,24 @@ func (c *call) hostNamesBucket(ctx context.Context) bool {
 // listParameters belong to ListObjects, and not to ListBuckets.
 var listParameters = []string{"delimiter", "encoding-type", "marker", "max-keys"}
 
-// checkHost refuses to answer a listing of objects with the list of buckets.
+// checkHost refuses to answer a listing of objects with the list of buckets, and to write to a bucket that the client
+// probably does not mean.
 func (c *call) checkHost(ctx context.Context) error {
 	if c.addr.level == serviceLevel && slices.ContainsFunc(listParameters, c.query.has) && c.hostNamesBucket(ctx) {
 		return c.withHostHint(signature.InvalidRequest)
 	}
-	return nil
+	host := front.NormalHost(c.r.Host)
+	if dialect.Reads(c.r) || c.addr.level == serviceLevel || c.addr.virtualHost || c.console != nil || c.bases.Cover(host) {
+		return nil
+	}
+	return c.Objects.CheckStrayHost(c.caller, host, c.addr.bucket)
 }
 
 // explainHost adds the likely cause to the errors that follow when client and server
 // disagree about whether the host names a bucket.
 func (c *call) explainHost(ctx context.Context, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, object.ErrAmbiguousHost) {
+		return err
 	}
 	host, missing := front.NormalHost(c.r.Host), errors.Is(err, metadata.ErrBucketNotFound)
 	if missing && c.bucket.Name == "" && c.addr.virtualHost && !c.bases.Cover(host) && c.bases.For(host).Cover(host) {

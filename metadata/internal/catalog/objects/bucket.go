@@ -26,6 +26,24 @@ type Bucket struct {
 	Quota            Quota
 	Restoring        bool // a point-in-time restore is running: objects can be neither read nor written
 	BucketSync
+
+	// Creator is the ID of the user who created the bucket for another owner, or "". It is dropped below cluster
+	// version 12.
+	Creator string
+}
+
+// bucketEnd is the last fields of a Bucket, which are omitted if they are all zero.
+type bucketEnd struct {
+	sync    BucketSync
+	creator string
+}
+
+func (e *bucketEnd) code(c *codec.Coder) {
+	e.sync.Code(c)
+	txn.CodeEnd(c, &e.creator, func(creator *string, c *codec.Coder) {
+		txn.Needs(c, txn.Version12)
+		c.String(creator, txn.MaxNameSize)
+	})
 }
 
 func (b *Bucket) Code(c *codec.Coder) {
@@ -58,7 +76,10 @@ func (b *Bucket) CodeTail(c *codec.Coder) {
 	b.DefaultRetention.Code(c)
 	b.Quota.Code(c)
 	c.Bool(&b.Restoring)
-	txn.CodeEnd(c, &b.BucketSync, (*BucketSync).Code)
+	end := bucketEnd{b.BucketSync, b.Creator}
+	if txn.CodeEnd(c, &end, (*bucketEnd).code); c.Decoding {
+		b.BucketSync, b.Creator = end.sync, end.creator
+	}
 	if *b == b.bare() {
 		c.Fail("the bucket has an empty tail")
 	}
@@ -126,7 +147,9 @@ func (x *CreateBucket) Create(m *Machine) (txn.Result, error) {
 	if want.DefaultRetention.Mode != 0 {
 		change.DefaultRetention = &want.DefaultRetention
 	}
-	return (&BucketState{M: m, Bucket: want.bare()}).Configure(change)
+	b := &BucketState{M: m, Bucket: want.bare()}
+	b.Creator = want.Creator
+	return b.Configure(change)
 }
 
 // BucketIsEmpty reports whether a bucket has no versions, delete markers or open uploads.
@@ -142,6 +165,9 @@ func (m *Machine) BucketIsEmpty(name string) (bool, error) {
 
 // CreateBucket atomically creates a bucket with the settings in b. Setting ObjectLock also enables versioning.
 func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
+	if b.Creator != "" && !r.db.Replica.Knows(txn.Version12) {
+		b.Creator = ""
+	}
 	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func TestHostsOutsideTheBaseDomains(t *testing.T) {
 		{request{host: stray, target: "/?list-type=2"}, "MethodNotAllowed", true},
 		{request{host: stray, target: "/?delimiter=%2F&prefix="}, "InvalidRequest", true},
 		{request{host: stray, target: "/albums/cat.jpg"}, "NoSuchBucket", true},
-		{request{host: stray, method: "PUT", target: "/dog.jpg", body: "jpg"}, "MalformedXML", true},
+		{request{host: stray, method: "PUT", target: "/dog.jpg", body: "jpg"}, "InvalidArgument", true},
 		{request{host: "store.localhost", target: "/photos/backup/index"}, "NoSuchBucket", true},
 		{request{host: "node1.store.example", target: "/albums/cat.jpg"}, "NoSuchBucket", false},
 		{request{host: stray, target: "/albums/cat.jpg", spoil: unsigned}, "AccessDenied", false},
