@@ -13,7 +13,7 @@ import (
 // appendable. It adds the payload p to such an object as one more part. The argument `position` must equal the
 // object's size. d gives the object's bucket and key. If the object does not exist, Append creates it with the
 // attributes and tags in d; for an existing object, those are ignored. Versions are immutable, so a versioned
-// bucket refuses appends.
+// bucket refuses appends. The precondition d.If must hold.
 //
 // Append must look up the object before it stores the payload, because the label of each new chunk contains the
 // object's upload ID and the number of the new part. The object can change after that lookup, so the registry
@@ -31,10 +31,10 @@ func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64,
 	a := metadata.AppendObject{Bucket: d.Bucket, Key: d.Key, Position: position}
 	o, err := s.cfg.Registry.Object(ctx, d.Bucket, d.Key)
 	if err == nil {
-		ctx, err = s.guardTags(ctx, o, authorize), authorize(o)
+		ctx, err = s.guardTags(ctx, o, authorize), cmp.Or(authorize(o), d.If.Judge(&o))
 	}
 	switch {
-	case errors.Is(err, metadata.ErrObjectNotFound):
+	case errors.Is(err, metadata.ErrObjectNotFound) && d.If.Judge(nil) == nil:
 		a.Create, a.ID, a.Headers, a.Optional = true, layout.NewUploadID(), metadata.Headers(d.Attributes), d.Optional
 		p.Key, a.DataKey, err = s.keyForWrite(ctx, d.Bucket, a.ID, requestedSSE(d.SSE, d.Encrypt), p.Key)
 	case err != nil:
@@ -63,7 +63,12 @@ func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64,
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	return s.commitAppend(ctx, a, part)
+	o, err = s.commitAppend(ctx, a, part)
+	if errors.Is(err, metadata.ErrPosition) || errors.Is(err, metadata.ErrNotAppendable) {
+		// The object has changed since d.If was evaluated. If the condition is false now, report that.
+		err = cmp.Or(s.precheckCondition(ctx, d.Bucket, d.Key, d.If), err)
+	}
+	return o, err
 }
 
 // commitAppend adds a stored part to an object, under the number in its label.

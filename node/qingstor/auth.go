@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -47,10 +48,23 @@ func (c *call) authenticate(ctx context.Context) error {
 	case cl.expired:
 		return c.expired()
 	case !s.signedBy(credential.Secret, cl.mac):
-		return errSignatureNotMatched
+		return c.explainSignature(s, credential.Secret, cl.mac)
 	}
 	c.caller = &credential
 	return nil
+}
+
+// explainSignature returns the error for a wrong signature. It names the cause if the client has signed for a bucket
+// in the host name, and the request was read in path style.
+func (c *call) explainSignature(s signable, secret string, mac []byte) error {
+	host := front.NormalHost(c.r.Host)
+	s.addr.bucket, _, _ = strings.Cut(host, ".")
+	s.addr.virtualHost = true
+	if c.bases.Cover(host) || !s.signedBy(secret, mac) {
+		return errSignatureNotMatched
+	}
+	return object.Refuse(errSignatureNotMatched,
+		"The request is signed for the bucket %s in its host name. Add the server's own name to base_domains.", s.addr.bucket)
 }
 
 // expired is the error for a claim that is out of date by our clock.

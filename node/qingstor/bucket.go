@@ -100,7 +100,7 @@ func (c *call) putBucket(ctx context.Context) error {
 	if !validBucketName(c.addr.bucket) {
 		return object.Refuse(errInvalidBucketName, "A bucket name must have 6 to 63 lowercase letters, digits or hyphens, and must not start or end with a hyphen")
 	}
-	return dialect.Empty(c.w, http.StatusCreated, c.Objects.CreateBucket(ctx, c.addr.bucket, c.caller.BucketOwner()))
+	return dialect.Empty(c.w, http.StatusCreated, c.Objects.CreateBucketAs(ctx, c.caller, c.addr.bucket, false))
 }
 
 // headBucket only responds, because the bucket's existence and the caller's permission are already checked.

@@ -53,13 +53,23 @@ func (c *call) run(ctx context.Context) error {
 		ctx = dialect.GuardWrites(ctx, c.authorizer, c.reauthorize)
 	}
 	defer c.body.Release()
-	if err := dialect.InOrder(ctx, c.authorise, c.validate, c.checkClock); err != nil {
+	if err := dialect.InOrder(ctx, c.checkHost, c.authorise, c.validate, c.checkClock); err != nil {
 		return err
 	}
 	if err := dialect.ReserveListing(ctx, c.route.action, c.body, c.Memory); err != nil {
 		return err
 	}
 	return c.route.serve(c, ctx)
+}
+
+// checkHost refuses to write to a bucket that the client probably does not mean.
+func (c *call) checkHost(context.Context) error {
+	host := front.NormalHost(c.r.Host)
+	isZone := strings.HasPrefix(host, strings.ToLower(c.Zone)+".") // as below a base domain, that label is never a bucket
+	if dialect.Reads(c.r) || c.addr.virtualHost || isZone || c.bases.For(host).Cover(host) {
+		return nil
+	}
+	return c.Objects.CheckStrayHost(c.caller, host, c.addr.bucket)
 }
 
 // checkClock refuses a write that could get a wrong date.
@@ -124,7 +134,7 @@ func (c *call) validate(context.Context) error {
 			return err
 		}
 	}
-	return cmp.Or(c.checkVersion(), c.checkKeyUse())
+	return cmp.Or(c.checkVersion(), c.checkKeyUse(), c.checkWriteConditions(c.r.Header))
 }
 
 // Describe implements dialect.Call.

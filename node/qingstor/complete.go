@@ -29,7 +29,10 @@ func (c *call) completeUpload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	complete := metadata.CompleteUpload{UploadRef: ref, Headers: metadata.Headers{}}
+	complete := metadata.CompleteUpload{UploadRef: ref, Headers: metadata.Headers{}, If: writeCondition(c.r.Header)}
+	if err := c.checkUploadKey(ctx, ref); err != nil {
+		return err
+	}
 	if complete.ETag, err = givenETag(c.r.Header.Get("ETag")); err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 func (c *call) copyObject(ctx context.Context) (err error) {
 	copy := object.Copy{Bucket: c.bucket.Name, Key: c.addr.key, Source: c.source(copySource), Owner: c.caller.WriterTo(c.bucket)}
-	copy.SourceByID = c.sourceVersion() != ""
+	copy.SourceByID, copy.If = c.sourceVersion() != "", writeCondition(c.r.Header)
 	// Either all attributes are replaced, or only the storage class.
 	switch strings.ToUpper(c.r.Header.Get("X-Qs-Metadata-Directive")) {
 	case "REPLACE":
@@ -33,6 +33,15 @@ func (c *call) copyObject(ctx context.Context) (err error) {
 	if err := c.noBody(); err != nil {
 		return err
 	}
+	if copy.SourceKey != nil && !hasAlgorithm(c.r.Header, sourceKey) { // whether the key counts depends on the source
+		source, err := copy.Source(ctx)
+		if err != nil {
+			return err
+		}
+		if copy.SourceKey, err = c.keyOf(source, sourceKey); err != nil {
+			return err
+		}
+	}
 	return c.created(c.Objects.Copy(ctx, copy))
 }
 
@@ -43,7 +52,18 @@ func (c *call) moveObject(ctx context.Context) error {
 	if c.sourceVersion() != "" {
 		return object.Refuse(errInvalidRequest, "A version cannot be moved. Copy it, then delete it.")
 	}
-	return c.created(c.Objects.Move(ctx, c.bucket.Name, c.addr.key, c.source(moveSource)))
+	key, err := readCustomerKey(c.r.Header, ownKey)
+	if err != nil {
+		return err
+	}
+	source := func(ctx context.Context) (metadata.Object, error) {
+		o, err := c.source(moveSource)(ctx)
+		if err == nil && key != nil { // a move needs no key, but it cannot apply a new one
+			err = object.Attributes(o.Headers).Admits(key)
+		}
+		return o, err
+	}
+	return c.created(c.Objects.MoveIf(ctx, object.Target{Bucket: c.bucket.Name, Key: c.addr.key}, writeCondition(c.r.Header), source))
 }
 
 // source returns a function that finds the source object given in a header, and evaluates the request's conditions

@@ -1,9 +1,12 @@
 package qingstor
 
 import (
+	"cmp"
+	"context"
 	"encoding/base64"
 	"net/http"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -19,23 +22,24 @@ const (
 	sourceKey = "X-Qs-Copy-Source-Encryption-Customer-"
 )
 
-// readCustomerKey returns the request's SSE-C key, or nil if it has none. A key without an algorithm is ignored,
-// because some clients send one for plain uploads.
+func hasAlgorithm(h http.Header, prefix string) bool { return len(h[prefix+"Algorithm"]) > 0 }
+
+// readCustomerKey returns the request's SSE-C key, or nil if it has none. The algorithm is optional, because there is
+// only one. A lone key header that holds no key is ignored: the Java SDK sends the object's name in it.
 func readCustomerKey(h http.Header, prefix string) (*object.CustomerKey, error) {
-	algorithm, given := h[prefix+"Algorithm"]
-	if !given {
-		return nil, nil
-	}
-	if algorithm[0] != object.KeyAlgorithm {
+	if hasAlgorithm(h, prefix) && h.Get(prefix+"Algorithm") != object.KeyAlgorithm {
 		return nil, object.Refuse(object.ErrInvalid, "The algorithm of a customer-provided key must be %s", object.KeyAlgorithm)
 	}
 	text, err := base64.StdEncoding.Strict().DecodeString(h.Get(prefix + "Key"))
 	if err != nil || len(text) != len(object.CustomerKey{}) {
+		if !hasAlgorithm(h, prefix) && h.Get(prefix+"Key-Md5") == "" {
+			return nil, nil
+		}
 		return nil, object.Refuse(object.ErrInvalid, "The customer-provided key must be 32 bytes, encoded in base64")
 	}
 	key := object.CustomerKey(text)
 	if h.Get(prefix+"Key-Md5") != key.MD5() {
-		return nil, object.Refuse(object.ErrInvalid, "The MD5 of the customer-provided key does not match the key")
+		return nil, object.Refuse(object.ErrInvalid, "The MD5 of the customer-provided key is missing or does not match the key")
 	}
 	return &key, nil
 }
@@ -53,16 +57,39 @@ func tellKey(h http.Header, md5 string) {
 func (c *call) checkKeyUse() error {
 	switch c.route.op {
 	case "append_object", "fetch_object", "post_object", "process_image":
-		if len(c.r.Header[ownKey+"Algorithm"]) > 0 {
+		if key, err := readCustomerKey(c.r.Header, ownKey); key != nil || err != nil {
 			return object.Refuse(object.ErrInvalid, "This operation does not support encryption with a customer-provided key")
 		}
 	}
 	return nil
 }
 
+// checkUploadKey refuses a key in a Complete request, which needs none, unless the upload is encrypted with it.
+func (c *call) checkUploadKey(ctx context.Context, ref metadata.UploadRef) error {
+	key, err := readCustomerKey(c.r.Header, ownKey)
+	if key == nil {
+		return err
+	}
+	headers, _, err := c.Objects.UploadProperties(ctx, ref)
+	if err = cmp.Or(err, object.Attributes(headers).Admits(key)); err == nil {
+		return nil
+	}
+	_, missing := c.Registry.Parts(ctx, ref, -1, 0) // an unknown upload has no headers either
+	return cmp.Or(missing, err)
+}
+
+// keyOf returns the request's SSE-C key for reading o. A key without an algorithm is ignored if o needs none, because
+// releases up to 0.7 stored the uploads of such a client unencrypted.
+func (c *call) keyOf(o metadata.Object, prefix string) (*object.CustomerKey, error) {
+	if !hasAlgorithm(c.r.Header, prefix) && !object.Attributes(o.Headers).Encrypted() {
+		return nil, nil
+	}
+	return readCustomerKey(c.r.Header, prefix)
+}
+
 // unlock passes the request's SSE-C key to an object.
 func (c *call) unlock(o *object.Reader, prefix string) error {
-	key, err := readCustomerKey(c.r.Header, prefix)
+	key, err := c.keyOf(o.Info(), prefix)
 	if err != nil {
 		return err
 	}

@@ -136,6 +136,7 @@ func TestBadCustomerKeys(t *testing.T) {
 		"another algorithm": with(algorithm+"AES128", key+keyX, md5+keyXMD5), "no algorithm at all": with(algorithm, key+keyX, md5+keyXMD5),
 		"lower case": with(algorithm+"aes256", key+keyX, md5+keyXMD5), "no key": with(algorithm+"AES256", md5+keyXMD5),
 		"no MD5": with(algorithm+"AES256", key+keyX), "another MD5": with(algorithm+"AES256", key+keyX, md5+keyYMD5),
+		"only a key": with(key + keyX), "only an MD5": with(md5 + keyXMD5), "only a key and another MD5": with(key+keyX, md5+keyYMD5),
 		"not base64": with(algorithm+"AES256", key+"!"+keyX[1:], md5+keyXMD5), "too short": with(algorithm+"AES256", key+"eHg=", md5+keyXMD5),
 	} {
 		a := s.do(t, r)
@@ -144,11 +145,52 @@ func TestBadCustomerKeys(t *testing.T) {
 		}
 	}
 	s.must(t, request{method: "HEAD", target: "/mybucket/object"}, 404)
-	s.must(t, with(key+keyX, md5+keyXMD5), 201) // without an algorithm it asks for nothing
+	s.must(t, with(key+"object"), 201) // the Java SDK's stray header
 	if got := s.must(t, request{method: "GET", target: "/mybucket/object"}, 200); got.body != "x" || got.tells() != tellsNothing {
 		t.Errorf("got %v, tells %q", got, got.tells())
 	}
 	if log := s.log(); strings.Contains(log, keyX) {
 		t.Error("a key was logged")
 	}
+}
+
+func TestCustomerKeyWithoutAlgorithm(t *testing.T) {
+	s := newServer(t)
+	keyHeaders := func(prefix string) []string {
+		return []string{prefix + "Encryption-Customer-Key: " + keyX, prefix + "Encryption-Customer-Key-MD5: " + keyXMD5}
+	}
+	with := func(method, target, body string, header ...string) request {
+		return request{method: method, target: target, body: body, header: append(keyHeaders("X-QS-"), header...)}
+	}
+	const parts = `{"object_parts":[{"part_number":0}]}`
+	s.must(t, request{method: "PUT", target: "/mybucket/plain", body: "secret"}, 201)
+	s.must(t, with("PUT", "/mybucket/put", "secret"), 201)
+	s.must(t, with("PUT", "/mybucket/copy", "", append(keyHeaders("X-QS-Copy-Source-"), "X-QS-Copy-Source: /mybucket/plain")...), 201)
+	id := s.initiate(t, "parts", keyHeaders("X-QS-")...)
+	s.must(t, with("PUT", partTarget("parts", id, 0), "secret"), 201)
+	s.must(t, with("POST", "/mybucket/parts?upload_id="+id, parts), 201)
+	for _, key := range []string{"put", "copy", "parts"} {
+		if a := s.must(t, with("GET", "/mybucket/"+key, ""), 200); a.body != "secret" || !s.stored(testBucket)[key].Records[0].Sealed() {
+			t.Errorf("%s is %v, stored as %+v", key, a, s.stored(testBucket)[key].Records)
+		}
+		s.refuses(t, request{method: "GET", target: "/mybucket/" + key}, 403, "permission_denied")
+	}
+
+	id = s.initiate(t, "refused")
+	s.must(t, request{method: "PUT", target: partTarget("refused", id, 0), body: "x"}, 201)
+	for _, r := range []request{
+		with("PUT", partTarget("refused", id, 0), "secret"),
+		with("POST", "/mybucket/refused?upload_id="+id, parts),
+		with("POST", "/mybucket/refused?append&position=0", "secret"),
+		with("PUT", "/mybucket/refused", "", "X-QS-Fetch-Source: http://example.com/"),
+		with("PUT", "/mybucket/refused", "", "X-QS-Move-Source: /mybucket/plain"),
+		signedForm("key", "refused").with(func(r *request) { r.header = append(r.header, keyHeaders("X-QS-")...) }),
+	} {
+		s.refuses(t, r, 400, "invalid_argument")
+	}
+	s.must(t, request{method: "HEAD", target: "/mybucket/refused"}, 404)
+
+	// Such a client can still read what release 0.7 has stored for it.
+	s.must(t, with("GET", "/mybucket/plain", ""), 200)
+	s.must(t, with("HEAD", "/mybucket/plain", ""), 200)
 }

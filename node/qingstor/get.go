@@ -60,7 +60,7 @@ func (c *call) headObject(ctx context.Context) error {
 		return err
 	}
 	// HEAD reports that an object is encrypted even if the request has no key.
-	if key, err := readCustomerKey(c.r.Header, ownKey); err != nil {
+	if key, err := c.keyOf(info, ownKey); err != nil {
 		return err
 	} else if key != nil {
 		if err := object.Attributes(info.Headers).Admits(key); err != nil {

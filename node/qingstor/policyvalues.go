@@ -14,7 +14,7 @@ import (
 
 // This file tells the conditions of S3 policies what a request does. It uses the parsers of the
 // operations and ignores their errors: an invalid value is absent, and the operation then refuses it.
-// No QingStor write applies If-Match, If-None-Match, an ACL or SSE-S3, so those keys are absent.
+// No QingStor write applies an ACL or SSE-S3, so those keys are absent.
 
 // Value implements policy.Values. The operation is parsed only if a condition asks.
 func (c *call) Value(key policy.Key) (value string, ok bool, err error) {
@@ -95,6 +95,12 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		if err := op.InheritUpload(c.r.Context(), c.Objects, c.target(), c.query.get("upload_id")); err != nil {
 			return nil, err
 		}
+	}
+	if c.route.heeded() != nil {
+		op.SetCondition(writeCondition(h))
+	}
+	if c.route.action == object.DeleteObject { // here * counts too
+		op.Set(policy.KeyIfMatch, object.Unquote(h.Get(ifMatch)))
 	}
 	if c.route.header == copySource || c.route.header == moveSource {
 		if names, err := c.sources(h.Get(c.route.header)); err == nil {

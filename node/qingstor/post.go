@@ -1,6 +1,7 @@
 package qingstor
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -42,7 +43,17 @@ func (c *call) postObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.check(c.newWrite(header), object.CreateObject.Need(), c.bucket, key); err != nil {
+	for _, name := range c.route.heeded() { // a condition can be a field or a header
+		for _, value := range c.r.Header[name] {
+			header.Add(name, value)
+		}
+	}
+	if err := cmp.Or(c.checkHost(ctx), c.checkWriteConditions(header)); err != nil {
+		return err
+	}
+	op := c.newWrite(header)
+	op.SetCondition(writeCondition(header))
+	if err := c.check(op, object.CreateObject.Need(), c.bucket, key); err != nil {
 		return err
 	}
 	attributes, err := readAttributes(header)
@@ -58,7 +69,9 @@ func (c *call) postObject(ctx context.Context) error {
 		return err
 	}
 	ctx = c.share(ctx) // the caller is now known, and the fields are no longer needed
-	o, err := c.Objects.Put(ctx, c.draft(key, attributes), object.Payload{Body: f.File, Size: -1, MD5: digest})
+	draft := c.draft(key, attributes)
+	draft.If = writeCondition(header)
+	o, err := c.Objects.Put(ctx, draft, object.Payload{Body: f.File, Size: -1, MD5: digest})
 	if err != nil {
 		return err
 	}

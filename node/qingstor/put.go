@@ -25,7 +25,10 @@ func (c *call) putObject(ctx context.Context) error {
 
 // draft describes the object that the request creates under a key.
 func (c *call) draft(key string, attributes object.Attributes) object.Draft {
-	return object.Draft{Bucket: c.bucket.Name, Key: key, Attributes: attributes, Optional: metadata.Optional{Owner: c.caller.WriterTo(c.bucket)}}
+	return object.Draft{
+		Bucket: c.bucket.Name, Key: key, Attributes: attributes, If: writeCondition(c.r.Header),
+		Optional: metadata.Optional{Owner: c.caller.WriterTo(c.bucket)},
+	}
 }
 
 // created answers with the ETag and version of an object, and the key it is encrypted with, unless the write failed.
@@ -40,7 +43,11 @@ func (c *call) created(o metadata.Object, err error) error {
 }
 
 func (c *call) deleteObject(ctx context.Context) error {
-	deleted, err := c.Objects.Delete(ctx, object.Delete{Target: c.target()})
+	d := object.Delete{Target: c.target()}
+	if condition := writeCondition(c.r.Header); condition.Kind != 0 {
+		d.If = func(o metadata.Object) error { return condition.Judge(&o) }
+	}
+	deleted, err := c.Objects.Delete(ctx, d)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -34,17 +35,7 @@ var heeded = map[string][]string{
 
 // replaces parses the conditions on the object that the request replaces.
 func (c *call) replaces() (metadata.Condition, error) {
-	match, given := c.r.Header[ifMatch]
-	none, forbids := c.r.Header[ifNoneMatch]
-	switch {
-	case given && forbids:
-		return metadata.Condition{}, object.Refuse(signature.NotImplemented, "If-Match and If-None-Match together are not supported")
-	case given:
-		return condition(match, metadata.IfPresent, metadata.IfETag)
-	case forbids:
-		return condition(none, metadata.IfAbsent, metadata.IfOtherETag)
-	}
-	return metadata.Condition{}, nil
+	return dialect.WriteCondition(c.r.Header, signature.NotImplemented)
 }
 
 // nameCondition adds the header to a 412 from the registry. A request has only one condition.
@@ -88,24 +79,6 @@ func decidingHeader(conditions object.Conditions, result object.Judgement) strin
 		return byTag
 	}
 	return byDate
-}
-
-// maxConditionETag is the length of the longest ETag that the registry stores.
-const maxConditionETag = 255
-
-// condition returns one kind of condition for "*", and another for an ETag.
-func condition(values []string, star, tag metadata.ConditionKind) (metadata.Condition, error) {
-	if len(values) == 1 && values[0] == "*" {
-		return metadata.Condition{Kind: star}, nil
-	}
-	etag := object.Unquote(values[0])
-	if len(values) > 1 || etag == "" || strings.ContainsAny(etag, `",`) {
-		return metadata.Condition{}, object.Refuse(signature.NotImplemented, "A condition on a write must be * or one entity tag")
-	}
-	if len(etag) > maxConditionETag {
-		return metadata.Condition{}, object.Refuse(signature.InvalidArgument, "An entity tag can have at most %d bytes", maxConditionETag)
-	}
-	return metadata.Condition{Kind: tag, ETag: etag}, nil
 }
 
 // meant holds the conditions of a conditional delete. An empty field was not given.

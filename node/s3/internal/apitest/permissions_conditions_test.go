@@ -108,8 +108,8 @@ func TestConditionsSeeTheOperation(t *testing.T) {
 		{"If-Match * on a write", viaS3, call("PUT", "/object", "x", "If-Match: *"), put, keyMatch, absent},
 		{"If-Match on a delete", viaS3, call("DELETE", "/object", "", "If-Match: "+payloadETag), remove, keyMatch, payloadETag},
 		{"ETag in a batch delete", viaS3, batchDelete("<Delete><Object><Key>object</Key><ETag>*</ETag></Object></Delete>"), remove, keyMatch, "*"},
-		{"If-Match on a QingStor write", viaQingStor, write("If-Match: x"), put, keyMatch, absent},
-		{"If-Match on a QingStor delete", viaQingStor, call("DELETE", "/object", "", "If-Match: x"), remove, keyMatch, absent},
+		{"If-Match on a QingStor write", viaQingStor, call("PUT", "/object", "x", "If-Match: "+payloadETag), put, keyMatch, payloadETag},
+		{"If-Match on a QingStor delete", viaQingStor, call("DELETE", "/object", "", "If-Match: *"), remove, keyMatch, "*"},
 
 		{"SSE header", viaS3, write(sseS3), put, keySSE, "AES256"},
 		{"SSE parameter", viaS3, presigned("x-amz-server-side-encryption=AES256"), put, keySSE, "AES256"},
@@ -121,7 +121,6 @@ func TestConditionsSeeTheOperation(t *testing.T) {
 		{"SSE header in QingStor", viaQingStor, write(sseS3), put, keySSE, absent},
 		{"SSE-C", viaS3, write().withKey(ownKey, keyX), put, keySSEC, "AES256"},
 		{"SSE-C in QingStor", viaQingStor, write().withKey(qsOwnKey, keyX), put, keySSEC, "AES256"},
-		{"SSE-C on a QingStor move", viaQingStor, bodiless(qsMove+"object").withKey(qsOwnKey, keyX), put, keySSEC, absent},
 
 		{"ACL header", viaS3, write("X-Amz-Acl: bucket-owner-full-control"), put, keyACL, "bucket-owner-full-control"},
 		{"ACL parameter", viaS3, presigned("x-amz-acl=private"), put, keyACL, "private"},
