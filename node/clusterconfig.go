@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 )
 
@@ -14,6 +15,7 @@ func (c *core) newClusterConfig() *clusterconfig.Service {
 	return clusterconfig.New(clusterconfig.Config{
 		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
+		EncryptedBefore: datadir.LoadNotes(c.cfg.DataDir)[datadir.EncryptionNote] != "",
 	})
 }
 

@@ -18,9 +18,12 @@ const (
 	// ProvisionNote has digests of the provisioning document that the node last started with. It returns with a restored
 	// registry, so that edits since the backup are applied again.
 	ProvisionNote = ".provisioned"
+
+	// EncryptionNote says that the cluster was restored from nodes that had default_encryption in their own settings.
+	EncryptionNote = ".encrypted-before-restore"
 )
 
-var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote, ProvisionNote}
+var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote, ProvisionNote, EncryptionNote}
 
 // LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
 // cannot read.

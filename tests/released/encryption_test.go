@@ -1,8 +1,11 @@
 package released
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testprocess"
@@ -22,6 +25,40 @@ func TestANodeThatJoinsOldNodesEncryptsLikeThem(t *testing.T) {
 	}
 }
 
+func TestARestoredClusterEncryptsLikeTheOldNodes(t *testing.T) {
+	testtier.Gate(t)
+	t.Parallel()
+	old, dir := programsOf(t, releases(t)[metadata.Version11-1]), t.TempDir()
+	file := filepath.Join(dir, "partstore.yaml")
+	if err := os.WriteFile(file, []byte("default_encryption: true\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, setting := range map[string]string{"file": "PARTSTORE_CONFIG=" + file, "variable": "PARTSTORE_DEFAULT_ENCRYPTION=true"} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 3, Env: []string{setting}})
+			c.rises(old.knows)
+			c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+			c.obey(old.partctl, "backup create "+filepath.Join(dir, "backups"))
+			c.Must(errors.Join(c.Stop(1), c.Stop(2), c.Stop(3)))
+			restored, backups := startFromBackup(t, dir, 1)
+			restored.obey(today.partctl, "backup repair "+backups)
+			restored.firstUploadIsEncrypted(1)
+		})
+	}
+}
+
+func (c *cluster) firstUploadIsEncrypted(node int) {
+	c.T.Helper()
+	c.Await("an upload", func() error {
+		r, err := c.S3(node).OK(c.T.Context(), http.MethodPut, fmt.Sprint("/", bucket, "/", node), "text")
+		if err == nil && r.Header.Get("X-Amz-Server-Side-Encryption") == "" {
+			c.T.Errorf("node %d has stored an upload in plaintext", node)
+		}
+		return err
+	})
+}
+
 func joinEncryptingNodes(t *testing.T, old programs) {
 	own := []string{"PARTSTORE_DEFAULT_ENCRYPTION=true"}
 	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 3, Later: 1, Own: func(node int) []string {
@@ -38,19 +75,9 @@ func joinEncryptingNodes(t *testing.T, old programs) {
 		return err
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
-	firstUploadIsEncrypted := func(node int) {
-		t.Helper()
-		c.Await("an upload", func() error {
-			r, err := c.S3(node).OK(t.Context(), http.MethodPut, fmt.Sprint("/", bucket, "/", node), "text")
-			if err == nil && r.Header.Get("X-Amz-Server-Side-Encryption") == "" {
-				t.Errorf("node %d has stored an upload in plaintext", node)
-			}
-			return err
-		})
-	}
 	c.Use(4, today.partd)
 	c.Must(c.Start(4))
-	firstUploadIsEncrypted(4)
+	c.firstUploadIsEncrypted(4)
 
 	for node := 1; node <= 3; node++ {
 		c.Must(c.Stop(node))
@@ -69,5 +96,5 @@ func joinEncryptingNodes(t *testing.T, old programs) {
 	own = nil
 	c.Must(c.Stop(1))
 	c.Must(c.Start(1))
-	firstUploadIsEncrypted(1)
+	c.firstUploadIsEncrypted(1)
 }

@@ -118,6 +118,9 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 		if done.Warnings, err = r.restoreTokens(); err != nil {
 			return done, err
 		}
+		if err := r.restoreEncryption(); err != nil {
+			return done, err
+		}
 	}
 	done.Warnings = slices.Concat(done.Warnings, r.prepareUnit(), r.reportSavedKeys())
 	for _, path := range r.manifest.Node.Omitted {

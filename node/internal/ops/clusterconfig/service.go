@@ -25,6 +25,9 @@ type Config struct {
 	Nodes    func() []admin.NodeRef
 	IsAlone  func() bool
 
+	// EncryptedBefore says that the cluster was restored from nodes that had default_encryption in their own settings.
+	EncryptedBefore bool
+
 	SettingsFile string
 	Installation admin.Installation
 
@@ -47,4 +50,9 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{Follower: cfg.Follower, cfg: cfg} }
+func New(cfg Config) *Service {
+	if cfg.EncryptedBefore {
+		cfg.Follower.inheritEncryption()
+	}
+	return &Service{Follower: cfg.Follower, cfg: cfg}
+}
