@@ -189,7 +189,7 @@ type Config struct {
 	AdminTokensFile string
 
 	// AdminLocalAccess selects which local accounts can make changes and read secrets through the admin API
-	// without a token. It applies only if AdminToken and AdminTokensFile are both empty. Default: LocalAccessAuto.
+	// without a token. It applies only if AdminToken and AdminTokensFile are both empty. Default: LocalAccessRestricted.
 	AdminLocalAccess LocalAccess
 
 	// BaseDomains are the domains for virtual-hosted-style requests, such as "qs.example.com". In a request for a
@@ -466,7 +466,7 @@ func (c Config) WithDefaults() Config {
 	c.PeerListen = cmp.Or(c.PeerListen, ":7071")
 	c.GossipListen = cmp.Or(c.GossipListen, ":7072")
 	c.AdminListen = cmp.Or(c.AdminListen, "127.0.0.1:7073")
-	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessAuto)
+	c.AdminLocalAccess = cmp.Or(c.AdminLocalAccess, LocalAccessRestricted)
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, metadata.DefaultHeartbeatTimeout)

@@ -55,9 +55,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	if cert, _ := c.loadCertificate(); cert != nil { // the error is ignored here, because Validate reports it
 		described = new(admin.DescribeChain(cert.Chain(c.Now()), c.Now()))
 	}
-	// if the node's identity file cannot be read, id is zero, so the node is treated as having no cluster yet
-	id, _ := datadir.Load(c.DataDir, "")
-	checks = append(checks, c.examineAdminAccess(id.Cluster))
+	checks = append(checks, c.examineAdminAccess())
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
 }
 

@@ -247,7 +247,7 @@ func (n *Node) newLocalOperator() *operator.Local {
 		Settings: operator.Settings{
 			Seeds: cfg.Seeds, Advertise: cfg.Advertise, PayloadMemory: cfg.PayloadMemory, DialPeer: cfg.DialPeer, StoreFS: cfg.StoreFS,
 			InEffect:   n.settings,
-			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: func() bool { return cfg.restrictsAdmin(n.dir.Cluster()) },
+			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: cfg.restrictsAdmin,
 			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings, AdminTokenFile: cfg.AdminTokenFile,
 			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,
 			OmittedFiles: cfg.Vault.CredentialFiles(),

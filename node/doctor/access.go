@@ -3,7 +3,7 @@ package doctor
 import "github.com/partstore/partstore/node/admin"
 
 // AdminAccess reports who may make changes through a node's admin API. Open access is a
-// warning and no failure, because clusters of earlier releases have it by default.
+// warning and no failure, because an operator has chosen it.
 func AdminAccess(tokenRequired, restricted bool) admin.Check {
 	const check = "admin"
 	switch {

@@ -13,17 +13,16 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
-// An upgrade locks no local account out, on the old nodes or on one that joins later, until
-// the operator asks for it.
-func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
+// A cluster from before admin_local_access is restricted like any other, on the old nodes and on one that joins later.
+func TestClustersOfReleasesRestrictLocalAdminAccess(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
 	all := releases(t)
-	access := "auto"
+	access := ""
 	c := start(t, testprocess.Config{
 		Partd: programsOf(t, all[5]).partd, Dir: t.TempDir(), Nodes: 1, Later: 1, // the last release without the setting
 		Own: func(int) []string {
-			if access == "auto" {
+			if access == "" {
 				return nil
 			}
 			return []string{"PARTSTORE_ADMIN_LOCAL_ACCESS=" + access}
@@ -54,15 +53,15 @@ func TestClustersOfReleasesKeepTheirLocalAdminAccess(t *testing.T) {
 	c.Use(2, today.partd)
 	c.Must(c.Start(2))
 	c.AwaitReady()
-	if !createsKey(1) || !createsKey(2) {
-		t.Error("the upgrade locked an account out")
+	if createsKey(1) || createsKey(2) {
+		t.Error("every local account can create a root key")
 	}
-	if out, _ := c.ctl(today.partctl, 1, "doctor"); strings.Count(string(out), "WARN  admin") != 2 {
-		t.Errorf("doctor should warn about both nodes: %s", out)
+	if out, _ := c.ctl(today.partctl, 1, "doctor"); strings.Contains(string(out), "WARN  admin") {
+		t.Errorf("doctor warns: %s", out)
 	}
-	access = "restricted"
+	access = "open"
 	restart()
-	if createsKey(1) {
+	if !createsKey(1) {
 		t.Error("the setting has no effect")
 	}
 }

@@ -296,6 +296,9 @@ func acceptSettings(t *testing.T, settings map[string]string, vaultLogin []strin
 		if value == "-" {
 			value = values[setting]
 		}
+		if setting == "admin_local_access" && value == "auto" { // removed on purpose; see the changelog
+			value = "restricted"
+		}
 		if value == "" {
 			t.Errorf("no value to try %s with", setting)
 		}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"github.com/partstore/partstore/internal/systemd"
@@ -96,6 +97,7 @@ func (r *Restore) restoreSettings() (RestoredSettings, error) {
 // Others, such as a certificate, may belong to another program and be newer.
 func (r *Restore) restoreSettingsOf(node admin.BackupNode, folder string) (s RestoredSettings, _ error) {
 	for _, f := range node.Files {
+		f.Data = withoutRemovedValues(f.Data)
 		if r.InPlace() && r.install(f, &s) == nil {
 			s.Installed = append(s.Installed, f.Path)
 			continue
@@ -114,8 +116,16 @@ func (r *Restore) restoreSettingsOf(node admin.BackupNode, folder string) (s Res
 		fmt.Fprintf(&text, "%s=%s\n", name, terminal.Word(node.Environment[name]))
 	}
 	var err error
-	s.Environment, err = r.save(folder, "environment", text.Bytes())
+	s.Environment, err = r.save(folder, "environment", withoutRemovedValues(text.Bytes()))
 	return s, err
+}
+
+// automaticAccess matches the value "auto" of admin_local_access in a settings file, a variable or a flag.
+var automaticAccess = regexp.MustCompile(`(?i)(admin[-_]local[-_]access["']?[\s:=]+["']?)auto\b`)
+
+// withoutRemovedValues replaces the values in an earlier release's settings with which a node no longer starts.
+func withoutRemovedValues(settings []byte) []byte {
+	return automaticAccess.ReplaceAll(settings, []byte("${1}restricted"))
 }
 
 // savedPath is below datadir.RestoredSettingsDir even if folder or name contains "..".
