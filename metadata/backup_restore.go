@@ -37,14 +37,24 @@ import (
 //
 // The registry is durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
-	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
+	return RestoreAmendedBackup(r, cfg, Credentials{}, progress)
 }
 
-// RestoreBackupElsewhere is like RestoreBackup, but for machines that have none of the old drives. The registry has no
+// RestoreAmendedBackup is like RestoreBackup, but the keys and users in amended replace those of the backup.
+func RestoreAmendedBackup(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {
+	return restore(r, cfg, progress, amended.store)
+}
+
+// RestoreBackupElsewhere is like RestoreAmendedBackup, for machines that have none of the old drives. The registry has no
 // nodes, drives or scheme, and every part awaits its data (see layout.AwaitsData) until RestorePart records it. The
 // cluster version is at least 10. The report describes the backup, including its nodes and drives.
-func RestoreBackupElsewhere(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
-	return restore(r, cfg, progress, func(s *snapshot.State) error { return catalog.LeaveMachines(s.DB()) })
+func RestoreBackupElsewhere(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {
+	return restore(r, cfg, progress, func(s *snapshot.State) error {
+		if err := catalog.LeaveMachines(s.DB()); err != nil {
+			return err
+		}
+		return amended.store(s)
+	})
 }
 
 // restore is like RestoreBackup, but passes the loaded rows to the callback `then`, which can apply further log

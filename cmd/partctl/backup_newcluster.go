@@ -148,7 +148,7 @@ func (r *restoredFirstNode) write(w io.Writer, plan *nodebackup.Restore) {
 	}
 	printProblems(w, "The earlier data is here; keep it until the repair is complete and you have checked the restore:", r.MovedAside)
 	writeLockBuckets(w, plan.Report)
-	fmt.Fprintln(w, revocationWarning)
+	writeRevoked(w, r.Report)
 	fmt.Fprintln(w, "Stop and disable any old nodes. They would accept the same keys, but as a separate store.")
 	r.writeNextSteps(w)
 	writePending(w, r.Pending)

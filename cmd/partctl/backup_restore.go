@@ -34,10 +34,14 @@ func newBackupRestore(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore DIR",
 		Short: "Restore a node, or the first node of a cluster, from a backup",
-		Long: `Restore a backup on this machine. Everything written after the backup is lost, and
-keys that were revoked since work again. With the package, the command stops and
-starts the service. Otherwise, stop the node yourself. The command ends with the
-next steps, and a list of what is still paused or held.
+		Long: `Restore a backup on this machine. Everything written after the backup is lost. With
+the package, the command stops and starts the service. Otherwise, stop the node
+yourself. The command ends with the next steps, and a list of what is still paused
+or held.
+
+If it replaces a node of the same cluster, the keys and users that were revoked
+since the backup are restored disabled, and listed. Without that node's registry,
+they work again.
 
 A cluster is restored onto any number of nodes and drives, in three steps:
   1. Run this command on the first new machine. It restores the metadata and the
@@ -267,7 +271,7 @@ func (r *restoredNode) write(w io.Writer, plan *nodebackup.Restore) {
 	}
 	printProblems(w, "The earlier data and settings are here; delete them when you have checked the restore:", append(r.MovedAside, r.Settings.Replaced...))
 	writeLockBuckets(w, plan.Report)
-	fmt.Fprintln(w, revocationWarning)
+	writeRevoked(w, r.Report)
 	if plan.InPlace() && len(r.MovedAside) == 0 {
 		fmt.Fprintln(w, "If this node replaces another machine, stop and disable Partstore there. It would accept the same keys, but as a separate store.")
 	}

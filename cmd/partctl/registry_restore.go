@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/backup/nodebackup/revoked"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
@@ -27,8 +28,9 @@ func newRegistryRestore(e *env) *cobra.Command {
 		Long: `Restore the registry from a backup into the data directory of one node. All
 changes made after the backup are lost. The restored cluster has a new ID and
 keeps the old nodes and drives: run "registry adopt" on every other node. Objects
-are readable again once enough of their drives are back. Keys and permissions
-that were revoked after the backup work again.
+are readable again once enough of their drives are back. Keys and users that were
+revoked since the backup are restored disabled, if the node's old registry or its
+mirror is readable. Permissions are restored as they were.
 
 Stop all nodes first. The command is refused if a known node responds. It
 verifies the whole backup before changing anything, and rejects one that is
@@ -78,9 +80,13 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	r := t.result(d, report.Cluster, nil)
+	revocations, err := findRevoked(ctx, d, report.BackupInfo, io.NewSectionReader(f, 0, math.MaxInt64))
+	if err != nil {
+		return err
+	}
 	done, err := d.FinishRestore(report.BackupInfo)
 	if err == nil && done == nil {
-		done, err = t.restoreNow(ctx, d, f, report, &r)
+		done, err = t.restoreNow(ctx, d, f, report, revocations.Amended, &r)
 	}
 	if err != nil {
 		return err
@@ -89,7 +95,9 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 		r.did(done)
 	}
 	pending := pendingAfter(report, d.Identity().Held)
-	result := restoreResult{r, d.Found(), report.Created, report.LockBuckets, pending, report.DerivedProblems, t.identityWarnings(d, nodes)}
+	result := restoreResult{
+		r, d.Found(), revocations.Report, report.Created, report.LockBuckets, pending, report.DerivedProblems, t.identityWarnings(d, nodes),
+	}
 	return t.env.print(result, func(w io.Writer) {
 		r.write(w, row("backup", fmt.Sprintf("created %s, log entry %d, %d parts", timestamp(report.Created), report.Index, report.Rows.Parts)))
 		printProblems(w, "The node keeps these drives:", result.Dirs)
@@ -98,11 +106,11 @@ func (t *takeover) restore(ctx context.Context, path, name string) (err error) {
 		writeLockBuckets(w, report)
 		if r.Done {
 			r.writeNext(w)
-			fmt.Fprintln(w, revocationWarning)
+			writeRevoked(w, result.Report)
 			writePending(w, pending)
 			return
 		}
-		fmt.Fprintln(w, revocationWarning)
+		writeRevoked(w, result.Report)
 		fmt.Fprintf(w, "\nWould restore cluster %s. All changes made after the backup would be lost.\nNothing was done. To proceed, add --confirm %s\n", report.Cluster, report.Cluster)
 	})
 }
@@ -155,16 +163,11 @@ func (t *takeover) identityWarnings(d *datadir.Directory, nodes metadata.BackupN
 	return warnings
 }
 
-const revocationWarning = `
-Warning: access keys, users, sessions and permissions that were disabled, deleted or revoked after
-the backup work again after the restore. Check "partctl key list" and "partctl user list", and revoke
-them again before you let clients in. Lifecycle rules that were removed since apply again too;
-check "partctl lifecycle show BUCKET". KMS keys are as they were too; check "partctl kms list".`
-
 // restoreResult is a takeoverResult with what an operator must know about the backup.
 type restoreResult struct {
 	takeoverResult
 	datadir.FoundDrives
+	revoked.Report
 	Created     time.Time `json:"backup_created"`
 	LockBuckets []string  `json:"lock_buckets,omitempty"`
 
@@ -191,7 +194,9 @@ func writeLockBuckets(w io.Writer, report metadata.BackupReport) {
 
 // restoreNow restores a verified backup, if nobody runs and the operator
 // confirmed it.
-func (t *takeover) restoreNow(ctx context.Context, d *datadir.Directory, f *os.File, report metadata.BackupReport, r *takeoverResult) (*datadir.Successor, error) {
+func (t *takeover) restoreNow(
+	ctx context.Context, d *datadir.Directory, f *os.File, report metadata.BackupReport, amended metadata.Credentials, r *takeoverResult,
+) (*datadir.Successor, error) {
 	if err := d.CheckBackup(report.BackupInfo); err != nil {
 		return nil, err
 	}
@@ -214,5 +219,5 @@ func (t *takeover) restoreNow(ctx context.Context, d *datadir.Directory, f *os.F
 	}
 	progress := t.env.newProgress("restore")
 	defer progress.end()
-	return d.Restore(report.BackupInfo, f, progress.rows)
+	return d.RestoreAmended(report.BackupInfo, f, amended, progress.rows)
 }

@@ -22,15 +22,17 @@ func IdentityFromBackup(old Identity, name string) Identity {
 
 // CreateFromBackup writes id, a result of IdentityFromBackup, and a registry without nodes or drives into dir. The
 // node creates its drives at its first start, like any new node. info must be the result of verifying the backup.
-func CreateFromBackup(dir string, id Identity, info metadata.BackupInfo, backup io.Reader) error {
+// The keys and users in amended replace those of the backup.
+func CreateFromBackup(dir string, id Identity, info metadata.BackupInfo, backup io.Reader, amended metadata.Credentials) error {
 	cfg := metadata.Config{Dir: filepath.Join(dir, RegistryDir), Node: id.Node, Generation: id.CurrentGeneration(), Cluster: id.Cluster}
-	report, err := metadata.RestoreBackupElsewhere(backup, cfg, func(int) {})
+	report, err := metadata.RestoreBackupElsewhere(backup, cfg, amended, func(int) {})
 	if err != nil {
 		return err
 	}
 	if report.Cluster != info.Cluster || !report.Created.Equal(info.Created) {
 		return errAnotherBackup
 	}
+	id.RestoredFrom = RestorePoint{info.Cluster, info.Created}
 	return Save(dir, id)
 }
 

@@ -95,6 +95,8 @@ type Identity struct {
 	Released []layout.ClusterID `json:"released,omitempty"`
 	// Predecessors lists the clusters that Cluster was restored from, oldest first.
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
+	// RestoredFrom is the backup that this node last restored, if that is known.
+	RestoredFrom RestorePoint `json:"restored_from,omitzero"`
 	// LeftBehind lists the predecessors whose drives were given up, because a backup was restored to other machines.
 	LeftBehind []layout.ClusterID `json:"left_behind,omitempty"`
 	// FromBackup is true from CreateFromBackup until the node's first start. The directory then has a registry

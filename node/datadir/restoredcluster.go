@@ -163,7 +163,7 @@ func checkFresh(path string, allowed ...string) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	allowed = append(allowed, lockFile, IdentityFile+vfs.TempSuffix, newRegistryDir)
+	allowed = append(allowed, lockFile, IdentityFile+vfs.TempSuffix, newRegistryDir, scratchRegistryDir)
 	for _, e := range entries {
 		if !slices.Contains(allowed, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
 			return fmt.Errorf("%w: %s has no %s but contains %q; check the path", ErrNotNode, path, IdentityFile, e.Name())
@@ -275,11 +275,18 @@ func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 // Restore moves the directory into a restored cluster whose registry is built from backup. info must be the result
 // of verifying that backup.
 func (d *Directory) Restore(info metadata.BackupInfo, backup io.Reader, progress func(rows int)) (*Successor, error) {
+	return d.RestoreAmended(info, backup, metadata.Credentials{}, progress)
+}
+
+// RestoreAmended is like Restore, but the keys and users in amended replace those of the backup.
+func (d *Directory) RestoreAmended(
+	info metadata.BackupInfo, backup io.Reader, amended metadata.Credentials, progress func(rows int),
+) (*Successor, error) {
 	if err := d.CheckBackup(info); err != nil {
 		return nil, err
 	}
 	return d.buildAndMove(successorOf(info), func(cfg metadata.Config) error {
-		report, err := metadata.RestoreBackup(backup, cfg, progress)
+		report, err := metadata.RestoreAmendedBackup(backup, cfg, amended, progress)
 		if err == nil && report.BackupInfo != info {
 			err = errAnotherBackup
 		}
@@ -496,6 +503,13 @@ func (d *Directory) commitIdentity() error {
 		id.Unusable, id.RestoreHold, id.GCPausedUntil = "", true, time.Time{}
 		if s.By != ByAdopt {
 			id.Registry = s.Generation
+		}
+		switch s.By {
+		case ByRestore:
+			id.RestoredFrom = RestorePoint{s.Predecessor, s.Created}
+		case ByAdopt:
+			id.RestoredFrom = RestorePoint{}
+		case ByRecover: // the registry continues as it was
 		}
 	})
 }

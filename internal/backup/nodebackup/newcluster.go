@@ -144,7 +144,7 @@ func (r *Restore) buildNewNode(ctx context.Context) error {
 		return err
 	}
 	return r.from.readRegistry(ctx, r.manifest, func(backup io.Reader) error {
-		return datadir.CreateFromBackup(staged(r.DataDir), *r.newNode, r.Report.BackupInfo, backup)
+		return datadir.CreateFromBackup(staged(r.DataDir), *r.newNode, r.Report.BackupInfo, backup, r.revoked.Amended)
 	})
 }
 

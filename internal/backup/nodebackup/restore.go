@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/backup/nodebackup/revoked"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -42,6 +43,7 @@ type Restore struct {
 	owner    datadir.Owner
 	aside    string // the name of what is moved aside
 	progress Progress
+	revoked  revoked.Result
 }
 
 // Restored describes a restored node.
@@ -57,6 +59,7 @@ type Restored struct {
 	UpgradeHeld bool             `json:"-"`
 	// DataUnchecked says that the object data in the backup was not read, so Damage is unknown.
 	DataUnchecked bool `json:"data_unchecked,omitempty"`
+	revoked.Report
 }
 
 // PlanRestore checks the registry of a backup and the target, whose paths are absolute. Without
@@ -108,6 +111,7 @@ func (r *Restore) Run(ctx context.Context) (done Restored, err error) {
 		}
 		return done, err
 	}
+	done.Report = r.revoked.Report
 	if done.MovedAside, err = r.swap(); err != nil {
 		return done, err
 	}
@@ -195,6 +199,9 @@ func (r *Restore) build(ctx context.Context) (damage Damage, cluster layout.Clus
 		return damage, cluster, err
 	}
 	r.progress(Status{Stage: "Restoring metadata"})
+	if err := r.findRevoked(ctx); err != nil {
+		return damage, cluster, err
+	}
 	if r.newNode != nil {
 		return damage, r.newNode.Cluster, r.buildNewNode(ctx)
 	}
@@ -297,7 +304,7 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 		return cluster, err
 	}
 	err = r.from.readRegistry(ctx, r.manifest, func(backup io.Reader) error {
-		_, err := d.Restore(r.Report.BackupInfo, backup, func(int) {})
+		_, err := d.RestoreAmended(r.Report.BackupInfo, backup, r.revoked.Amended, func(int) {})
 		return err
 	})
 	if err := errors.Join(err, d.Close()); err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -60,6 +61,29 @@ func LeaveMachines(db *pebble.DB) error {
 	m.Begin()
 	err = errors.Join(m.raiseVersion(txn.Version10), topology.ForgetMachines(m.Machine.Machine.Machine), m.DeleteKind(txn.RowLastBackup))
 	err = errors.Join(err, m.DeleteKind(txn.RowBackupSchedule)) // its timer stays behind
+	if err != nil {
+		return errors.Join(err, m.Abandon())
+	}
+	return m.Commit(m.Meta.Index, m.Meta.Term)
+}
+
+// AmendCredentials writes users and keys into a database that was restored from a backup. They must be changed
+// copies of its rows, or belong to the root user, who needs no row.
+func AmendCredentials(db *pebble.DB, users []access.User, keys []access.AccessKey) error {
+	m, err := OpenMachine(db)
+	if err != nil {
+		return err
+	}
+	m.Begin()
+	for _, u := range users {
+		err = errors.Join(err, m.Put(access.UserKey(u.ID), u.Code))
+	}
+	for _, k := range keys {
+		if k.User == access.RootUser {
+			err = errors.Join(err, m.RegisterRoot(k.Created))
+		}
+		err = errors.Join(err, m.Put(access.AccessKeyKey(k.ID), k.Code))
+	}
 	if err != nil {
 		return errors.Join(err, m.Abandon())
 	}
