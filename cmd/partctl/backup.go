@@ -48,9 +48,12 @@ continues the copy. The cluster frees no space while the copy makes progress.
 
 The command fails before it copies if the drive of DIR is not mounted or is too
 small for a first backup, or if the backup would fill a file system of the node.
+It refuses a new DIR on a mount without file modes, where other accounts could
+read the secrets, or with a write cache, such as "rclone mount".
 
 The exit status is 3 if the backup was written but lacks something, such as an
-object that the cluster cannot read. An offline node is only a warning.`,
+object that the cluster cannot read. An offline node is only a warning. It is also
+3 if DIR already has backups on a mount with a write cache.`,
 		Example: `  partctl backup create /mnt/backup/partstore
   partctl backup create /mnt/backup/partstore --keep 30 --quick`,
 		Args: exactly("DIR"),
@@ -69,12 +72,14 @@ object that the cluster cannot read. An offline node is only a warning.`,
 		} else if err != nil {
 			return err
 		}
-		return degradedIf(!b.Complete() || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b) }))
+		return degradedIf(!b.Complete() || b.Cached || b.Damage.MissingChunks > 0, e.print(b, func(w io.Writer) { writeCreated(w, b) }))
 	})
 	return e.unattended(cmd, &o, &created)
 }
 
 const backupIncomplete = "Backup %d is INCOMPLETE. Everything else in it can be restored.\n"
+
+const backupCached = "Backup %d CANNOT BE CHECKED, because it may exist only in the cache of its mount.\n"
 
 func writeCreated(w io.Writer, b nodebackup.Created) {
 	writeBackupSummary(w, b.Summary)
@@ -95,6 +100,8 @@ func writeCreated(w io.Writer, b nodebackup.Created) {
 	switch {
 	case !b.Complete():
 		fmt.Fprintf(w, backupIncomplete, b.Number)
+	case b.Cached:
+		fmt.Fprintf(w, backupCached, b.Number)
 	case b.Damage.MissingChunks > 0:
 		fmt.Fprintf(w, "Backup %d has every object, but not all of their redundancy.\n", b.Number)
 	case b.Read == nodebackup.ReadShare:
@@ -293,8 +300,9 @@ func newBackupVerify(e *env) *cobra.Command {
 		Short: "Verify a backup without a node",
 		Long: `Read a backup in full, and check its checksums and that it has the data of every
 object. The exit status is 1 if it cannot be restored, and 3 if some of its data
-or settings are missing or damaged. If DIR is writable, the result is saved for
-"partctl backup list", and the next backup copies damaged data again.`,
+or settings are missing or damaged, or if DIR is on a mount with a write cache. If
+DIR is writable, the result is saved for "partctl backup list", and the next backup
+copies damaged data again.`,
 		Example: "  partctl backup verify /mnt/backup/partstore",
 	}, e.backupVerify)
 }
@@ -305,13 +313,18 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 	if progress.end(); err != nil {
 		return err
 	}
+	cache := d.WriteCache()
+	if cache != "" {
+		warnings = append(warnings, cache+". Check it on a read-only mount with an empty cache, or download it first")
+	}
 	result := struct {
 		Backup        nodebackup.Summary `json:"backup"`
 		Damage        nodebackup.Damage  `json:"damage"`
 		Files         []string           `json:"damaged_files,omitempty"` // each has an intact copy
 		RowsUnchecked bool               `json:"metadata_rows_unchecked,omitempty"`
 		Warnings      []string           `json:"warnings,omitempty"`
-	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion(), warnings}
+		Cached        bool               `json:"write_cache,omitempty"`
+	}{m.Summary, damage, d.DamagedCopies(ctx, m), m.OfLaterVersion(), warnings, cache != ""}
 	intact := damage.MissingChunks+damage.LostParts+len(m.Omissions)+len(result.Files) == 0 && damage.ReadError == ""
 	err = e.print(result, func(w io.Writer) {
 		writeBackupSummary(w, m.Summary)
@@ -321,13 +334,16 @@ func (e *env) backupVerify(ctx context.Context, d *nodebackup.Dir, m *nodebackup
 		if result.RowsUnchecked {
 			fmt.Fprintln(w, "The data and all checksums were checked. Only a newer partctl can check that the metadata is consistent.")
 		}
-		if intact {
+		switch {
+		case intact && result.Cached:
+			fmt.Fprintf(w, backupCached, m.Number)
+		case intact:
 			fmt.Fprintf(w, "Backup %d is intact.\n", m.Number)
-		} else if damage.LostParts+len(m.Omissions) > 0 {
+		case damage.LostParts+len(m.Omissions) > 0:
 			fmt.Fprintf(w, backupIncomplete, m.Number)
 		}
 	})
-	return degradedIf(!intact, err)
+	return degradedIf(!intact || result.Cached, err)
 }
 
 // stages shows the progress of a backup on standard error. On a terminal it rewrites the line of

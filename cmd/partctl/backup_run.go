@@ -112,6 +112,8 @@ func (r *backupRun) failure(err error) string {
 		return fmt.Sprintf("%.*s", maxRunes, strings.ReplaceAll(err.Error(), "\n", "; "))
 	case !r.result.Complete():
 		return fmt.Sprintf("backup %d is incomplete", r.result.Number)
+	case r.result.Cached:
+		return fmt.Sprintf("backup %d may exist only in the write cache of its mount; back up to a drive or share", r.result.Number)
 	}
 	return ""
 }

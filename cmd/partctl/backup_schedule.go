@@ -141,6 +141,9 @@ func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expec
 	if _, err := os.Stat(filepath.Dir(dir)); err != nil {
 		return fmt.Errorf("%w; create that directory, or check that the backup drive is mounted", err)
 	}
+	if err := nodebackup.CheckNewDirectory(dir); err != nil {
+		return err
+	}
 	if err := expectBackups(ctx, c, expected); err != nil {
 		return err
 	}

@@ -49,6 +49,19 @@ func MountPoints(mountinfo string) (points []string) {
 	return points
 }
 
+// FileSystem describes a mount.
+type FileSystem struct {
+	Point, Type, Source string
+	Options             []string // of the mount and of the file system
+}
+
+// FileSystemOf returns the mount that has dir, given the text of /proc/self/mountinfo, or zero. The path must be
+// absolute, and without symbolic links.
+func FileSystemOf(mountinfo, dir string) FileSystem {
+	m := parseMounts(mountinfo).top(dir)
+	return FileSystem{m.point, m.kind, m.source, slices.Concat(m.options, m.superOptions)}
+}
+
 func (m machine) mounts() mountTable { return parseMounts(m.text("/proc/self/mountinfo")) }
 
 func parseMounts(mountinfo string) (table mountTable) {

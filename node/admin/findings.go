@@ -112,6 +112,7 @@ const (
 
 	ReasonBackupFailed  = "backup_failed"
 	ReasonBackupOverdue = "backup_overdue"
+	ReasonBackupExposed = "backup_exposed"
 
 	ReasonReplicaDiverged = "replica_diverged"
 
@@ -608,6 +609,13 @@ var findings = []finding{
 		found: func(s *Status) string { return s.Upkeep.DrivesUnchecked.message("drives are not checked yet") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.DrivesUnchecked.nodes() },
 		cure:  askDoctor,
+	},
+	{
+		code: ReasonBackupExposed, health: HealthOK, severity: SeverityCritical, alertAfter: 5 * time.Minute,
+		means: "the last backup went to a mount that does not keep its files private",
+		risk:  "other accounts can read the root key and the key-encryption keys in the backups, and with them all data",
+		do:    backupExposedAdvice,
+		found: (*Status).backupExposed,
 	},
 	{
 		code: ReasonChunksMissing, health: HealthOK, severity: SeverityWarning, // its alert is in figures.yml

@@ -11,6 +11,19 @@ type LastBackup struct {
 	Dir        string    `json:"dir,omitempty"` // on the machine that ran the command
 	AsOf       time.Time `json:"as_of,omitzero"`
 	AgeSeconds float64   `json:"age_seconds,omitempty"`
+	// ExposedDir is the directory of the last backup, complete or not, if other accounts can read it.
+	ExposedDir string `json:"exposed_dir,omitempty"`
+}
+
+const backupExposedAdvice = "mount the drive with the [options](backups.md#mounts-without-file-modes) that `partctl backup create` " +
+	"prints, or back up to another drive and delete that directory. The next complete backup ends this finding. " +
+	"If someone may have read the backups, replace the root key and the other secrets"
+
+func (s *Status) backupExposed() string {
+	if s.LastBackup == nil || s.LastBackup.ExposedDir == "" {
+		return ""
+	}
+	return fmt.Sprintf("other accounts can read the secrets in the backup directory %q", s.LastBackup.ExposedDir)
 }
 
 // Describe returns the text that follows the label "Last complete backup:", or "" for nil.

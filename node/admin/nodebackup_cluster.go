@@ -58,6 +58,11 @@ type BackupReport struct {
 	Created   time.Time        `json:"created"`    // of the snapshot
 	Directory string           `json:"directory"`
 	Number    int              `json:"number"`
+
+	// Exposed says that other accounts can read the backup. It and Incomplete need cluster version 12.
+	Exposed bool `json:"exposed,omitempty"`
+	// Incomplete says that the backup does not count as complete, and is reported only because it is exposed.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // These routes work for any cluster, together with RenewBackup and EndBackup. BeginBackup remains for an older

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -52,6 +53,9 @@ type Created struct {
 	Verified time.Time `json:"last_verified,omitzero"` // all its data has been read since then
 	Spoiled  []int     `json:"backups_with_damaged_data,omitempty"`
 	Pins     []Pin     `json:"pins,omitempty"`
+
+	Exposed bool `json:"exposed,omitempty"`     // other accounts can read the backup
+	Cached  bool `json:"write_cache,omitempty"` // the mount may not have stored the backup yet, so nothing is verified
 }
 
 // creation is a backup in progress.
@@ -101,7 +105,7 @@ func writeBackup(ctx context.Context, from *source, path string, o CreateOptions
 	if err != nil {
 		return Created{}, err
 	}
-	d, err := Make(path)
+	d, err := makeSafe(path)
 	if err != nil {
 		return Created{}, err
 	}
@@ -113,6 +117,10 @@ func writeBackup(ctx context.Context, from *source, path string, o CreateOptions
 	}
 	b := &creation{Dir: d, CreateOptions: o, source: from, manifest: &Manifest{}}
 	b.Quick = o.Quick || o.Every > 0
+	if cache := d.WriteCache(); cache != "" {
+		b.result.Cached = true
+		b.warn("%s. No older backup is deleted there. %s", cache, cacheAdvice)
+	}
 	switch err = b.run(ctx); {
 	case isFull(err):
 		err = b.giveUp(ctx, err)
@@ -125,6 +133,9 @@ func writeBackup(ctx context.Context, from *source, path string, o CreateOptions
 		err = fmt.Errorf("%w. The old backups %v were deleted to free space", err, b.result.Deleted)
 	}
 	b.saveFindings(ctx, err)
+	if b.result.Cached {
+		b.result.Verified = time.Time{}
+	}
 	b.result.Pins, _ = b.Pins() // pruning reports that error
 	if isFull(err) {
 		err = explainPins(err, b.result.Pins)
@@ -174,12 +185,8 @@ func (b *creation) run(ctx context.Context) (err error) {
 	b.source.endHold() // the rest may take hours, and needs no data from the cluster
 	b.result.Summary = m.Summary
 	b.checkCoverage()
-	if m.Complete() {
-		report := admin.BackupReport{Cluster: m.identity.Cluster, Created: m.Created, Directory: b.path, Number: m.Number}
-		if err := b.source.report(ctx, report); err != nil {
-			b.warn("the cluster has not recorded this backup, so its health does not show it: %v", err)
-		}
-	}
+	b.checkPrivate()
+	b.report(ctx)
 	b.unpinExtractions(Pin.isOld)
 	kept, err := b.prune(ctx)
 	if err != nil {
@@ -203,6 +210,9 @@ func (b *creation) prepare(ctx context.Context) error {
 		saved.Keep = 0 // it stays unknown
 	}
 	b.marker.Keep = cmp.Or(b.Keep, b.marker.Keep) // already for withSpace
+	if b.result.Cached {
+		b.marker.Keep = math.MaxInt // the older backups may be the only ones that have left the cache
+	}
 	if err := b.copyRegistry(ctx); err != nil {
 		return err
 	}
@@ -364,7 +374,28 @@ func (b *creation) checkCoverage() {
 	if b.to.SharedWith != "" && local {
 		b.warn("%s is on the same file system as %s, so one drive failure loses both; check that the backup drive is mounted", b.path, b.to.SharedWith)
 	}
-	if info, err := os.Stat(b.numbered(b.manifest.Number, manifestSuffix)); err == nil && info.Mode().Perm()&0o077 != 0 {
-		b.warn("the file system of %s has no permissions, so other users can read the secrets in the backup", b.path)
+}
+
+// checkPrivate warns if other accounts can read the new backup.
+func (b *creation) checkPrivate() {
+	m := mountFor(b.path)
+	if info, err := os.Stat(b.numbered(b.manifest.Number, manifestSuffix)); err == nil && m.exposes(info.Mode()) {
+		b.result.Exposed = true
+		b.warn("other accounts can read the root key and the other secrets in %s, because %s", b.path, m.explainExposure())
+	}
+}
+
+// report tells the cluster of a backup that its health must show.
+func (b *creation) report(ctx context.Context) {
+	m := b.manifest
+	report := admin.BackupReport{
+		Cluster: m.identity.Cluster, Created: m.Created, Directory: b.path, Number: m.Number,
+		Exposed: b.result.Exposed && b.source.Version >= metadata.Version12, Incomplete: !m.Complete() || b.result.Cached,
+	}
+	if report.Incomplete && !report.Exposed {
+		return
+	}
+	if err := b.source.report(ctx, report); err != nil {
+		b.warn("the cluster has not recorded this backup, so its health does not show it: %v", err)
 	}
 }

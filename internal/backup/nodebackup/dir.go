@@ -26,6 +26,7 @@ import (
 // Names in a backup directory.
 const (
 	markerName     = "partstore-backup"
+	modeTestPrefix = markerName + ".test-"
 	chunksName     = "chunks"
 	partsName      = "parts"
 	manifestSuffix = ".json"
@@ -133,7 +134,7 @@ func Make(path string) (*Dir, error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		if e.Name() != markerName+partialSuffix && !vfs.IsSystemEntry(e.Name()) {
+		if e.Name() != markerName+partialSuffix && !strings.HasPrefix(e.Name(), modeTestPrefix) && !vfs.IsSystemEntry(e.Name()) {
 			return nil, fmt.Errorf("%s contains %q but no backup; use an empty or new directory", path, e.Name())
 		}
 	}

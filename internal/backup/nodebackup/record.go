@@ -200,7 +200,14 @@ func (d *Dir) assess(ctx context.Context, r *record, since time.Time, progress P
 // Verifications returns a function that says what is known about the data of a backup. It needs no lock.
 func (d *Dir) Verifications() func(Summary) Verification {
 	r := d.readRecord()
-	return func(s Summary) Verification { return r.Backups[recordKey(s)] }
+	cached := d.WriteCache() != ""
+	return func(s Summary) Verification {
+		v := r.Backups[recordKey(s)]
+		if cached {
+			v.Verified = time.Time{}
+		}
+		return v
+	}
 }
 
 // VerifyAndRecord is Verify, but also saves the result for the list of backups and for the next backup. It only

@@ -18,9 +18,30 @@ type CompletedBackup struct {
 	Instant   time.Time // the moment whose state the backup has
 	Directory string    // on the machine that made the backup
 	Number    uint64    // within the directory
+
+	// Exposed is the directory of the last backup, complete or not, if other accounts can read it. It needs cluster
+	// version 12.
+	Exposed string
 }
 
+// Code encodes or decodes the row.
 func (b *CompletedBackup) Code(c *codec.Coder) {
+	b.codeHead(c)
+	b.codeExposed(c)
+}
+
+// codeExposed must come last in a row or command, because the field is optional.
+func (b *CompletedBackup) codeExposed(c *codec.Coder) {
+	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && b.Exposed == "" {
+		return
+	}
+	txn.Needs(c, txn.Version12)
+	if c.String(&b.Exposed, maxBackupDirectory); b.Exposed == "" {
+		c.Fail("the exposed directory is present but empty")
+	}
+}
+
+func (b *CompletedBackup) codeHead(c *codec.Coder) {
 	c.Time(&b.Instant)
 	c.String(&b.Directory, maxBackupDirectory)
 	c.Uint(&b.Number)
@@ -38,20 +59,25 @@ type RecordBackup struct {
 func (*RecordBackup) CommandKind() txn.Kind { return txn.KindRecordBackup }
 func (x *RecordBackup) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	x.Backup.Code(c)
+	x.Backup.codeHead(c)
 	c.Time(&x.Now)
+	x.Backup.codeExposed(c)
 }
 
 func (x *RecordBackup) Apply(m *objects.Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
+		var last CompletedBackup
+		if _, err := m.Get(lastBackupKey(), last.Code); err != nil {
+			return txn.Result{}, err
+		}
+		if x.Backup.Exposed != "" && x.Backup.Number == 0 {
+			last.Exposed = x.Backup.Exposed
+			return txn.Result{}, m.Put(lastBackupKey(), last.Code)
+		}
 		if !txn.ValidDate(x.Backup.Instant) {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
 		if err := satisfySchedule(m, x.Backup.Directory, x.Now); err != nil {
-			return txn.Result{}, err
-		}
-		var last CompletedBackup
-		if _, err := m.Get(lastBackupKey(), last.Code); err != nil {
 			return txn.Result{}, err
 		}
 		// An instant in the future comes from a wrong clock, and must not hide later backups.
@@ -63,9 +89,11 @@ func (x *RecordBackup) Apply(m *objects.Machine) (txn.Result, error) {
 }
 
 // RecordBackup records a complete backup. It does not replace a newer one, unless that lies in the future. The
-// directory is truncated to 1,024 bytes. RecordBackup needs cluster version 10.
+// directory is truncated to 1,024 bytes. RecordBackup needs cluster version 10. If b has Exposed but no Number, it
+// records only that.
 func (r *Catalog) RecordBackup(ctx context.Context, b CompletedBackup) error {
 	b.Directory = txn.TruncateText(b.Directory, maxBackupDirectory)
+	b.Exposed = txn.TruncateText(b.Exposed, maxBackupDirectory)
 	return r.db.Do(ctx, &RecordBackup{Request: layout.NewRequestID(), Backup: b, Now: time.Now()})
 }
 

@@ -104,6 +104,12 @@ func (o *Operator) reportBackup(ctx context.Context, r admin.BackupReport) (none
 	if r.Created.Unix() <= 0 || r.Directory == "" || r.Number < 1 {
 		return none, fmt.Errorf("%w: the report of a backup needs its time, its directory and its number", admin.ErrInvalid)
 	}
+	if r.Incomplete && !r.Exposed {
+		return none, fmt.Errorf("%w: an incomplete backup is reported only if it is exposed", admin.ErrInvalid)
+	}
+	if r.Exposed && !o.open.Registry.Knows(metadata.Version12) {
+		return none, fmt.Errorf(`%w: the report of an exposed backup needs a finished upgrade; see "partctl upgrade status"`, admin.ErrRefused)
+	}
 	if own := o.cfg.Dir.Cluster(); r.Cluster != own {
 		return none, fmt.Errorf("%w: the backup is of cluster %s, but this is cluster %s", admin.ErrRefused, r.Cluster, own)
 	}
@@ -112,7 +118,14 @@ func (o *Operator) reportBackup(ctx context.Context, r admin.BackupReport) (none
 	if now := o.cfg.Now(); r.Created.After(now) { // a time in the future would hide that later backups fail
 		r.Created = now
 	}
-	err := o.open.Registry.RecordBackup(ctx, metadata.CompletedBackup{Instant: r.Created, Directory: r.Directory, Number: uint64(r.Number)})
+	var b metadata.CompletedBackup
+	if !r.Incomplete {
+		b = metadata.CompletedBackup{Instant: r.Created, Directory: r.Directory, Number: uint64(r.Number)}
+	}
+	if r.Exposed {
+		b.Exposed = r.Directory
+	}
+	err := o.open.Registry.RecordBackup(ctx, b)
 	if errors.Is(err, metadata.ErrNotYet) { // the registry has no row for it until the upgrade is finished
 		return none, nil
 	}

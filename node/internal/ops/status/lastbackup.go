@@ -12,9 +12,11 @@ func (cl *Cluster) lastBackup() *admin.LastBackup {
 	case err != nil || !cl.open.Registry.Knows(metadata.Version10):
 		return nil
 	case b.Instant.IsZero():
-		return &admin.LastBackup{}
+		return &admin.LastBackup{ExposedDir: b.Exposed}
 	}
-	return &admin.LastBackup{Number: int(b.Number), Dir: b.Directory, AsOf: b.Instant, AgeSeconds: cl.cfg.Now().Sub(b.Instant).Seconds()}
+	return &admin.LastBackup{
+		Number: int(b.Number), Dir: b.Directory, AsOf: b.Instant, AgeSeconds: cl.cfg.Now().Sub(b.Instant).Seconds(), ExposedDir: b.Exposed,
+	}
 }
 
 func (m *metrics) addLastBackup(cl *Cluster) {
