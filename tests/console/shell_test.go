@@ -115,7 +115,11 @@ func TestShell(t *testing.T) {
 	b.run("signs out", func(b *browser) {
 		b.signIn(s.console(1)+"#/no-such-page", rootKey)
 		b.awaitText("Page not found")
+		token := b.eval("sessionStorage['partstore.session']")
+		status := js("fetch('api/session', {headers: {'X-Partstore-Session': %s}}).then(r => r.status)", token)
+		b.await(status + ".then(status => status === 200)")
 		b.click("Sign out")
+		b.await(status + ".then(status => status === 403)")
 		b.await(signInPage)
 		b.reload()
 		b.await(signInPage)
