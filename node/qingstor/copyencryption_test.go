@@ -36,7 +36,8 @@ func TestACopiedPartEncryptsItsUpload(t *testing.T) {
 		of(byQingStor("PUT", "/mybucket/k?upload_id=UPLOAD&part_number=0", first)),
 		of(byQingStor("PUT", "/mybucket/k?upload_id=UPLOAD&part_number=1", "", "X-QS-Copy-Source: /mybucket/source")),
 		of(byQingStor("PUT", "/mybucket/k?upload_id=UPLOAD&part_number=2", "last")))
-	complete := of(byQingStor("POST", "/mybucket/k?upload_id=UPLOAD", `{"object_parts":[{"part_number":0},{"part_number":1},{"part_number":2}]}`))
+	complete := of(byQingStor("POST", "/mybucket/k?upload_id=UPLOAD",
+		`{"object_parts":[{"part_number":0},{"part_number":1},{"part_number":2}]}`))
 	b.must(testKey, complete, complete)
 	b.wantEncrypted("k", first+source+"last")
 	if o, err := b.registry.Object(t.Context(), testBucket, "k"); err != nil || len(o.Checksum.Sum) == 0 {

@@ -114,7 +114,9 @@ func (c *call) processImage(ctx context.Context) error {
 }
 
 // developed applies the action. The memory for the result stays reserved until the caller calls release.
-func (c *call) developed(ctx context.Context, source *object.Reader, action picture.Action, stamps []*object.Reader) (r picture.Result, release func(), err error) {
+func (c *call) developed(
+	ctx context.Context, source *object.Reader, action picture.Action, stamps []*object.Reader,
+) (r picture.Result, release func(), err error) {
 	leave, err := c.pictures.enter(ctx)
 	if err != nil {
 		return r, nil, err

@@ -15,7 +15,8 @@ func TestAnUploadKeepsItsFirstKeyAndCompletesOnlyEncrypted(t *testing.T) {
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(1, txn.MinPartSize, b.attempt(1))))
 	b.want(&objects.EncryptUpload{Ref: ref}, txn.ErrInvalid)
-	b.want(&objects.EncryptUpload{Ref: objects.UploadRef{Bucket: ref.Bucket, Key: "other", ID: ref.ID}, DataKey: []byte{1}}, txn.ErrUploadNotFound)
+	other := objects.UploadRef{Bucket: ref.Bucket, Key: "other", ID: ref.ID}
+	b.want(&objects.EncryptUpload{Ref: other, DataKey: []byte{1}}, txn.ErrUploadNotFound)
 	b.must(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 1}})
 	b.must(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 2}})
 
