@@ -21,7 +21,7 @@ import (
 // greeter tells whoever started a node for the first time how to go on.
 type greeter struct {
 	out       io.Writer
-	journal   bool   // what is printed is kept for others to read: the secrets stay in their file
+	journal   bool   // out is the journal of systemd, which starts the node
 	terminal  bool   // out is a terminal
 	container string // that the node is in, by its host name; "" for a machine
 
@@ -38,9 +38,9 @@ func newGreeter(out io.Writer, environ []string) greeter {
 	return g
 }
 
-// showsToken reports whether a join token, which yields every secret, stays out of logs. A
+// showsSecrets reports whether the root secret and a join token would stay out of logs. A
 // container engine also logs what a container prints on its terminal.
-func (g greeter) showsToken() bool { return g.terminal && g.container == "" }
+func (g greeter) showsSecrets() bool { return g.terminal && g.container == "" }
 
 // imagePath is where the program is in the project's image, and nowhere else.
 const imagePath = "/partd"
@@ -125,7 +125,10 @@ func (g greeter) founded(about node.Greeting) string {
 	for _, command := range g.commands(about) {
 		fmt.Fprintf(&b, "  %s\n", command)
 	}
-	if about.Invite != nil && !g.showsToken() {
+	if about.SecretAccessKey != "" && !g.showsSecrets() {
+		fmt.Fprintf(&b, "\nTo show the root access key and its secret:\n\n  %s\n", g.keysCommand())
+	}
+	if about.Invite != nil && !g.showsSecrets() {
 		fmt.Fprintf(&b, "\nTo add a machine, get a join command with a token:\n\n  %s node invite\n", g.partctl(about.Addrs.Admin))
 	}
 	b.WriteString("\n")
@@ -160,7 +163,7 @@ func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 	if about.AccessKeyID != "" {
 		lines = append(lines, [2]string{"access key", about.AccessKeyID})
 	}
-	if about.SecretAccessKey != "" && !g.journal {
+	if about.SecretAccessKey != "" && g.showsSecrets() {
 		lines = append(lines, [2]string{"secret", about.SecretAccessKey})
 	}
 	return append(lines, [2]string{"saved in", about.SecretsFile})
@@ -169,7 +172,7 @@ func (g greeter) facts(about node.Greeting) (lines [][2]string) {
 func (g greeter) commands(about node.Greeting) (commands []string) {
 	id, secret := about.AccessKeyID, about.SecretAccessKey
 	switch {
-	case g.journal || id == "" || secret == "":
+	case !g.showsSecrets() || id == "" || secret == "":
 	case about.Addrs.S3 != "":
 		commands = append(commands, fmt.Sprintf("AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=us-east-1 aws --endpoint-url %s s3 mb s3://first-bucket",
 			shellValue(id), shellValue(secret), g.url(about.Addrs.S3, about)))
@@ -177,7 +180,7 @@ func (g greeter) commands(about node.Greeting) (commands []string) {
 		commands = append(commands, fmt.Sprintf("curl -X PUT '%s'", presign(http.MethodPut, g.url(about.Addrs.Client, about), "/first-bucket", id, secret)))
 	}
 	commands = append(commands, g.partctl(about.Addrs.Admin)+" status")
-	if about.Invite != nil && g.showsToken() {
+	if about.Invite != nil && g.showsSecrets() {
 		commands = append(commands, fmt.Sprintf("partd join %s --token %s --data-dir %s", about.Invite.Address, about.Invite.Token, terminal.Word(about.DataDir)))
 	}
 	return commands
@@ -209,6 +212,15 @@ func certified(host string, names []string) string {
 		return host
 	}
 	return names[i]
+}
+
+// keysCommand is how this machine shows the root key.
+func (g greeter) keysCommand() string {
+	words := []string{"partd"}
+	if g.container != "" {
+		words = []string{"docker", "exec", g.container, imagePath}
+	}
+	return terminal.Command(slices.Concat(words, []string{"config", "keys"}, g.flags))
 }
 
 // partctl is how this machine asks the node.

@@ -22,6 +22,7 @@ func TestWhatANewNodePrints(t *testing.T) {
 	const (
 		s3     = "AWS_ACCESS_KEY_ID=ID AWS_SECRET_ACCESS_KEY=SECRET AWS_DEFAULT_REGION=us-east-1 aws --endpoint-url http://127.0.0.1:9000 s3 mb"
 		invite = "partd join 10.0.0.1 --token jointoken --data-dir '/my data'"
+		keys   = "partd config keys --data-dir '/my data'\n"
 	)
 	for _, tc := range []struct {
 		name         string
@@ -34,8 +35,10 @@ func TestWhatANewNodePrints(t *testing.T) {
 		{"console_url", func(g *greeter, _ *node.Greeting) { g.consoleURL = "https://c.example.com" }, []string{"console     https://c.example.com\n"}, []string{"9001"}},
 		{"one drive", func(_ *greeter, a *node.Greeting) { a.OneCopy = true }, []string{"It has one drive, so a drive failure will lose data.\n"}, nil},
 		{"a container", func(g *greeter, _ *node.Greeting) { g.container = "c1" }, []string{"http://10.0.0.1:9000", "http://10.0.0.1:9001", "docker exec c1 /partctl status", "docker exec c1 /partctl node invite"}, []string{"127.0.0.1", "jointoken"}},
-		{"a pipe or a file", func(g *greeter, _ *node.Greeting) { g.terminal = false }, []string{s3, "  partctl node invite"}, []string{"jointoken"}},
-		{"a service of systemd", func(g *greeter, _ *node.Greeting) { g.journal, g.terminal = true, false }, []string{"/my data/secrets.json", "partctl node invite"}, []string{"SECRET", "jointoken"}},
+		{"a container's log", func(g *greeter, _ *node.Greeting) { g.container = "c1" }, []string{"docker exec c1 /" + keys}, []string{"SECRET"}},
+		{"a pipe, without S3", func(g *greeter, a *node.Greeting) { g.terminal, a.Addrs.S3 = false, "" }, []string{keys}, []string{"signature"}},
+		{"a pipe or a file", func(g *greeter, _ *node.Greeting) { g.terminal = false }, []string{keys, "  partctl node invite"}, []string{"SECRET", "jointoken"}},
+		{"a service of systemd", func(g *greeter, _ *node.Greeting) { g.journal, g.terminal = true, false }, []string{keys, "partctl node invite"}, []string{"SECRET", "jointoken"}},
 		{"secrets of settings", func(_ *greeter, a *node.Greeting) { a.AccessKeyID, a.SecretAccessKey = "", "" }, []string{invite}, []string{"access key", "AWS_"}},
 		{"no S3", func(_ *greeter, a *node.Greeting) { a.Addrs.S3 = "" }, []string{"curl -X PUT 'http://127.0.0.1:7070/first-bucket?access_key_id=ID"}, []string{"9000"}},
 		{"another operator API", func(_ *greeter, a *node.Greeting) { a.Addrs.Admin = "127.0.0.1:8073" }, []string{"partctl --admin http://127.0.0.1:8073 status"}, nil},

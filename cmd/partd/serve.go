@@ -24,8 +24,8 @@ func newServe(environ []string) *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: `Run a node. With an empty data directory and no other settings, the node
-bootstraps a single-node cluster and prints its root access key once. Use
-"partd join" to add more nodes.
+bootstraps a single-node cluster. It prints the root secret once, and only to a
+terminal; "partd config keys" shows it. Use "partd join" to add more nodes.
 
 Settings come from flags, environment variables (PARTSTORE_*) and a YAML file,
 in that order of precedence. All three override the values that

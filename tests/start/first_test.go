@@ -83,12 +83,11 @@ func TestOneCommandOnOneMachine(t *testing.T) {
 		t.Errorf("a join token went into a pipe: %s", all)
 	}
 	made := m.secrets()
-	for _, secret := range []string{made.AccessKeyID, made.SecretAccessKey} {
-		if !strings.Contains(p.Stdout.String(), secret) || strings.Contains(p.Stderr.String(), secret) {
-			t.Errorf("the greeting or the log is wrong about %s", secret)
-		}
+	keys := m.start(m.command("partd config keys " + line(p.Stdout.String(), "partd config keys")))
+	if keys.Wait() != 0 || !strings.Contains(keys.Stdout.String(), made.SecretAccessKey) {
+		t.Errorf("the command that the greeting names prints %q", keys.Output())
 	}
-	for _, secret := range []string{made.ClusterSecret, made.SealingKeys} {
+	for _, secret := range []string{made.SecretAccessKey, made.ClusterSecret, made.SealingKeys} {
 		if secret == "" || strings.Contains(p.Output(), secret) {
 			t.Errorf("secret %q was shown, or there is none", secret)
 		}
