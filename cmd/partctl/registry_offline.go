@@ -25,7 +25,9 @@ type takeover struct {
 	confirmed  string
 	backupDir  string
 	storeDirs  []string
-	savedFiles string // where a drive has the secrets and peers of a lost data directory
+	savedFiles string // where a drive has the peers of a lost data directory
+
+	savedSecrets *datadir.Secrets // those that the drives have of a lost data directory, or nil
 }
 
 const (
@@ -76,9 +78,11 @@ func (t *takeover) secret() (string, error) {
 	if s := t.env.getenv(secretEnv); s != "" {
 		return s, nil
 	}
-	dir := cmp.Or(t.savedFiles, t.dir)
-	kept, err := datadir.LoadSecrets(dir)
-	if peers, _ := datadir.LoadPeers(dir); err == nil && kept.ClusterSecret == "" && len(peers) == 0 {
+	kept, err := datadir.LoadSecrets(t.dir)
+	if t.savedSecrets != nil {
+		kept = *t.savedSecrets
+	}
+	if peers, _ := datadir.LoadPeers(cmp.Or(t.savedFiles, t.dir)); err == nil && kept.ClusterSecret == "" && len(peers) == 0 {
 		return rand.Text(), nil // there is no node to ask
 	}
 	if err == nil && kept.ClusterSecret == "" {

@@ -136,7 +136,7 @@ func (t *takeover) openForRestore(name string, nodes metadata.BackupNodes) (*dat
 			nodes.Cluster)
 		return nil, errors.Join(err, d.Close())
 	}
-	t.savedFiles = d.Found().FilesFrom
+	t.savedFiles, t.savedSecrets = d.Found().FilesFrom, d.Found().Secrets()
 	return d, nil
 }
 
@@ -152,7 +152,7 @@ func (t *takeover) identityWarnings(d *datadir.Directory, nodes metadata.BackupN
 	if len(t.storeDirs) > 0 && len(found.Dirs) == 0 {
 		warnings = append(warnings, "The data directory already has an identity, so the node uses the drives in node.json and its settings.")
 	}
-	if _, err := os.Stat(filepath.Join(t.dir, datadir.SecretsFile)); err != nil && len(found.Dirs) > 0 && found.FilesFrom == "" {
+	if _, err := os.Stat(filepath.Join(t.dir, datadir.SecretsFile)); err != nil && len(found.Dirs) > 0 && found.Secrets() == nil {
 		warnings = append(warnings, "The drives have no copy of secrets.json. Unless the secrets are in the node's settings, "+
 			"put your copy into the data directory.")
 	}

@@ -20,9 +20,9 @@ func newStoreRemove(e *env) *cobra.Command {
 		Use:   "remove DRIVE",
 		Short: "Move a drive's data to the other drives, and retire it",
 		Long: `Move the data off a working drive, or rebuild the data of a failed one. Its node
-then marks the drive dead, closes it so that you can unmount it, and no longer
-expects it. The removal continues if you press Ctrl-C or restart a node. Until it
-has finished, "partctl drive in" cancels it.
+then marks the drive dead, erases its secrets from it, closes it so that you can
+unmount it, and no longer expects it. The removal continues if you press Ctrl-C or
+restart a node. Until it has finished, "partctl drive in" cancels it.
 
 Exit status 3 means that it was still running after --wait. Run the command again
 to keep waiting.` + safetyCheckHelp + driveNameHelp,
@@ -125,6 +125,9 @@ func printRemoval(w io.Writer, s listedStore, r admin.RemovedDrive) {
 
 func printRemoved(w io.Writer, s listedStore) {
 	fmt.Fprintf(w, "Removed %s.\nNow %s.\n", s.label(), s.cleanup())
+	if s.SecretsLeft {
+		fmt.Fprintln(w, "Warning: the node could not erase its secrets from the drive. Wipe or destroy the disk before you pass it on.")
+	}
 }
 
 // cleanup says what is left for the operator to do after a removal.

@@ -73,6 +73,9 @@ func recoverDir(cmd *cobra.Command, cfg node.Config, confirmed string) error {
 			fmt.Fprintf(w, "Warning: no drive was found in %s. If it still exists, mount it before you recover: it may have a newer mirror.\n", terminal.Word(store))
 		}
 	}
+	if _, err := m.Secrets(); err != nil && !datadir.HasCluster(dir) {
+		return err
+	}
 	switch confirmed {
 	case "":
 		fmt.Fprintf(w, `

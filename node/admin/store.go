@@ -60,6 +60,8 @@ type Store struct {
 	Retiring bool `json:"retiring,omitempty"`
 	// Closing says that the node has stopped using the drive, but still has files open on it.
 	Closing bool `json:"closing,omitempty"`
+	// SecretsLeft says that the node has retired the drive, but could not erase its secrets from it.
+	SecretsLeft bool `json:"secrets_left,omitempty"`
 
 	// MissingSeconds is how long a running node has been without the drive. Earlier releases omit it.
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`

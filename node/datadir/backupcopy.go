@@ -11,7 +11,7 @@ import (
 )
 
 // BackupCopyDir is the name of a directory on a drive. It holds a copy of the node's latest automatic registry
-// backup, and the files that MirrorFiles copies. See "Backups on the drives" in DESIGN.md.
+// backup, and the small files of the data directory. See "Backups on the drives" in DESIGN.md.
 const BackupCopyDir = "registry-backup"
 
 // BackupCopyAdvice says how to restore the lost data directory dir from the newest backup on the given drives. It

@@ -34,6 +34,6 @@ var ownJSON = regexp.MustCompile(
 
 // IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
 func IsOwnDriveEntry(name string) bool {
-	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == BackupCopyDir || name == RestoringDir ||
+	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == BackupCopyDir || name == sharesDir || name == RestoringDir ||
 		strings.HasPrefix(name, ReplacedPrefix)
 }

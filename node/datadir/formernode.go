@@ -37,6 +37,9 @@ func OpenForRestore(path, name string, storeDirs []string, backup metadata.Backu
 		return d, err
 	}
 	d.found = former.FoundDrives
+	if d.found.secrets, err = former.findSecrets(path); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
 	if d.peers == nil && d.found.FilesFrom != "" {
 		if d.peers, err = LoadPeers(d.found.FilesFrom); err != nil {
 			return nil, errors.Join(err, d.Close())
@@ -48,7 +51,18 @@ func OpenForRestore(path, name string, storeDirs []string, backup metadata.Backu
 // FoundDrives describes the drives with which OpenForRestore has identified a node.
 type FoundDrives struct {
 	Dirs      []string `json:"drive_dirs,omitempty"`
-	FilesFrom string   `json:"files_from,omitempty"` // the directory from which the node gets its secrets and admin token
+	FilesFrom string   `json:"files_from,omitempty"` // the directory from which the node gets its identity and its other small files
+
+	secrets SecretFiles
+}
+
+// Secrets returns the secrets.json that the node gets from the drives. It is nil if they have none, or if the data
+// directory has its own.
+func (f FoundDrives) Secrets() *Secrets {
+	if f.secrets[SecretsFile] == nil {
+		return nil
+	}
+	return new(f.secrets.secrets())
 }
 
 // Found returns the zero value unless the directory is getting its identity from its drives.
@@ -57,7 +71,8 @@ func (d *Directory) Found() FoundDrives { return d.found }
 // formerNode is the node that a machine was.
 type formerNode struct {
 	FoundDrives
-	id Identity
+	id     Identity
+	copies []string // the directories with its small files, newest first
 }
 
 // findFormerNode returns nil if the directory keeps its identity, or the drives do not give it one.
@@ -174,7 +189,7 @@ func (s *driveSurvey) checkUsable(isEmpty bool) error {
 		return err
 	}
 	allowed := []string{StoreDir}
-	for _, name := range restoredFiles {
+	for _, name := range slices.Concat(secretNames, restoredFiles) {
 		allowed = append(allowed, name, name+vfs.TempSuffix)
 	}
 	return checkFresh(s.path, allowed...)
@@ -192,6 +207,11 @@ func (s *driveSurvey) restore(owner metadata.Member, current Identity) *formerNo
 	if i := slices.IndexFunc(s.saved, func(n savedNode) bool { return n.id.Node == owner.ID }); i >= 0 {
 		node.FilesFrom = s.saved[i].dir
 		id.inherit(s.saved[i].id, s.path)
+	}
+	for _, saved := range s.saved {
+		if saved.id.Node == owner.ID {
+			node.copies = append(node.copies, saved.dir)
+		}
 	}
 	id.inheritAdded(s.path)
 	for _, drive := range s.drives {
@@ -238,11 +258,30 @@ func (id *Identity) addPredecessors(clusters ...layout.ClusterID) {
 	}
 }
 
-// restoredFiles lists the files that a node gets back from its drives, apart from node.json.
-var restoredFiles = []string{SecretsFile, TokenName, peersFile, BackupMountsFile}
+// restoredFiles lists the files that a node gets back from its drives, apart from node.json and the secrets.
+var restoredFiles = []string{peersFile, BackupMountsFile}
+
+// findSecrets returns the secret files that the drives have, and that the data directory dir lacks.
+func (n *formerNode) findSecrets(dir string) (SecretFiles, error) {
+	files, errFound := recoverSecrets(n.id.Node, n.copies, n.Dirs)
+	for _, name := range secretNames {
+		switch present, err := ioerr.Exists(filepath.Join(dir, name)); {
+		case err != nil:
+			return nil, err
+		case present:
+			delete(files, name)
+		case name == SecretsFile && errFound != nil:
+			return nil, adviseOwnCopy(errFound, dir)
+		}
+	}
+	return files, nil
+}
 
 // restoreFiles keeps the files that the directory already has, such as the operator's own copy of the secrets.
 func (d *Directory) restoreFiles() error {
+	if err := d.found.secrets.CopyTo(d.path); err != nil {
+		return err
+	}
 	for _, name := range restoredFiles {
 		if present, err := ioerr.Exists(filepath.Join(d.path, name)); err != nil {
 			return err

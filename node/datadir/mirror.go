@@ -15,9 +15,8 @@ import (
 // data directory is lost. Package metadata mirrors the registry, and MirrorFiles mirrors the small files.
 const MirrorDir = "mirror"
 
-// mirrored lists the files that MirrorFiles copies: those that a node reads when it starts, apart from the
-// registry.
-var mirrored = []string{SecretsFile, TokenName, peersFile, IdentityFile}
+// mirrored lists the files that a node reads when it starts, apart from the registry and the secrets.
+var mirrored = []string{peersFile, IdentityFile}
 
 // BackupMountsFile is the name of a file in the data directory. Each of its lines is a mount point to which
 // backups have been written. It is mirrored too, but a node can start without it.
@@ -30,9 +29,22 @@ func OnOtherDrive(a, b string) bool {
 	return errOne == nil && errOther == nil && one != other
 }
 
-// MirrorFiles durably copies the mirrored files from the directory `dir` to the directory `mirror`. It skips files
-// that are absent from dir or unchanged.
+// MirrorFiles durably copies the secrets and the mirrored files from the directory `dir` to the directory `mirror`.
+// It skips files that are absent from dir or unchanged.
 func MirrorFiles(dir, mirror string) error {
+	secrets, err := ReadSecretFiles(dir)
+	if err == nil {
+		err = secrets.CopyTo(mirror)
+	}
+	// The mirror keeps its copy of a secrets.json that is damaged or missing.
+	if err != nil && !errors.Is(err, errDamaged) && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return MirrorFilesWithoutSecrets(dir, mirror)
+}
+
+// MirrorFilesWithoutSecrets is like MirrorFiles, for a node whose secrets are split among its drives.
+func MirrorFilesWithoutSecrets(dir, mirror string) error {
 	for _, name := range mirrored {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {

@@ -119,7 +119,7 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 
 // recoveredEntries lists the entries of a recovered data directory, in the order in which they are moved into
 // place. node.json must be last.
-var recoveredEntries = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
+var recoveredEntries = slices.Concat([]string{RegistryDir, StoreDir, BackupMountsFile}, secretNames, mirrored)
 
 // clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
 // anything else.
@@ -161,20 +161,18 @@ func clearRecovery(dir string) error {
 func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, err error) {
 	id := m.Identity
 	r.Lost = id.Store
-	secrets, err := m.secrets()
+	secrets, err := m.Secrets()
 	if err != nil {
 		return r, err
 	}
 	if r.Registry, err = m.restore(ctx, staging); err != nil {
 		return r, err
 	}
-	if err := MirrorFiles(m.Dir, staging); err != nil {
+	if err := MirrorFilesWithoutSecrets(m.Dir, staging); err != nil {
 		return r, err
 	}
-	if secrets != nil {
-		if err := writeFile(staging, SecretsFile, secrets); err != nil {
-			return r, err
-		}
+	if err := secrets.CopyTo(staging); err != nil {
+		return r, err
 	}
 	if id.lacksOwnStore() {
 		return r, Save(staging, m.recoveredIdentity(id))
@@ -192,30 +190,21 @@ func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, er
 	return r, Save(staging, m.recoveredIdentity(id))
 }
 
-// secrets returns the node's secrets.json, or nil if no drive has one. If that of the mirror is damaged or missing,
-// it returns the copy that is saved with a registry backup.
-func (m Mirror) secrets() ([]byte, error) {
-	b, fault := readIntact(filepath.Join(m.Dir, SecretsFile), SecretsFile)
-	if !errors.Is(fault, errDamaged) && !errors.Is(fault, os.ErrNotExist) {
-		return b, fault
-	}
+// Secrets returns the secrets that Recover gives a lost data directory. They lack secrets.json if no drive has any of
+// it, as when all secrets are in the settings.
+func (m Mirror) Secrets() (SecretFiles, error) {
+	copies := []string{m.Dir}
 	for _, drive := range m.drives {
 		dir := filepath.Join(drive, BackupCopyDir)
-		id, err := read(dir)
-		if err == nil && id.Node != m.Node {
-			continue
-		}
-		if err == nil {
-			b, err = readIntact(filepath.Join(dir, SecretsFile), SecretsFile)
-		}
-		if err == nil || ioerr.Inconclusive(err) {
-			return b, err
+		if id, err := read(dir); err == nil && id.Node == m.Node || ioerr.Inconclusive(err) {
+			copies = append(copies, dir)
 		}
 	}
-	if errors.Is(fault, os.ErrNotExist) { // the secrets may all be in the settings
-		return nil, nil
+	files, err := recoverSecrets(m.Node, copies, m.drives)
+	if err != nil {
+		return nil, adviseOwnCopy(err, m.Dir)
 	}
-	return nil, fmt.Errorf("%w; replace it with your own copy, or remove it if the secrets are in the node's settings", fault)
+	return files, nil
 }
 
 func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorReport, error) {

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,12 +69,15 @@ func (m Mirror) AskPeers(ctx context.Context, secret string) (superseded, silent
 	if err != nil || len(peers) == 0 {
 		return false, false, err
 	}
-	saved, err := LoadSecrets(m.Dir)
-	if err != nil {
-		return false, false, err
+	if secret == "" {
+		saved, err := m.Secrets()
+		if err != nil {
+			return false, false, err
+		}
+		secret = saved.secrets().ClusterSecret
 	}
 	d := Directory{id: m.Identity, peers: peers}
-	client, err := d.connect(cmp.Or(secret, saved.ClusterSecret))
+	client, err := d.connect(secret)
 	if err != nil {
 		return false, false, err
 	}

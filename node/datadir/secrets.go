@@ -52,7 +52,13 @@ func LoadSecrets(dir string) (s Secrets, err error) {
 
 // SaveSecrets durably writes s to dir. Only the file's owner can read the file.
 func SaveSecrets(dir string, s Secrets) error {
-	if err := writeChecked(dir, SecretsFile, s); err != nil {
+	path := filepath.Join(dir, SecretsFile)
+	write := func() error { return writeChecked(dir, SecretsFile, s) }
+	save := write
+	if old, _ := LoadSecrets(dir); old.SealingKeys != s.SealingKeys { // not always, because a concurrent reader could get zeros
+		save = func() error { return overwriteAfter(path, func() error { return overwriteAfter(path+copySuffix, write) }) }
+	}
+	if err := save(); err != nil {
 		return fmt.Errorf("save secrets: %w", err)
 	}
 	return nil

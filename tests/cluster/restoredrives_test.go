@@ -206,14 +206,18 @@ func TestTheRegistryBackupIsKeptOnEnoughDrives(t *testing.T) {
 	rotated := datadir.Secrets{SealingKeys: datadir.NewSecrets().SealingKeys}
 	keys = rotated.SealingKeys
 	c.Must(errors.Join(datadir.SaveSecrets(c.Dir(1), rotated), c.Start(1)))
-	for _, file := range awaitCopies(want, withOldKey...) {
-		c.Eventually("the copy has the new key", func() bool {
-			saved, _ := datadir.LoadSecrets(filepath.Dir(file))
-			return saved.SealingKeys == rotated.SealingKeys
-		})
-	}
+	copies := awaitCopies(want, withOldKey...)
+	c.Eventually("the drives with a copy have the new key", func() bool {
+		one, _ := datadir.ReadShares(driveWith(copies[0]))
+		other, _ := datadir.ReadShares(driveWith(copies[1]))
+		return len(one) == 1 && strings.Contains(string(one[0].Combine(other)[datadir.SecretsFile]), rotated.SealingKeys)
+	})
 
 	c.Add()
 	c.Add()
 	awaitCopies(0)
+	c.Eventually("no shares are left", func() bool {
+		shares, _ := filepath.Glob(disk + "/?/secret-shares")
+		return len(shares) == 0
+	})
 }

@@ -28,15 +28,17 @@ const copyCheckInterval = time.Minute
 
 // copyGoal says which copies there should be.
 type copyGoal struct {
-	file     string // the latest backup
+	file     string // the latest backup, or "" if there is none yet
 	count    int
+	mirrored bool   // the node needs a mirror, so its drives must have its secrets
+	disks    int    // that a split of the secrets needs; 0 if there must be none
 	files    uint64 // the value of mirror.changes
 	topology uint64
 }
 
 // KeepBackupCopies copies the schedule's latest backup to m+1 drives while the node needs a mirror, and deletes all
-// other copies. It runs until ctx ends. The schedule is nil if backups are off. keys are the node's
-// key-encryption keys.
+// other copies. It also keeps the node's secrets on the drives. It runs until ctx ends. The schedule is nil if backups are
+// off. keys are the node's key-encryption keys.
 func (dm *Manager) KeepBackupCopies(ctx context.Context, schedule *backups.Schedule, keys string) error {
 	copier := backupCopier{Manager: dm, schedule: schedule, keyHash: fmt.Sprintf("%x\n", sha256.Sum256([]byte(keys)))}
 	var (
@@ -63,6 +65,8 @@ type backupCopier struct {
 	keyHash  string
 	renewed  bool // a backup has been made because the keys have changed, which takes a restart
 	warned   bool // of too few copies
+
+	warnedOfSecrets bool
 }
 
 func (c *backupCopier) goal() (goal copyGoal, known bool) {
@@ -70,18 +74,37 @@ func (c *backupCopier) goal() (goal copyGoal, known bool) {
 		return goal, false
 	}
 	goal.files = c.mirror.changes.Load()
-	if c.schedule == nil || !needsMirror(c.open.Registry.Status().Servers, c.cfg.Self) {
+	if goal.mirrored = needsMirror(c.open.Registry.Status().Servers, c.cfg.Self); !goal.mirrored {
 		return goal, true
 	}
 	t, version := c.open.Registry.LocalTopology()
+	parity := 0
 	for _, g := range t.Groups {
 		if !g.Ended {
-			goal.count = max(goal.count, int(g.Scheme.Parity)+1)
+			parity = max(parity, int(g.Scheme.Parity))
 		}
 	}
 	goal.topology = version
-	goal.file = c.schedule.State().File
-	return goal, goal.file != ""
+	if c.cfg.Dir.Identity().Version >= metadata.Version12 { // no release that cannot read shares runs here again
+		goal.disks = disksToSplit(parity)
+	}
+	if c.schedule != nil {
+		goal.count, goal.file = parity+1, c.schedule.State().File
+	}
+	return goal, true
+}
+
+// AwaitCopies waits until enough drives have the present secrets, and the backup `file` or a later one. file may be empty.
+func (dm *Manager) AwaitCopies(ctx context.Context, file string) error {
+	files := dm.mirror.changes.Load()
+	for {
+		if goal := dm.reached.Load(); goal != nil && goal.files >= files && (goal.count == 0 || goal.file >= file) { // names sort by age
+			return nil
+		}
+		if err := tick.Sleep(ctx, checkInterval/10); err != nil {
+			return fmt.Errorf("wait for the copies on the drives: %w", err)
+		}
+	}
 }
 
 // needsMirror reports whether the node is one of fewer than three voters. In doubt, it is.
@@ -95,8 +118,27 @@ func needsMirror(servers []metadata.Server, self layout.NodeID) bool {
 	return len(voters) == 0 || len(voters) < 3 && slices.Contains(voters, self)
 }
 
-// reach makes the copies, one at a time, and then deletes those that are no longer needed.
+// reach splits the secrets if it can, before it copies the backup, which otherwise takes them along.
 func (c *backupCopier) reach(ctx context.Context, goal copyGoal, working []*Drive) {
+	err := c.splitSecrets(ctx, goal, working)
+	holders, complete := c.copyBackup(ctx, goal, working)
+	hasPlaintext := !c.secretsSplit.Load() && (len(holders) > 0 || c.hasMirror())
+	if complete && (hasPlaintext || !goal.mirrored) && !errors.Is(err, errNoSecrets) {
+		err = errors.Join(err, c.eraseShares(ctx, working))
+	}
+	if err != nil && !c.warnedOfSecrets && ctx.Err() == nil {
+		c.cfg.Logger.Warn("cannot update the secrets on the drives; will retry", "err", err)
+	}
+	if c.warnedOfSecrets = err != nil; complete {
+		c.reached.Store(&goal)
+	}
+}
+
+// copyBackup makes the copies, one at a time, and then deletes those that are no longer needed.
+func (c *backupCopier) copyBackup(ctx context.Context, goal copyGoal, working []*Drive) (holders []*Drive, complete bool) {
+	if goal.count > 0 && goal.file == "" {
+		return nil, false
+	}
 	t, _ := c.open.Registry.LocalTopology()
 	candidates := slices.DeleteFunc(slices.Clone(working), func(d *Drive) bool {
 		return goal.count == 0 || !d.separate || t.Duty(d.ID()).State != metadata.DutyIn
@@ -116,6 +158,7 @@ func (c *backupCopier) reach(ctx context.Context, goal copyGoal, working []*Driv
 			c.cfg.Logger.Debug("cannot delete a copy of the registry backup", "dir", d.Dir, "err", err)
 		}
 	}
+	return holders, !tooFew
 }
 
 // copyToEnough returns the drives that have a current copy, and the errors of those that it tried in vain.
@@ -195,7 +238,7 @@ func (c *backupCopier) copyTo(ctx context.Context, file string, d *Drive) error 
 	if err := c.schedule.CopyTo(ctx, file, d.BackupCopyDir(), c.cfg.Dir.Identity().RestoreHold); err != nil {
 		return err
 	}
-	if err := datadir.MirrorFiles(c.cfg.DataDir, d.BackupCopyDir()); err != nil {
+	if err := c.copyFiles(d, d.BackupCopyDir()); err != nil {
 		return err
 	}
 	hashFile := filepath.Join(d.BackupCopyDir(), keyHashFile)
@@ -219,23 +262,30 @@ func (dm *Manager) removeBackupCopy(driveDir string) error {
 	if err != nil || id.RestoreHold && slices.ContainsFunc(entries, predatesRestore) {
 		return err
 	}
+	if err := datadir.EraseSecretFiles(dir); err != nil {
+		return err
+	}
 	return os.RemoveAll(dir)
 }
 
-// onDrive runs work, and stops waiting for it if the drive hangs or is closed.
+// onDrive is like awaitDrive, but refuses while earlier work still hangs.
 func (c *backupCopier) onDrive(ctx context.Context, d *Drive, work func(context.Context) error) error {
 	if ctx.Err() != nil || !d.copying.CompareAndSwap(false, true) {
 		return probe.ErrPending
 	}
+	return c.awaitDrive(ctx, d, func(ctx context.Context) error {
+		defer d.copying.Store(false)
+		return work(ctx)
+	})
+}
+
+// awaitDrive runs work, and stops waiting for it if the drive hangs or is closed.
+func (ds *Set) awaitDrive(ctx context.Context, d *Drive, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { // This goroutine blocks for as long as the drive hangs.
-		err := work(ctx)
-		d.copying.Store(false)
-		done <- err
-	}()
-	for ctx.Err() == nil && d.absentFor() == 0 && slices.Contains(c.List(), d) {
+	go func() { done <- work(ctx) }() // This goroutine blocks for as long as the drive hangs.
+	for ctx.Err() == nil && d.absentFor() == 0 && slices.Contains(ds.List(), d) {
 		select {
 		case err := <-done:
 			return err

@@ -32,6 +32,8 @@ const readersTimeout = 5 * time.Minute
 //   - Its files are no longer found at d.Dir, for example because it was unmounted.
 //   - It is marked dead, and the cluster no longer needs it (see driveNeeded).
 //   - It is fenced (read-only after a failed fsync), and the cluster no longer needs it.
+//
+// In the last two cases, whyClose first erases the secrets from the drive.
 func (dm *Manager) whyClose(d *Drive) error {
 	if why := d.gone.Load(); why != nil {
 		return *why
@@ -50,13 +52,18 @@ func (dm *Manager) whyClose(d *Drive) error {
 	if d.absentFor() == 0 && time.Since(d.unneededSince) < readersTimeout && d.Reading() {
 		return nil
 	}
-	if t, _ := dm.open.Registry.LocalTopology(); t.Duty(d.ID()).State == metadata.DutyDead {
-		return errMarkedDead
-	}
-	if fenced == nil {
+	t, _ := dm.open.Registry.LocalTopology()
+	dead := t.Duty(d.ID()).State == metadata.DutyDead
+	if !dead && fenced == nil {
 		// The drive is neither dead nor fenced, so it must be a hung drive that is marked out and has no slots
 		// left. Its files cannot be closed while it hangs, so keep it open in case it responds again.
 		return nil
+	}
+	switch {
+	case !dm.eraseBeforeClose(d):
+		return nil
+	case dead:
+		return errMarkedDead
 	}
 	return fmt.Errorf("%w; %w", fenced, errEmptied)
 }
@@ -136,6 +143,7 @@ func (t *table) closeUnlessHung(d *Drive) error {
 			d.probes.trial.Wait()
 			d.probes.paceTrial.Wait()
 			d.probes.mirrorRemoval.Wait()
+			d.erasure.Wait()
 			closed <- d.Close()
 		}()
 	}

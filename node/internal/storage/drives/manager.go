@@ -51,6 +51,8 @@ type Manager struct {
 	unfencing   unfenceAttempts
 
 	copiesComplete atomic.Bool // true if enough open drives have the registry backup; see backupcopies.go
+	// the last goal for which the copies of the backup and of the secrets were complete
+	reached atomic.Pointer[copyGoal]
 }
 
 // NewManager returns a Manager for set, and creates the workers of the open drives. Run starts the workers.

@@ -51,6 +51,13 @@ func (ds *Set) mirrorDirs() (dirs []string) {
 	return dirs
 }
 
+// hasMirror reports whether the small files were last copied to a mirror that may have the secrets.
+func (ds *Set) hasMirror() bool {
+	ds.mirror.mu.Lock()
+	defer ds.mirror.mu.Unlock()
+	return ds.mirror.drive != nil && !ds.mirror.drive.leaving.Load()
+}
+
 // removeStaleMirror starts to delete the former mirror on a retired drive, if another drive has a working one. The
 // registry would otherwise resume that mirror after a restart. The next check of the drive repeats a failed attempt.
 func (dm *Manager) removeStaleMirror(d *Drive) {
@@ -108,7 +115,7 @@ func (ds *Set) copyToMirror() error {
 	}
 	done := make(chan error, 1)
 	go func() { // This goroutine blocks for as long as the drive hangs.
-		err := datadir.MirrorFiles(ds.cfg.DataDir, d.MirrorDir())
+		err := ds.copyFiles(d, d.MirrorDir())
 		d.mirroring.Store(false)
 		done <- err
 	}()

@@ -115,6 +115,9 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 
 // clearRetired deletes the copies of the registry and the secrets from a drive that is no longer used.
 func (dm *Manager) clearRetired(dir string) {
+	if err := dm.eraseSecrets(dir); err != nil {
+		dm.cfg.Logger.Debug("cannot erase the secrets from a retired drive", "dir", dir, "err", err)
+	}
 	err := dm.open.Registry.RemoveStaleMirror(filepath.Join(dir, datadir.MirrorDir))
 	if err == nil && dm.copiesComplete.Load() {
 		err = dm.removeBackupCopy(dir)

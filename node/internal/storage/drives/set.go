@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -63,6 +64,9 @@ type Set struct {
 	reopening sync.Map
 	// maps a directory to its nextboot.Confinement, if the service's sandbox did not allow it at the start
 	confined sync.Map
+
+	secretsSplit atomic.Bool // the drives have shares of the secrets, and get no copies; see secretshares.go
+	unerased     sync.Map    // the directories of the retired drives whose secrets could not be erased
 }
 
 // NewSet returns an empty Set.
@@ -99,6 +103,7 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 			ds.cfg.Events.Record(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
 		}
 	}
+	ds.secretsSplit.Store(id.Version >= metadata.Version12 && hasShares(drives.open))
 	ds.table.begin(drives, ds.storesConfig(ds.cfg.Dir.Identity()).Directories())
 	if !slices.Equal(id.Stores, ds.cfg.Dir.Identity().Stores) {
 		ds.cfg.Dir.LeaveTrace()

@@ -26,7 +26,8 @@ type Status struct {
 	Chunks    int            `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
-	DirEmpty       bool    `json:"dir_empty,omitempty"` // see admin.Store
+	DirEmpty       bool    `json:"dir_empty,omitempty"`    // see admin.Store
+	SecretsLeft    bool    `json:"secrets_left,omitempty"` // see admin.Store
 
 	// These are the same as in admin.Store. Releases before 0.6 omit them.
 	Hung               bool    `json:"hung,omitempty"`
@@ -93,6 +94,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	for _, d := range drives.closed {
 		s := Status{ID: d.ID, Dir: d.Dir, FreeBytes: -1, Fault: d.Err.Error(), MissingSeconds: dm.cfg.Now().Sub(d.since).Seconds()}
 		s.Sandbox = dm.sandbox(d.Dir, d.Err)
+		_, s.SecretsLeft = dm.unerased.Load(d.Dir)
 		s.DirEmpty = dm.table.isEmpty(d.Dir)
 		s.Unfence = unlessOutdated(unfencing[d.ID], true)
 		if d.fenced() {
