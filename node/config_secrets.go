@@ -129,17 +129,6 @@ func (c Config) checkSealingKeys() error {
 	return err
 }
 
-// configuredKeys returns the key-encryption keys that come from the node's settings, as a comma-separated list. c
-// must be a result of withSecrets, and `saved` is the content of secrets.json. If usesSavedKeys is true,
-// withSecrets has added the saved keys to c.SealingKeys, so configuredKeys omits every key that is in `saved`.
-func (c Config) configuredKeys(saved datadir.Secrets) string {
-	keys := sealing.SplitKeys(c.SealingKeys)
-	if c.usesSavedKeys() {
-		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(saved.SealingKeys, key) })
-	}
-	return strings.Join(keys, ",")
-}
-
 // SamePeerSecurity reports whether the node would have the same cluster secret, and the same choice of TLS between
 // nodes, if its settings changed from c to next. If either would differ, the change must be made on all nodes
 // together, because nodes that disagree on them cannot communicate.

@@ -203,7 +203,9 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Held: c.gate.KeepsObjects, LiveMaxAge: c.pace.maxUploadAge,
 	}
 	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)
-	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
+	c.keys = keycheck.NewScanner(keycheck.Config{
+		Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Saved: c.savedKeys(), Logger: c.log,
+	})
 }
 
 // clocks returns a clock.Peers, with which this node compares its clock with those of other nodes. The time of

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,7 @@ type Node struct {
 	// consoleRing holds keys that are derived from the cluster secret. They encrypt web console sessions if the
 	// node has no key-encryption keys.
 	consoleRing sealing.Ring
+	keyOrigins  keyOrigins
 	proxies     front.Proxies
 	memory      *shares.Pool // the memory budget for the bodies of client requests and responses, in bytes
 	engine      *erasure.Engine
@@ -153,10 +155,15 @@ func (n *Node) openDir() error {
 	}
 	n.onClose(closeDir, vfs.LockedFile{File: lock}.Close)
 	configured := n.cfg
+	saved, err := datadir.LoadSecrets(n.cfg.DataDir)
+	if err != nil {
+		return err
+	}
 	var newSecrets *datadir.Secrets
 	if n.cfg, newSecrets, err = configured.withSecrets(); err != nil {
 		return err
 	}
+	n.keyOrigins = configured.keyOrigins(*cmp.Or(newSecrets, &saved))
 	n.dir, err = membership.OpenDir(membership.DirConfig{
 		Path: n.cfg.DataDir, Lock: lock, Name: n.cfg.Name, Temporary: n.cfg.Temporary, NewSecrets: newSecrets, Logger: n.cfg.Logger,
 		Standalone: n.cfg.isStandalone(), ForgetDeleted: configured.isStandalone(),
@@ -251,7 +258,7 @@ func (n *Node) newLocalOperator() *operator.Local {
 			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings, AdminTokenFile: cfg.AdminTokenFile,
 			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,
 			OmittedFiles: cfg.Vault.CredentialFiles(),
-			Secrets:      cfg.secrets(), ConfiguredKeys: cfg.configuredKeys,
+			Secrets:      cfg.secrets(), ConfiguredKeys: n.keyOrigins.configuredOnly(cfg.usesSavedKeys()),
 		},
 	})
 }

@@ -49,7 +49,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Locate: starting, peer.ServicePropose: noRegistry, peer.ServiceReadIndex: noRegistry, peer.ServiceTerm: noRegistry,
 		peer.ServiceMembers: starting, calls.Transfer: starting, calls.Figures: starting, calls.MigrationHint: starting, calls.Backups: starting,
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
-		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting,
+		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting, calls.EraseKeys: starting,
 		calls.DiscardUnread: starting, calls.SkipWait: starting, calls.Settings: starting, calls.Restart: starting,
 		calls.RestartState: respond(func() restart.State { return restart.State{NotReady: "it is starting"} }),
 	}
@@ -91,6 +91,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.KeptBackups:     calls.Handler(c.handleKeptBackups),
 		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
 		calls.SkipWait:        calls.Handler(c.rebuildWait.HandleSkip),
+		calls.EraseKeys:       calls.Handler(c.keys.HandleErase),
 		calls.Restart:         calls.Handler(c.operator.HandleRestart),
 		calls.RestartState:    calls.Handler(c.operator.HandleRestartState),
 		calls.Pace:            calls.Handler(c.driveManager.HandlePace),

@@ -47,6 +47,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("peers", func(ctx context.Context) error { return c.member.KeepPeers(ctx, c.status.DrivesOf) })
 	w.spawn("clock", func(ctx context.Context) error { return c.clock.Watch(ctx, c.clocks()) })
 	w.spawn("keys", c.keys.Run)
+	w.spawn("old keys", c.eraseOldKeys)
 	w.spawn("KMS keys", c.kms.Run)
 	w.spawn("KMS keys of replicas", func(ctx context.Context) error { return c.kms.WatchReplicas(ctx, c.registry) })
 	w.spawn("count parts", c.census.Run)

@@ -247,7 +247,7 @@ second. This cannot be undone; "partctl key disable" can.`, asGiven, (*admin.Cli
 }
 
 func newKeyReseal(e *env) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "re-encrypt",
 		Aliases: []string{"reseal"},
 		Short:   "Re-encrypt stored keys with the current key-encryption key",
@@ -260,11 +260,18 @@ To rotate the key-encryption key:
   2. Run this command. Exit status 3 means that an old key is still needed.
   3. Remove the old key from sealing_keys. Keep a copy for older backups.
 
+At the next start, each node backs up the registry and erases the old key from its
+secrets.json. If health reports that a node still has it, add --erase-old-keys.
+Registry backups from before the rotation then need your own copy of that key.
+
 You can interrupt the command and run it again.`,
-		Example: "  partctl key re-encrypt",
-		Args:    exactly(),
-		RunE:    e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.keyReseal(ctx, c) }),
+		Example: `  partctl key re-encrypt
+  partctl key re-encrypt --erase-old-keys`,
+		Args: exactly(),
 	}
+	erase := cmd.Flags().Bool("erase-old-keys", false, "then erase the keys that sealing_keys no longer lists from secrets.json on all nodes")
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.keyReseal(ctx, c, *erase) })
+	return cmd
 }
 
 // resealed is what "key re-encrypt" did.
@@ -273,9 +280,13 @@ type resealed struct {
 	DataKeys int             `json:"data_keys"` // re-encrypted data keys of objects and uploads
 	Lost     int             `json:"lost"`      // of these, that the node cannot open
 	Others   []admin.NodeRef `json:"others"`    // nodes that may still seal with another key
+
+	Erased *admin.ErasedKeys `json:"erased,omitempty"` // only with --erase-old-keys, after a complete run
 }
 
-func (e *env) keyReseal(ctx context.Context, c *admin.Client) error {
+func (r resealed) complete() bool { return r.Lost == 0 && r.LostKMSKeys == 0 && len(r.Others) == 0 }
+
+func (e *env) keyReseal(ctx context.Context, c *admin.Client, erase bool) error {
 	done := resealed{Others: []admin.NodeRef{}}
 	var err error
 	if done.Resealed, err = c.ResealKeys(ctx); err != nil {
@@ -292,10 +303,18 @@ func (e *env) keyReseal(ctx context.Context, c *admin.Client) error {
 			break
 		}
 	}
+	if erase && done.complete() {
+		p.say("backing up the registry, and erasing the old keys")
+		erased, err := admin.EraseOldKeys.Call(ctx, c, admin.None{})
+		if err != nil {
+			return err
+		}
+		done.Erased = &erased
+	}
 	if err := e.print(done, func(w io.Writer) { printResealed(w, done) }); err != nil {
 		return err
 	}
-	if done.Lost > 0 || done.LostKMSKeys > 0 || len(done.Others) > 0 {
+	if !done.complete() || erase && len(done.Erased.Failed) > 0 {
 		return errDegraded
 	}
 	return nil
@@ -318,7 +337,22 @@ func printResealed(w io.Writer, r resealed) {
 	if r.Lost > 0 {
 		fmt.Fprintf(w, "%d objects and uploads need a key-encryption key that this node does not have. Add it to sealing_keys and run this command again.\n", r.Lost)
 	}
-	if r.Lost == 0 && r.LostKMSKeys == 0 && len(r.Others) == 0 {
+	if r.complete() {
 		fmt.Fprintln(w, "Only the first key in sealing_keys is needed now, or only primary_sealing_key (MINIO_KMS_SECRET_KEY) if that is set. Keep the others for older registry backups.")
+	}
+	if r.Erased != nil {
+		printErased(w, *r.Erased)
+	}
+}
+
+func printErased(w io.Writer, erased admin.ErasedKeys) {
+	switch {
+	case len(erased.IDs) > 0:
+		fmt.Fprintf(w, "Erased from secrets.json and its copies: key ID %s.\n", wordList(erased.IDs))
+	case len(erased.Failed) == 0:
+		fmt.Fprintln(w, "Nothing was erased: secrets.json has no key that sealing_keys has replaced.")
+	}
+	for _, n := range erased.Failed {
+		fmt.Fprintf(w, "Node %s has not erased its old keys: %s\n", terminal.Word(n.Name), terminal.Line(n.Why))
 	}
 }

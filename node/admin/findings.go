@@ -122,6 +122,8 @@ const (
 	ReasonMigrationFailing = "migration_failing"
 	ReasonVolumeNotFreed   = "minio_volume_not_freed"
 
+	ReasonOldKeySaved = "old_encryption_key_saved"
+
 	ReasonBucketRestoring      = "bucket_restoring"
 	ReasonBucketRestoreStalled = "bucket_restore_stalled"
 )
@@ -913,6 +915,18 @@ var findings = []finding{
 		do:    "write a new periodic token to `vault_token_file`, or a new secret ID to `vault_approle_secret_file`, or correct the Kubernetes role. No restart is needed; see [Keep the token valid](../guides/kms.md#keep-the-token-valid)",
 		found: func(s *Status) string { return s.Upkeep.VaultExpiring.message("a Vault token will expire") },
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.VaultExpiring.nodes() },
+	},
+	{
+		code: ReasonOldKeySaved, health: HealthOK, severity: SeverityWarning,
+		means: "`secrets.json` on the named nodes holds a key-encryption key that is no longer in use. The key was rotated before release 0.8, " +
+			"or the node cannot erase it by itself, for example because it makes no registry backups",
+		risk: "whoever gets the drive can decrypt objects with that key and an older registry backup",
+		do: "registry backups from before the rotation need the key. If you keep any, copy `sealing_keys` from `secrets.json` to a safe place. " +
+			"Then run `partctl key re-encrypt --erase-old-keys`",
+		found: func(s *Status) string {
+			return s.Upkeep.OldKeysSaved.message("secrets.json still holds an old key-encryption key; keep a copy if older backups need it")
+		},
+		nodes: func(s *Status) []NodeRef { return s.Upkeep.OldKeysSaved.nodes() },
 	},
 	{
 		code: ReasonKMSGrantMissing, health: HealthOK, severity: SeverityWarning,

@@ -112,6 +112,8 @@ type Node struct {
 
 	// MissingKeys are the IDs of key-encryption keys that records need and the node lacks.
 	MissingKeys []string `json:"missing_keys,omitempty"`
+	// OldKeys are the IDs of key-encryption keys that the node still has in secrets.json, although nothing needs them.
+	OldKeys []string `json:"old_keys,omitempty"`
 
 	// KMSProblems names the first KMS keys that Vault or OpenBao does not decrypt for the node, with the causes.
 	KMSProblems string `json:"kms_problems,omitempty"`

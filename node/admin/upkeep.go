@@ -23,6 +23,7 @@ type Upkeep struct {
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	DeletionsBlocked     Lapses `json:"deletions_blocked,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
+	OldKeysSaved         Lapses `json:"old_keys_saved,omitempty"`
 	KMSUnavailable       Lapses `json:"kms_unavailable,omitempty"`
 	VaultExpiring        Lapses `json:"vault_expiring,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
@@ -60,6 +61,7 @@ func (u *Upkeep) Add(n Node) {
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
 	u.DeletionsBlocked.addIf(n.DeletionBlocked != "", n, n.DeletionBlocked)
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
+	u.OldKeysSaved.addIf(len(n.OldKeys) > 0, n, "key ID "+strings.Join(n.OldKeys, ", "))
 	u.KMSUnavailable.addIf(n.KMSProblems != "", n, n.KMSProblems)
 	u.VaultExpiring.addIf(n.VaultWarning != "", n, n.VaultWarning)
 	u.AdminTokensUnusable.addIf(n.AdminTokenFault != "", n, n.AdminTokenFault)

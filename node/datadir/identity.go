@@ -102,6 +102,9 @@ type Identity struct {
 	// FromBackup is true from CreateFromBackup until the node's first start. The directory then has a registry
 	// although Registry is zero, and Name may be empty.
 	FromBackup bool `json:"from_backup,omitempty"`
+	// UsedKeys lists the IDs of the key-encryption keys in secrets.json that the node has run with, since release 0.8.
+	// Only these are erased without an operator's command.
+	UsedKeys []string `json:"used_keys,omitempty"`
 	// Successor, if not nil, is the restored cluster that the directory is being moved into. The node does not
 	// start until the move is finished.
 	Successor *Successor `json:"successor,omitempty"`

@@ -37,6 +37,7 @@ const (
 	Restart       = "restart"           // checks the installed program, restarts the node, or ends its turn
 	RestartState  = "restart/state"     // returns the node's state in a rolling restart
 	SkipWait      = "ready/skip-wait"   // lets the node report ready before its lost volumes are rebuilt
+	EraseKeys     = "keys/erase-old"    // erases the old key-encryption keys from the node's secrets.json
 	AddDrive      = "drive/add"         // adds a drive to the node
 	Unfence       = "drive/unfence"     // starts to lift the fence of a drive
 	DiscardUnread = "drive/discard"     // discards the data that a drive cannot read

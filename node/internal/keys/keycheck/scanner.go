@@ -2,6 +2,8 @@
 // reports them before a client's read fails. These keys come from the node's configuration. They encrypt ("seal")
 // the secrets in the registry: those of access keys and KMS keys, the credentials for notification and replication
 // targets, and the data keys of SSE-S3. A data key is the key with which one object is encrypted.
+//
+// The same scan shows when a saved key is no longer needed, so the package also erases such keys.
 package keycheck
 
 import (
@@ -9,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +26,7 @@ type Config struct {
 	Registry *metadata.Raft
 	Ring     sealing.Ring // the keys that this node has
 	Alone    func() bool  // reports whether this node is the only member
+	Saved    SavedKeys
 	Logger   *slog.Logger
 }
 
@@ -31,10 +35,14 @@ type Config struct {
 type Scanner struct {
 	cfg     Config
 	missing atomic.Pointer[[]string]
+
+	erasing  sync.Mutex
+	old      []string // those of Config.Saved.Old that have not been erased; guarded by erasing
+	leftOver atomic.Pointer[[]string]
 }
 
 // NewScanner returns a Scanner. Call Run to start scanning.
-func NewScanner(cfg Config) *Scanner { return &Scanner{cfg: cfg} }
+func NewScanner(cfg Config) *Scanner { return &Scanner{cfg: cfg, old: cfg.Saved.Old} }
 
 // These constants limit the CPU time that scans use. A scan reads the registry in pages of keyScanRows rows. After
 // each page it pauses for keyScanPauseFactor times as long as the page took.
@@ -59,7 +67,11 @@ func (sc *Scanner) Run(ctx context.Context) error {
 	for {
 		pause, changes := keyScanInterval, sc.cfg.Registry.Changes()
 		if scanned == 0 || changes != scanned && (!sc.cfg.Alone() || len(sc.Missing()) > 0) {
-			missing, work, err := sc.findMissingKeys(ctx)
+			missing, work, err := sc.findMissingKeys(ctx, sc.cfg.Ring, func(found []string) {
+				if len(found) > len(sc.Missing()) { // publish new results early, because scanning a large registry takes minutes
+					sc.missing.Store(&found)
+				}
+			})
 			if err != nil {
 				pause = calls.StartRetry
 			} else {
@@ -76,12 +88,14 @@ func (sc *Scanner) Run(ctx context.Context) error {
 	}
 }
 
-// findMissingKeys scans the registry once. It returns the sorted IDs of the missing keys, and the time that it
-// spent reading data keys.
-func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time.Duration, err error) {
+// findMissingKeys scans the registry once. It returns the sorted IDs of the keys that ring lacks, and the time that it
+// spent reading data keys. After each page, it passes the IDs that it has found so far to `progress`.
+func (sc *Scanner) findMissingKeys(
+	ctx context.Context, ring sealing.Ring, progress func([]string),
+) (ids []string, work time.Duration, err error) {
 	missing := map[string]bool{}
 	check := func(sealed []byte) {
-		if id := sc.cfg.Ring.Missing(sealed); id != "" {
+		if id := ring.Missing(sealed); id != "" {
 			missing[id] = true
 		}
 	}
@@ -124,9 +138,7 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 		if after = next; next == nil {
 			return slices.Sorted(maps.Keys(missing)), work, nil
 		}
-		if len(missing) > len(sc.Missing()) { // publish new results early, because scanning a large registry takes minutes
-			sc.missing.Store(new(slices.Sorted(maps.Keys(missing))))
-		}
+		progress(slices.Sorted(maps.Keys(missing)))
 		if tick.Sleep(ctx, keyScanPauseFactor*took) != nil {
 			return nil, 0, ctx.Err()
 		}

@@ -111,7 +111,7 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 		return b, err
 	}
 	if o.cfg.Settings.Secrets.SealingKeys != saved.SealingKeys {
-		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(saved))
+		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys)
 	}
 	all := o.cfg.Settings.Secrets.Or(saved)
 	all.Told = saved.Told

@@ -78,10 +78,9 @@ type Settings struct {
 
 	// Secrets are the secrets that the node uses, whether they come from the settings or from the data directory.
 	Secrets datadir.Secrets
-	// ConfiguredKeys returns those key-encryption keys that come from the settings and not from the data
-	// directory. Key-encryption keys encrypt the secrets in the registry. The argument `saved` holds the secrets
-	// that are saved in the data directory.
-	ConfiguredKeys func(saved datadir.Secrets) string
+	// ConfiguredKeys lists those key-encryption keys that come from the settings and not from the data
+	// directory. Key-encryption keys encrypt the secrets in the registry.
+	ConfiguredKeys string
 }
 
 // adminToken returns the configured admin token that is in effect.

@@ -74,6 +74,6 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.CheckIdleUploadEndpoint(), o.AbortIdleUploadEndpoint(),
 		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
 		o.ListKMSKeysEndpoint(), o.ShowKMSKeyEndpoint(), o.CreateKMSKeyEndpoint(), o.ChangeKMSKeyEndpoint(), o.RotateKMSKeyEndpoint(), o.DeleteKMSKeyEndpoint(),
-		o.ListMissingGrantsEndpoint(),
+		o.ListMissingGrantsEndpoint(), o.EraseOldKeysEndpoint(),
 	}
 }

@@ -135,6 +135,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.DeletionBlocked = s.DeletionBlocked
 	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
+	node.OldKeys = s.OldKeys
 	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
 	node.OtherHistory = s.OtherHistory
 	node.Provisioning, node.KMSProblems = s.Provisioning, s.KMSProblems
@@ -168,7 +169,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x := &node.Stores[i]
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
-		x.DirEmpty = reported.DirEmpty
+		x.DirEmpty, x.SecretsLeft = reported.DirEmpty, reported.SecretsLeft
 		x.Sandbox = reported.Sandbox
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.Unfence = reported.Unfence

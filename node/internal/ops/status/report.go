@@ -64,6 +64,7 @@ type Report struct {
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	MissingKeys   []string  `json:"missing_keys,omitempty"`
+	OldKeys       []string  `json:"old_keys,omitempty"`
 	KMSProblems   string    `json:"kms_problems,omitempty"`
 	VaultWarning  string    `json:"vault_warning,omitempty"`
 
@@ -130,6 +131,7 @@ func (cl *Cluster) Own() Report {
 		s.RestoreHold = true
 	}
 	s.DeletionBlocked = cl.open.Gate.Blocked()
+	s.OldKeys = cl.open.Keys.LeftOver()
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.KMSProblems = summarizeKMS(cl.open.KMS.Problems())
 	s.Settings = new(cl.open.ClusterConfig.Profile())
