@@ -16,7 +16,8 @@ func testTargets(n realNode) {
 	}))
 	defer server.Close()
 	n.must("user create hooked")
-	n.want(0, "Added target hook. ARN: arn:minio:sqs::hook:webhook", "target add hook --type webhook --users hooked,usr-root --url", server.URL+"/hidden-path?key=hidden")
+	n.want(0, "Added target hook. ARN: arn:minio:sqs::hook:webhook", "target add hook --type webhook --users hooked,usr-root --url",
+		server.URL+"/hidden-path?key=hidden")
 	n.want(1, "401 Unauthorized", "target test hook")
 	n.want(0, "Updated target hook.", "target update hook --on-full block --secret-file", n.file("right\n"))
 	n.want(0, "delivered a test message to target hook", "target test hook")

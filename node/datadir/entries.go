@@ -23,8 +23,9 @@ func IsOwnFolder(name string) bool {
 // IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
 func IsOwnEntry(name string) bool {
 	name = strings.TrimSuffix(strings.TrimSuffix(name, vfs.TempSuffix), copySuffix)
-	return name == EncryptionNote || IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
-		name == ProvisionNote || name == TakeoverNote || name == TakeoverList || name == freedNote || name == TokensName || name == ReplacementFile
+	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name) ||
+		name == ProvisionNote || name == EncryptionNote || name == TakeoverNote || name == TakeoverList || name == freedNote ||
+		name == TokensName || name == ReplacementFile
 }
 
 // ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix

@@ -6,7 +6,25 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
+	"github.com/partstore/partstore/node/target"
 )
+
+func TestARuleDoesNotShowThePathOfItsWebhook(t *testing.T) {
+	targets := &target.Directory{Registry: metadatatest.New(t, metadata.Version11)}
+	s := New(Config{Targets: targets})
+	for _, c := range []struct{ name, url, want string }{
+		{"slack", "https://example.com/TOKEN", "arn:aws:sqs:::slack"},
+		{"plain", "https://example.com", "https://example.com"},
+		{"beside", "https://example.com/OTHER", "arn:aws:sqs:::beside"},
+	} {
+		if _, err := targets.Add(t.Context(), c.name, metadata.TargetWebhook, target.Settings{URL: &c.url}); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.URL(t.Context(), Rule{Kind: QingStor, Destination: targetARN(c.name)}, target.Operator); err != nil || got != c.want {
+			t.Errorf("%s is shown as %s: %v", c.url, got, err)
+		}
+	}
+}
 
 func TestStoredURLsAreRemoved(t *testing.T) {
 	registry, ctx := metadatatest.New(t, metadata.Version8), t.Context()

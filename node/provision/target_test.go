@@ -9,7 +9,7 @@ import (
 
 func TestAWebhooksPathIsEncryptedFromVersion12(t *testing.T) {
 	const text = "targets: {hook: {type: webhook, url: 'https://app.test/TOKEN'}}"
-	for version, want := range map[metadata.Version]string{metadata.Version11: "https://app.test/TOKEN", metadata.Version12: "https://app.test"} {
+	for version, want := range map[metadata.Version]string{11: "https://app.test/TOKEN", 12: "https://app.test"} {
 		f := newFixture(t, version)
 		f.apply(text, "target hook created")
 		if stored, err := f.registry.Target(t.Context(), "hook"); err != nil || stored.URL != want {

@@ -54,7 +54,8 @@ var settings = []setting{
 		putter((*service.Bucket).PutLifecycle), getter((*service.Bucket).GetLifecycle), remover((*service.Bucket).DeleteLifecycle),
 	},
 	{
-		"notification", `{"notifications":[{"id":"new","event_types":["create_object"],"object_filters":["*"],"cloudfunc":"notifier","notify_url":"http://127.0.0.1:1/notify"}]}`,
+		"notification", `{"notifications":[{"id":"new","event_types":["create_object"],"object_filters":["*"],"cloudfunc":"notifier",` +
+			`"notify_url":"http://127.0.0.1:1"}]}`,
 		putter((*service.Bucket).PutNotification), getter((*service.Bucket).GetNotification), remover((*service.Bucket).DeleteNotification),
 	},
 	{
@@ -70,7 +71,7 @@ var settings = []setting{
 // Every setting is read back through other nodes as it was put, and is gone once
 // it is deleted.
 func (s *officialSDK) settings() {
-	addWebhook(s.T, s.cluster, "sdk-notify", "http://127.0.0.1:1/notify") // nothing is written, so nothing is sent
+	addWebhook(s.T, s.cluster, "sdk-notify", "http://127.0.0.1:1") // nothing is written, so nothing is sent
 	s.fresh("sdk-settings-logs")
 	s.fresh("sdk-settings-copy")
 	webCluster{Cluster: s.cluster}.partctl(s.T, s.cluster.SecretAccessKey, "target", "add", "sdk-settings-copy", "--type", "s3", "--url", s.cluster.Nodes[0].S3,

@@ -11,8 +11,8 @@ import (
 func TestStoredEventsLoseTheWebhookPath(t *testing.T) {
 	const volume = `add target name="old" type="s3" url="file:///srv/minio" (no token, from 127.0.0.1)`
 	for stored, want := range map[string]string{
-		`add target name="a" type="webhook" url="https://app:8443/T0/TOKEN" users="b"`: `add target name="a" type="webhook" url="https://app:8443" users="b"`,
-		`update target name="a" type="webhook" url="http://[::1]/\"TOKEN`:              `update target name="a" type="webhook" url="http://[::1]`,
+		`add target type="webhook" url="https://app:1/T0/TOKEN" users="b"`: `add target type="webhook" url="https://app:1" users="b"`,
+		`update target type="webhook" url="http://[::1]/\"TOKEN`:           `update target type="webhook" url="http://[::1]`,
 		volume: volume,
 	} {
 		if got := shownReason(metadata.Event{Kind: metadata.EventSettings, Reason: stored}); got != want {
