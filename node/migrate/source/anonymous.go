@@ -20,14 +20,16 @@ const (
 	Partstore
 )
 
+const amazonServer, partstoreServer = "AmazonS3", "Partstore"
+
 // Vendor asks the store who has made it.
 func (b Bucket) Vendor(ctx context.Context) (Vendor, error) {
 	server, err := b.PolicyHeader(ctx, "Server")
 	endpoint, _ := url.Parse(b.client.Endpoint()) // the client has parsed it before
 	switch host := strings.TrimSuffix(strings.TrimSuffix(endpoint.Hostname(), "."), ".cn"); {
-	case server == "AmazonS3", strings.HasSuffix(host, ".amazonaws.com"):
+	case server == amazonServer, strings.HasSuffix(host, ".amazonaws.com"):
 		return Amazon, err
-	case server == "Partstore":
+	case server == partstoreServer:
 		return Partstore, err
 	}
 	return OtherVendor, err

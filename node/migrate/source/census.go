@@ -87,6 +87,9 @@ func (b Bucket) looksLikeMinIO(ctx context.Context) (bool, error) {
 	if err != nil || isMinIO(resp.Header) || says("DisplayName", minioOwner)(listing) {
 		return err == nil, failed(err)
 	}
+	if server := resp.Header.Get("Server"); server == amazonServer || server == partstoreServer {
+		return false, nil
+	}
 	minio, _ := b.IsMinIO(ctx) // other stores need no list of buckets
 	return minio, nil
 }
