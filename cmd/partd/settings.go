@@ -171,7 +171,7 @@ var settings = []setting{
 		field: list(func(c *serveConfig) *[]string { return &c.node.TrustedProxies })},
 	{key: "buckets", kind: "list of names", help: "buckets to create for the root user at each start if they are missing, before clients are served; NAME:download also allows public downloads, and applies only when the bucket is created",
 		field: list(func(c *serveConfig) *[]string { return &c.node.Buckets })},
-	{key: provisionKey, kind: "text", secret: true, 
+	{key: provisionKey, kind: "text", secret: true,
 		help: "provisioning document in YAML or JSON, which declares buckets, policies, users and access keys; " +
 			"changes are applied at the next start, before clients are served; default: none",
 		field: text(func(c *serveConfig) *string { return &c.provision.text })},

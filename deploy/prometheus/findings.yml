@@ -362,6 +362,15 @@ groups:
           summary: "Drives of the named nodes have not been compared with the registry since they came back, or their node is not responding. This is normal right after a restart."
           description: "Impact: the drives may lack chunks, so stopping another node can make objects unreadable. Fix: wait, and do not stop other nodes. If this lasts, check that the node responds and can reach the registry leader."
           runbook: docs/reference/health-codes.md#drive_unchecked
+      - alert: PartstoreBackupExposed
+        expr: max by (job) (max_over_time(partstore_finding{code="backup_exposed",severity="critical"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The last backup went to a mount that does not keep its files private."
+          description: "Impact: other accounts can read the root key and the key-encryption keys in the backups, and with them all data. Fix: mount the drive with the options that partctl backup create prints, or back up to another drive and delete that directory. The next complete backup ends this finding. If someone may have read the backups, replace the root key and the other secrets."
+          runbook: docs/reference/health-codes.md#backup_exposed
       - alert: PartstoreFeedPaused
         expr: max by (job) (max_over_time(partstore_finding{code="feed_paused",severity="warning"}[2m])) > 0
         for: 15m
@@ -398,6 +407,15 @@ groups:
           summary: "A migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source."
           description: "Impact: if the source cannot be read, clients get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket. Fix: run partctl migrate status --bucket BUCKET, or partctl migrate volume for a MinIO volume, and fix the cause that it names."
           runbook: docs/reference/health-codes.md#migration_failing
+      - alert: PartstoreClockWrong
+        expr: max by (job) (max_over_time(partstore_finding{code="clock_wrong",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster's date has jumped ahead by over 35 days, because its clocks are wrong or it was off for that long."
+          description: "Impact: objects expire late, and governance locks last longer. If the date is wrong, both end gradually too early. Fix: if the date is wrong, correct the clocks: timedatectl set-ntp true. If it is right, wait until expiry has caught up, or run partctl lifecycle confirm-date with today's date."
+          runbook: docs/reference/health-codes.md#clock_wrong
       - alert: PartstoreDeletionBlocked
         expr: max by (job) (max_over_time(partstore_finding{code="deletion_blocked",severity="warning"}[2m])) > 0
         for: 60m

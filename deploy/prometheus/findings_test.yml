@@ -722,6 +722,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
+  - name: backup_exposed, critical, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_exposed",severity="critical",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: backup_exposed, critical, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_exposed",severity="critical",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: feed_paused, warning, lasts
     interval: 1m
     input_series:
@@ -793,6 +811,24 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
+        exp_samples: [{value: 0}]
+  - name: clock_wrong, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: clock_wrong, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
         exp_samples: [{value: 0}]
   - name: deletion_blocked, warning, lasts
     interval: 1m

@@ -56,7 +56,9 @@ func SaveSecrets(dir string, s Secrets) error {
 	write := func() error { return writeChecked(dir, SecretsFile, s) }
 	save := write
 	if old, _ := LoadSecrets(dir); old.SealingKeys != s.SealingKeys { // not always, because a concurrent reader could get zeros
-		save = func() error { return overwriteAfter(path, func() error { return overwriteAfter(path+copySuffix, write) }) }
+		save = func() error {
+			return overwriteAfter(path, func() error { return overwriteAfter(path+copySuffix, write) })
+		}
 	}
 	if err := save(); err != nil {
 		return fmt.Errorf("save secrets: %w", err)
