@@ -29,6 +29,15 @@ type RestorePoint struct {
 type RegistryCopy struct {
 	Dir  string
 	Home string // has the node.json and secrets.json that belong to it, unless they are lost
+
+	drives []string // of a mirror, the directories that may have shares of its secrets
+}
+
+// Secrets returns the secrets of the registry's node, or none if they are lost or damaged.
+func (c RegistryCopy) Secrets() Secrets {
+	id, _ := read(c.Home)
+	files, _ := recoverSecrets(id.Node, []string{c.Home}, c.drives)
+	return files.secrets()
 }
 
 // FindRegistryCopies returns the registries in a data directory and on its drives, newest first. They include the
@@ -42,13 +51,17 @@ func FindRegistryCopies(dataDir string, drives []string) (copies []RegistryCopy)
 	}
 	for _, aside := range append([]string{""}, newestFirst(dataDir, ReplacedPrefix)...) {
 		home := filepath.Join(dataDir, aside)
-		copies = append(copies, RegistryCopy{filepath.Join(home, RegistryDir), home})
+		copies = append(copies, RegistryCopy{Dir: filepath.Join(home, RegistryDir), Home: home})
+		var dirs []string
 		for _, drive := range drives {
-			mirror := filepath.Join(drive, aside, MirrorDir)
-			copies = append(copies, RegistryCopy{mirror, mirror})
+			dirs = append(dirs, filepath.Join(drive, aside))
+		}
+		for _, dir := range dirs {
+			mirror := filepath.Join(dir, MirrorDir)
+			copies = append(copies, RegistryCopy{Dir: mirror, Home: mirror, drives: dirs})
 		}
 		for _, name := range newestFirst(home, QuarantinedPrefix) {
-			copies = append(copies, RegistryCopy{filepath.Join(home, name), home})
+			copies = append(copies, RegistryCopy{Dir: filepath.Join(home, name), Home: home})
 		}
 	}
 	return slices.DeleteFunc(copies, func(c RegistryCopy) bool {
@@ -105,7 +118,7 @@ func (c RegistryCopy) ReadAfter(ctx context.Context, backup metadata.BackupInfo,
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close() // the copy is only read
+	defer func() { _ = s.Close() }() // the copy is only read
 	report := s.Report()
 	if cfg.Cluster == backup.Cluster && report.Last < backup.Index {
 		return nil, nil

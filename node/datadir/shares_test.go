@@ -59,6 +59,19 @@ func TestOneDiskRevealsNothing(t *testing.T) {
 	}
 }
 
+func TestTheMirrorOfALostDirectoryHasTheSplitSecrets(t *testing.T) {
+	secrets, id, drives := NewSecrets(), Identity{Version: 1, Node: layout.NewNodeID(), Name: "n"}, []string{t.TempDir(), t.TempDir()}
+	splitAmong(t, secretFilesOf(t, secrets), id.Node, drives, 2)
+	mirror := filepath.Join(drives[0], MirrorDir)
+	if err := errors.Join(os.Mkdir(mirror, 0o700), Save(mirror, id)); err != nil {
+		t.Fatal(err)
+	}
+	copies := FindRegistryCopies(t.TempDir(), drives)
+	if len(copies) != 1 || copies[0].Secrets().SecretAccessKey != secrets.SecretAccessKey {
+		t.Errorf("the copies %+v lack the root secret", copies)
+	}
+}
+
 func TestAnyTwoDrivesSurviveAnInterruptedSplit(t *testing.T) {
 	node, old, next := layout.NewNodeID(), secretFilesOf(t, NewSecrets()), secretFilesOf(t, NewSecrets())
 	for steps := range 7 { // three writes, and then three erasures

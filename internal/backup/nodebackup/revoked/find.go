@@ -93,7 +93,7 @@ func (r Restore) Find(ctx context.Context, backup io.Reader) (Result, error) {
 		}
 		if !c.Checked {
 			c.addRootKeys(later)
-			if r.rootKeyReplaced(settings, registry.Home) {
+			if r.rootKeyReplaced(settings, registry) {
 				c.disableRootKey(r.RootKeyID, NewSecret)
 			}
 		}

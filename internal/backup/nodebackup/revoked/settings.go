@@ -47,8 +47,7 @@ func readText(path string) string {
 func (r Restore) ring(settings string) (ring sealing.Ring) {
 	texts := []string{r.SealingKeys, settings}
 	for _, registry := range r.Copies {
-		secrets, _ := datadir.LoadSecrets(registry.Home) // it may be damaged
-		texts = append(texts, secrets.SealingKeys)
+		texts = append(texts, registry.Secrets().SealingKeys)
 	}
 	for _, variable := range os.Environ() {
 		if strings.HasPrefix(variable, "PARTSTORE_") || strings.HasPrefix(variable, "MINIO_KMS_") {
@@ -62,14 +61,14 @@ func (r Restore) ring(settings string) (ring sealing.Ring) {
 	return ring
 }
 
-// rootKeyReplaced reports whether the node in home has another root secret than the restore brings back.
-func (r Restore) rootKeyReplaced(settings, home string) bool {
+// rootKeyReplaced reports whether the node of a registry has another root secret than the restore brings back.
+func (r Restore) rootKeyReplaced(settings string, registry datadir.RegistryCopy) bool {
 	if r.RootSecret == "" {
 		return false
 	}
 	if rootSetting.MatchString(settings) {
 		return !strings.Contains(settings, r.RootSecret)
 	}
-	secrets, _ := datadir.LoadSecrets(home) // it may be damaged
+	secrets := registry.Secrets()
 	return secrets.SecretAccessKey != "" && (secrets.SecretAccessKey != r.RootSecret || secrets.AccessKeyID != r.RootKeyID)
 }
