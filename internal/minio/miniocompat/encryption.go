@@ -34,7 +34,7 @@ func (s *Server) applyEncryption(secretsDir string) error {
 
 // applyKMSKey makes MinIO's static key the first key-encryption key. It refuses a changed key,
 // because what a mistyped key encrypts is lost when the mistake is corrected. Without the variable
-// the node starts: it then encrypts with its generated key, which it never forgets.
+// the node starts: it then encrypts with its generated key, unless a rotation has erased that.
 func (s *Server) applyKMSKey(secretsDir string) error {
 	text, err := s.credential(kmsKeyVariable, secretsDir, "kms_master_key", false)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Server) applyKMSKey(secretsDir string) error {
 	default:
 		s.kmsKeyID = lost
 		s.warn("%s is not set, but %s last ran with it (key ID %s). Objects and access keys that it encrypted are kept, but fail with 503 until you set it again. "+
-			"New ones are encrypted with another key. If nothing needs the old key, delete %s", kmsKeyVariable, s.dir(), lost, note)
+			"New ones need a key in secrets.json or sealing_keys. If nothing needs the old key, delete %s", kmsKeyVariable, s.dir(), lost, note)
 	}
 	return nil
 }
