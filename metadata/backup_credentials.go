@@ -47,7 +47,10 @@ func (s *Survivor) Credentials(scratch string) (c Credentials, err error) {
 	if err := cfg.fs.RemoveAll(scratch); err != nil {
 		return c, err
 	}
-	defer func() { err = errors.Join(err, cfg.fs.RemoveAll(scratch)) }()
+	defer func() {
+		removed := cfg.fs.RemoveAll(scratch)
+		err = errors.Join(err, removed)
+	}()
 	rows := cfg.rows(cfg.fs, func(error) {})
 	rows.FailIfFull = true
 	err = snapshot.Build(rows, func(to *snapshot.State) error {

@@ -195,7 +195,7 @@ func TestARestoreDisablesARootKeyThatWasReplaced(t *testing.T) {
 func TestOnlyALaterRegistryOfTheClusterRevokes(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
-	memory, err := os.MkdirTemp("/dev/shm", "partstore-test")
+	memory, err := os.MkdirTemp("/dev/shm", "partstore-test") //nolint:usetesting // a mirror needs another file system
 	if err != nil {
 		t.Skip("SKIPPED: a mirror needs a second file system:", err)
 	}

@@ -79,6 +79,7 @@ func TestErrorsDoNotRepeatThePath(t *testing.T) {
 		defer conn.Close()
 		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nnot a header %s %s %s\r\n\r\n", r.RequestURI, r.URL.Path, strings.Split(r.URL.Path, "/")[2])
 	})
-	add(t, d, "hook", "webhook", Settings{URL: new(url + "/T%41/" + secret)})
+	url += "/T%41/" + secret
+	add(t, d, "hook", "webhook", Settings{URL: &url})
 	failsWith(t, send(t, d, "hook", ""), "not a header [redacted] [redacted] [redacted]")
 }

@@ -28,7 +28,6 @@ type savingNode struct {
 }
 
 func startSavingNode(t *testing.T, drives int) *savingNode {
-	testtier.Gate(t)
 	disk, err := os.MkdirTemp("/dev/shm", "partstore-disk-") //nolint:usetesting // the copies need another file system
 	if err != nil || !datadir.OnOtherDrive(disk, t.TempDir()) {
 		t.Skip("SKIPPED: there is no second file system: ", err)
@@ -110,6 +109,7 @@ func (n *savingNode) remove(drive string) {
 }
 
 func TestTheSecretsAreSplitWhileThatCostsNoRedundancy(t *testing.T) {
+	testtier.Gate(t)
 	n := startSavingNode(t, 4)
 	first := n.awaitSplit(n.drives, "")
 
@@ -158,6 +158,7 @@ func (n *savingNode) awaitErased() {
 }
 
 func TestARotationErasesTheSavedKey(t *testing.T) {
+	testtier.Gate(t)
 	n, next := startSavingNode(t, 2), datadir.NewSecrets().SealingKeys
 	n.restart(next, nil) // too early
 	awaitCodes(n.Cluster, n.Admin(1), "encryption", admin.ReasonKeyMissing)
@@ -178,6 +179,7 @@ func TestARotationErasesTheSavedKey(t *testing.T) {
 }
 
 func TestAKeyThatWasRotatedEarlierTakesACommand(t *testing.T) {
+	testtier.Gate(t)
 	n, next := startSavingNode(t, 3), datadir.NewSecrets().SealingKeys
 	n.restart(next+","+n.saved, nil)
 	n.reencrypt()

@@ -119,7 +119,8 @@ func testMount(dir string) error {
 	}
 	closed := f.Close()
 	info, err := os.Stat(f.Name())
-	if err := errors.Join(closed, err, os.Remove(f.Name())); err != nil {
+	removed := os.Remove(f.Name())
+	if err := errors.Join(closed, err, removed); err != nil {
 		return err
 	}
 	var problems []error
