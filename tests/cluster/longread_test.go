@@ -35,7 +35,8 @@ func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
 	client.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: smallWindow}}
 	body := uploadWhole(t, c, []int{1}, "parts", 1, 8<<20, 5<<20, 1<<20)
 	_, err := c.S3(1).OK(ctx, "PUT", "/"+bucket+"/encrypted", string(body), "X-Amz-Server-Side-Encryption", "AES256")
-	c.Must(errors.Join(err, client.PutObject(ctx, bucket, "replaced", bytes.NewReader(body), int64(len(body)))))
+	long := bytes.Repeat(body, 3) // more than the node's read-ahead and the sockets can hold
+	c.Must(errors.Join(err, client.PutObject(ctx, bucket, "replaced", bytes.NewReader(long), int64(len(long)))))
 	downloads := map[string]io.Reader{}
 	for _, key := range []string{"parts", "encrypted", "replaced"} {
 		r, err := client.GetObject(ctx, bucket, key, "")
@@ -49,8 +50,8 @@ func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
 	c.Eventually("the objects are re-encoded", func() bool { return len(chunksOf(c, 2, "parts")) == 9 && len(chunksOf(c, 2, "encrypted")) == 3 })
 	waitUntilFreed(c, 2)
 	for key, r := range downloads {
-		if got, err := io.ReadAll(r); !bytes.HasPrefix(body, got) || (err != nil) != (key == "replaced") {
-			t.Errorf("%s: got %d of %d bytes, %v", key, len(got), len(body), err)
+		if got, err := io.ReadAll(r); !bytes.HasPrefix(long, got) || (err != nil) != (key == "replaced") || err == nil && len(got) != len(body) {
+			t.Errorf("%s: got %d bytes, %v", key, len(got), err)
 		}
 	}
 }
