@@ -110,6 +110,8 @@ func TestParameters(t *testing.T) {
 		form(assumeRole, "RoleSessionName", "name\n"):                            validationError,
 		form(assumeRole, "RoleArn", strings.Repeat("a", maxRoleARN+1)):           validationError,
 		form(assumeRole, "RoleArn", RoleARN("readonly")):                         accessDenied,
+		form(assumeRole, "RoleArn", RoleARN("readonly/any")):                     accessDenied,
+		form(assumeRole, "RoleArn", "arn:aws:iam::1:Role/readonly"):              accessDenied,
 		form(assumeRole, "RoleArn", RoleARN("ann")):                              accessDenied,
 		form(assumeRole, "RoleArn", RoleARN("path/readonly")):                    accessDenied,
 		form(assumeRole, "RoleArn", RoleARN("read only")):                        accessDenied,

@@ -98,7 +98,7 @@ var (
 	// roleARNPattern accepts any partition, service, region, account and path.
 	roleARNPattern = regexp.MustCompile(`^arn:[^:]*:[^:]*:[^:]*:[^:]*:role/(?:.*/)?([\w+=,.@-]{1,64})$`)
 	// anyRolePattern also matches a role whose name is invalid.
-	anyRolePattern = regexp.MustCompile(`(?s)^\s*arn:.*:role/(.*)$`)
+	anyRolePattern = regexp.MustCompile(`(?si)^\s*arn:.*:role/(.*)$`)
 )
 
 // request validates the parameters of an action.
@@ -161,6 +161,9 @@ func parseRole(a action, arn string) (string, error) {
 		return "", refuse(validationError, "RoleArn may have at most %d bytes.", maxRoleARN)
 	}
 	if match := roleARNPattern.FindStringSubmatch(arn); match != nil {
+		if a == assumeRole && match[1] == placeholderRole && !strings.HasSuffix(arn, ":role/"+placeholderRole) {
+			return arn, nil // with a path, it is another role
+		}
 		return match[1], nil
 	}
 	if arn != "" && a == assumeRoleWithWebIdentity {
