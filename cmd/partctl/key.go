@@ -225,6 +225,9 @@ func (e *env) keyRotate(ctx context.Context, c *admin.Client, id string, expires
 		expires = time.Now().Add(old.Expires.Sub(old.Created))
 	}
 	k, err := createKey(ctx, c, admin.KeyRequest{User: old.User, Scope: old.Scope, Expires: expires, Description: old.Description})
+	if err != nil && disable && !old.Disabled {
+		return fmt.Errorf("%w\nThe old key still works. To disable it, run: partctl key disable %s", err, terminal.Word(id))
+	}
 	if err != nil {
 		return err
 	}
