@@ -15,8 +15,20 @@ func (c *core) newClusterConfig() *clusterconfig.Service {
 	return clusterconfig.New(clusterconfig.Config{
 		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
-		EncryptedBefore: datadir.LoadNotes(c.cfg.DataDir)[datadir.EncryptionNote] != "",
+		EncryptedBefore: c.noteEncryption(),
 	})
+}
+
+// noteEncryption reports whether an earlier run or a restored backup had default_encryption in its own settings. It notes this
+// run's, which may end before the cluster can have the value.
+func (c *core) noteEncryption() (before bool) {
+	before = datadir.LoadNotes(c.cfg.DataDir)[datadir.EncryptionNote] != ""
+	if !before && c.cfg.DefaultEncryption {
+		if err := datadir.SaveNote(c.cfg.DataDir, datadir.EncryptionNote, "true\n"); err != nil {
+			c.log.Warn("cannot note default_encryption in the data directory", "err", err)
+		}
+	}
+	return before
 }
 
 // catchUpSettings implements servers.Config.CatchUp. A node that serves clients has a core.

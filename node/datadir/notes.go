@@ -19,8 +19,9 @@ const (
 	// registry, so that edits since the backup are applied again.
 	ProvisionNote = ".provisioned"
 
-	// EncryptionNote says that the cluster was restored from nodes that had default_encryption in their own settings.
-	EncryptionNote = ".encrypted-before-restore"
+	// EncryptionNote says that this node, or one in the backup that it restored, had default_encryption in its own settings.
+	// It counts until the cluster has a value.
+	EncryptionNote = ".default-encryption"
 )
 
 var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote, TakeoverNote, freedNote, ProvisionNote, EncryptionNote}

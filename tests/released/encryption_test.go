@@ -48,6 +48,23 @@ func TestARestoredClusterEncryptsLikeTheOldNodes(t *testing.T) {
 	}
 }
 
+func TestEncryptionOutlastsItsSettingBeforeTheClusterHasTheValue(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	var own []string
+	old := programsOf(t, releases(t)[metadata.Version10-1])
+	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1, Own: func(int) []string { return own }})
+	c.rises(old.knows)
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	c.obey(old.partctl, "upgrade --hold")
+	c.Use(1, today.partd)
+	for _, own = range [][]string{{"PARTSTORE_DEFAULT_ENCRYPTION=true"}, nil} {
+		c.Must(c.Stop(1))
+		c.Must(c.Start(1))
+		c.firstUploadIsEncrypted(1)
+	}
+}
+
 func (c *cluster) firstUploadIsEncrypted(node int) {
 	c.T.Helper()
 	c.Await("an upload", func() error {

@@ -23,7 +23,7 @@ type Follower struct {
 
 	seen atomic.Pointer[uint64] // a version of the topology whose values are in effect
 
-	peerEncrypts atomic.Bool // another node has default_encryption in its own settings, or had it before a restore
+	peerEncrypts atomic.Bool // another node has default_encryption in its own settings, or Config.EncryptedBefore is set
 
 	mu      sync.Mutex
 	applied metadata.ClusterSettings

@@ -25,7 +25,7 @@ type Config struct {
 	Nodes    func() []admin.NodeRef
 	IsAlone  func() bool
 
-	// EncryptedBefore says that the cluster was restored from nodes that had default_encryption in their own settings.
+	// EncryptedBefore says that an earlier run, or a node of a restored backup, had default_encryption in its own settings.
 	EncryptedBefore bool
 
 	SettingsFile string
