@@ -7,11 +7,11 @@ import (
 
 // expiryDate returns the date by which objects and uploads expire. It is the cluster time, unless that has jumped ahead.
 func (c *core) expiryDate(ctx context.Context) (time.Time, error) {
-	calendar, err := c.registry.Calendar(ctx)
+	agreed, err := c.clocks().Agree(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
-	agreed, err := c.clocks().Agree(ctx)
+	calendar, err := c.registry.Calendar(ctx, agreed)
 	if err != nil {
 		return time.Time{}, err
 	}

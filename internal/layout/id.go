@@ -115,7 +115,7 @@ func NewUploadID() UploadID { return NewUploadIDAt(time.Now()) }
 
 // NewUploadIDAt returns a fresh UploadID: 2 zero bytes, 4 bytes of t in Unix seconds and 10 random bytes. The only
 // purpose of the time is to give recent uploads neighboring keys in the registry's database, which makes writes
-// cheaper. No code may read the time or rely on the order of IDs, because clocks can be wrong and IDs from earlier
+// cheaper. Safety must depend on neither the time nor the order of IDs, because clocks can be wrong and IDs from earlier
 // releases have random bytes instead of the time.
 func NewUploadIDAt(t time.Time) UploadID {
 	var d UploadID

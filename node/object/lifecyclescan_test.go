@@ -259,13 +259,13 @@ func TestLifecycleSparesWhatChangesDuringTheScan(t *testing.T) {
 }
 
 // Safety rule 8 says that wall clocks never affect safety. Even if all wall clocks jump ahead by a year,
-// compliance retention stays in effect, because registry time has not advanced.
+// retentions stay in effect, because registry time has not advanced.
 func TestLifecycleKeepsLockedVersionsWhenClocksJump(t *testing.T) {
 	s := newAgingStore(t, metadata.Known)
 	s.create(metadata.Bucket{Name: "b"}, LifecycleRule{NoncurrentDays: 1, ExpireMarkers: true})
 	s.play("on lock 1c 2r x")
 	s.now = s.now.Add(365 * day)
-	if s.play("scan"); s.left() != "1x" || s.worker.Status().Locked != 1 {
+	if s.play("scan"); s.left() != "12x" || s.worker.Status().Locked != 2 {
 		t.Errorf("%q left; status %+v", s.left(), s.worker.Status())
 	}
 }

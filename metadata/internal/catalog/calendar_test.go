@@ -29,7 +29,7 @@ func (w *twice) run(d time.Duration) {
 
 func (w *twice) lag() time.Duration {
 	w.t.Helper()
-	k, err := w.Calendar(w.t.Context())
+	k, err := w.Calendar(w.t.Context(), w.clock)
 	w.ok(err)
 	return w.clock.Sub(k.ExpiryDate(w.clock, w.b.Meta.Time)).Round(oneDay)
 }
@@ -80,6 +80,20 @@ func TestAClockThatWasBehindDelaysExpiryOnlyIfItDatedSomething(t *testing.T) {
 	w.putLocked(objects.Lock{})
 	w.boot(20 * oneYear)
 	w.equal(w.lag(), 20*oneYear)
+}
+
+func TestARegistryWithoutACalendarNoticesAJumpOfYears(t *testing.T) {
+	w := newTwice(t, lockBucket)
+	w.b.must(&RaiseVersion{To: txn.Version11})
+	w.clock = w.part(1).Modified
+	o := w.putLocked(w.retain(txn.Governance, 100*oneDay))
+	w.boot(300 * oneDay) // nightly shutdowns may add up to this
+	w.equal(w.lag(), time.Duration(0))
+	w.boot(10*oneYear - 300*oneDay)
+	w.equal(w.lag(), 10*oneYear)
+	w.b.must(&RaiseVersion{To: txn.Version12})
+	w.is(w.tryDestroy(o, false), txn.ErrObjectLocked)
+	w.equal(w.lag(), 10*oneYear)
 }
 
 func TestGovernanceOutlastsAJump(t *testing.T) {

@@ -96,6 +96,9 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 	if txn.ValidDate(x.Now) {
 		m.Now, m.ClockTrusted = x.Now.Truncate(time.Millisecond), x.Trusted
 		defer func() { m.Now, m.ClockTrusted = time.Time{}, false }()
+		if err := m.StartCalendar(); err != nil {
+			return txn.Result{}, err
+		}
 	}
 	if x.Origin != nil {
 		m.Origin = *x.Origin

@@ -14,8 +14,8 @@ type modelCalendar struct {
 }
 
 // expiryDate returns the date for expiry, which is after the clock if that has jumped far into the past.
-func (m *model) expiryDate() time.Time {
-	k, clock := m.calendar, m.now.Truncate(time.Millisecond)
+func (m *model) expiryDate(clock time.Time) time.Time {
+	k := m.calendar
 	if k.clock.IsZero() {
 		return clock
 	}
@@ -32,7 +32,8 @@ func (m *model) expiryDate() time.Time {
 }
 
 func (m *model) observeDate(stored bool) {
-	clock, expiry := m.now.Truncate(time.Millisecond), m.expiryDate()
+	clock := m.now.Truncate(time.Millisecond)
+	expiry := m.expiryDate(clock)
 	if m.version >= txn.Version12 && !m.now.IsZero() && (stored || !expiry.After(clock)) {
 		m.calendar = modelCalendar{clock: clock, expiry: txn.Earlier(expiry, clock), at: m.slots.now}
 	}

@@ -812,6 +812,11 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			one.must(&RaiseVersion{To: txn.Known})
 			two.must(&RaiseVersion{To: txn.Known})
 			m.version, g.version, g.versionGenerator = txn.Known, txn.Known, newVersionGenerator(r)
+			first := txn.Clocked(&TakeDigest{}, g.clock()) // it starts the calendar, from an estimate that the model does not make
+			one.must(first)
+			two.must(first)
+			k := one.Meta.Calendar
+			m.calendar = modelCalendar{clock: k.Date, expiry: k.ExpiryDate(k.Date, k.Time), at: k.Time}
 		}
 		if r.IntN(25) == 0 {
 			one = one.fromSnapshot()

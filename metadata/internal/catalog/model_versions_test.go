@@ -326,7 +326,7 @@ func (m *model) retains(b *modelBucket, l objects.Lock, bypass bool) bool {
 		return false
 	}
 	dated, timed := m.clock(b).Before(l.Until), m.slots.now < l.NotBefore && (l.Mode == txn.Compliance || m.version < txn.Version8)
-	if l.Mode == txn.Governance && !m.now.IsZero() && m.slots.now < l.NotBefore && m.expiryDate().Before(l.Until) {
+	if l.Mode == txn.Governance && m.slots.now < l.NotBefore && m.expiryDate(m.clock(b)).Before(l.Until) {
 		dated = true
 	}
 	if timed && !dated {

@@ -46,6 +46,9 @@ func (m *Machine) raiseVersion(to txn.Version) error {
 		if err := m.MarkOldGrants(); err != nil {
 			return err
 		}
+		if err := m.RemoveEventSecrets(); err != nil {
+			return err
+		}
 	}
 	if before < txn.Version7 && to >= txn.Version7 {
 		// start to build the secondary index, which version 7 adds; in a new or small cluster, this one call

@@ -43,19 +43,19 @@ func (r *Catalog) ConfirmDate(ctx context.Context, day time.Time) error {
 	return r.db.Do(ctx, &ConfirmDate{Request: layout.NewRequestID(), Day: day})
 }
 
-// Calendar returns the calendar from a linearizable read.
-func (r *Catalog) Calendar(ctx context.Context) (k txn.Calendar, err error) {
+// Calendar returns the calendar from a linearizable read. date is the wall clock.
+func (r *Catalog) Calendar(ctx context.Context, date time.Time) (k txn.Calendar, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) (err error) {
-		k, err = txn.ReadCalendar(rows)
+		k, err = objects.ReadCalendar(rows, date)
 		return err
 	})
 	return k, err
 }
 
 // LocalCalendar returns the calendar of this node's copy, which may lag.
-func (r *Catalog) LocalCalendar() (k txn.Calendar, err error) {
+func (r *Catalog) LocalCalendar(date time.Time) (k txn.Calendar, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
-		k, err = txn.ReadCalendar(rows)
+		k, err = objects.ReadCalendar(rows, date)
 		return err
 	})
 	return k, err

@@ -168,7 +168,7 @@ func (s KMSKeyDeletionStep) scan(rows pebble.Reader, k *access.KMSKey) (checked 
 	if err != nil {
 		return 0, nil, err
 	}
-	calendar, err := txn.ReadCalendar(rows)
+	calendar, err := ReadCalendar(rows, s.Now)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -3,8 +3,6 @@ package txn
 import (
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -64,11 +62,4 @@ func (m *Machine) ObserveDate(stored bool) {
 	if lag := m.Meta.Calendar.lagAt(m.Now, m.Meta.Time); lag >= 0 || stored {
 		m.Meta.Calendar = Calendar{Date: m.Now, Time: m.Meta.Time, Lag: layout.RegistryTime(max(0, lag))}
 	}
-}
-
-// ReadCalendar returns the Calendar that is stored in the given database or snapshot.
-func ReadCalendar(rows pebble.Reader) (Calendar, error) {
-	var m Meta
-	_, err := GetRow(rows, MetaKey(), m.Code)
-	return m.Calendar, err
 }

@@ -30,8 +30,8 @@ func (o *Operator) confirmDate(ctx context.Context, text string) (none admin.Non
 
 // clockJump returns nil if the registry is unusable, which other findings report.
 func (o *Operator) clockJump() *admin.ClockJump {
-	calendar, _ := o.Registry.LocalCalendar()
 	now := o.ClusterTime()
+	calendar, _ := o.Registry.LocalCalendar(now)
 	if expiry := calendar.ExpiryDate(now, o.Registry.RunningTime()); expiry.Before(now) {
 		return &admin.ClockJump{Date: now.UTC(), ExpiryDate: expiry}
 	}

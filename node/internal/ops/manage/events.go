@@ -2,7 +2,6 @@ package manage
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -38,17 +37,11 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 }
 
 func shownReason(e metadata.Event) string {
-	switch e.Kind {
-	case metadata.EventRepairChanged:
+	if e.Kind == metadata.EventRepairChanged {
 		return repairWording.Replace(e.Reason)
-	case metadata.EventSettings:
-		return webhookPath.ReplaceAllString(e.Reason, "$1")
 	}
-	return e.Reason
+	return e.PublicReason()
 }
-
-// webhookPath matches the URL in the events that release 0.7 stored for a new or changed webhook. Its path may be a token.
-var webhookPath = regexp.MustCompile(`( type="webhook" url="https?://[^/"]*)/(?:[^"\\]|\\.)*`)
 
 // eventTimes returns the wall-clock time of each event. For an event without a stored time it
 // counts back, in registry time, from the next event that has one, or else from now. Registry time

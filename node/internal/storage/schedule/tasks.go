@@ -21,8 +21,6 @@ const (
 	overdueAfter = 48 * time.Hour
 	// saveInterval is how long a task may run or fail before that is saved.
 	saveInterval = 10 * time.Minute
-	// maxDowntime is the longest gap that is more likely downtime than a clock that is ahead.
-	maxDowntime = 365 * 24 * time.Hour
 )
 
 // State is what a node remembers of a task.
@@ -138,9 +136,6 @@ func (t Task) Resume(shortest, longest time.Duration) (finished time.Time, pause
 			return
 		}
 		finished, pause = s.Finished, max(pause, min(s.Next.Sub(now), longest-now.Sub(s.Finished)))
-		if now.Sub(finished) > maxDowntime { // leave time to correct the clock before anything expires
-			pause = min(shortest, time.Hour)
-		}
 	})
 	return finished, pause
 }

@@ -24,7 +24,7 @@ func TestFirstPause(t *testing.T) {
 		"due":              {ago(22*time.Hour, time.Hour), StartDelay},
 		"shorter interval": {ago(time.Hour, 100*time.Hour), time.Hour},
 		"clock set back":   {ago(-100*time.Hour, time.Hour), StartDelay},
-		"clock far ahead":  {ago(2*maxDowntime, time.Hour), time.Hour},
+		"clock far ahead":  {ago(1000*24*time.Hour, time.Hour), StartDelay},
 	} {
 		task := New(func() time.Time { return now }, map[string]State{"scan": tc.saved}).Add("scan")
 		if _, got := task.Resume(time.Hour, 2*time.Hour); got != tc.want {
