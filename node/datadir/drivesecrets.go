@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -77,19 +78,46 @@ func EraseSecretFiles(dir string) (err error) {
 	return err
 }
 
-// EraseSetAsideCopies erases the plaintext secrets that a restore has set aside on a drive. It keeps those with a
-// key-encryption key that `own` lacks, because they may be its only copy.
-func EraseSetAsideCopies(drive string, own SecretFiles) error {
+// movedSecretsDir, in a folder that a restore has set aside in the data directory, holds the copies of secrets.json
+// that were moved there from the drives.
+const movedSecretsDir = "drive-secrets"
+
+// EraseSetAsideCopies erases the plaintext secrets that a restore has set aside on a drive. own are those of dataDir.
+func EraseSetAsideCopies(drive, dataDir string, own SecretFiles) error {
 	folders, err := setAside(drive)
-	isUnknown := func(key string) bool { return !strings.Contains(own.secrets().SealingKeys, key) }
 	for _, folder := range folders {
 		for _, dir := range copyDirs(folder) {
-			if s, errLoad := LoadSecrets(dir); errLoad == nil && !slices.ContainsFunc(sealing.SplitKeys(s.SealingKeys), isUnknown) {
-				err = errors.Join(err, EraseSecretFiles(dir))
+			errDir := keepUnknownKeys(dir, filepath.Join(dataDir, filepath.Base(folder), movedSecretsDir), own)
+			if errDir == nil {
+				errDir = EraseSecretFiles(dir)
 			}
+			err = errors.Join(err, errDir)
 		}
 	}
 	return err
+}
+
+// keepUnknownKeys durably copies the secrets.json in dir to the directory `to`, if it may have a key-encryption key
+// that `own` lacks. It may be the only copy of that key.
+func keepUnknownKeys(dir, to string, own SecretFiles) error {
+	b, err := os.ReadFile(filepath.Join(dir, SecretsFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var s Secrets
+	isUnknown := func(key string) bool { return !strings.Contains(own.secrets().SealingKeys, key) }
+	if decodeChecked(b, &s) == nil && !slices.ContainsFunc(sealing.SplitKeys(s.SealingKeys), isUnknown) {
+		return nil
+	}
+	if err := os.MkdirAll(to, 0o700); err != nil {
+		return err
+	}
+	folder := filepath.Dir(to)
+	name := fmt.Sprintf("%.8x.json", sha256.Sum256(b)) // the drives' copies may differ
+	return errors.Join(writeFile(to, name, b), syncDir(folder), syncDir(filepath.Dir(folder)))
 }
 
 // EraseDriveSecrets erases all copies and shares of the secrets from a drive that leaves its node.
@@ -137,7 +165,9 @@ func recoverSecrets(node layout.NodeID, copies, drives []string) (SecretFiles, e
 // adviseOwnCopy adds the way out to an error of recoverSecrets. The caller also looks for secrets.json in dir.
 func adviseOwnCopy(err error, dir string) error {
 	return fmt.Errorf("%w. If the drives cannot supply the secrets, put your own copy at %s, or write {} to that file if they are all in "+
-		"the node's settings", err, filepath.Join(dir, SecretsFile))
+		"the node's settings. If they are lost, write {} to that file, and set new values of access_key_id, secret_access_key, "+
+		"cluster_secret and sealing_keys. That keeps unencrypted objects, but loses what the old key-encryption key protected: "+
+		"SSE-S3 and SSE-KMS objects, the other access keys, and the credentials of targets", err, filepath.Join(dir, SecretsFile))
 }
 
 // firstCopy returns the files of the first directory with an intact secrets.json, and when that was written. If there

@@ -19,7 +19,8 @@ func EraseKeysFromCopies(dir string, keys []string) error {
 	var files []string
 	for _, folder := range folders {
 		files = append(files, filepath.Join(folder, SecretsFile), filepath.Join(folder, SecretsFile+copySuffix))
-		err = errors.Join(err, EraseShares(folder)) // they cannot be edited
+		moved, errList := filesBelow(filepath.Join(folder, movedSecretsDir))
+		files, err = append(files, moved...), errors.Join(err, errList, EraseShares(folder)) // shares cannot be edited
 	}
 	for _, folder := range append(folders, dir) {
 		for _, below := range copyDirs(folder) {

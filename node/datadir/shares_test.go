@@ -116,6 +116,8 @@ func TestRecoverCombinesShares(t *testing.T) {
 	}
 	if err := recoverFrom(drives[:2]); !errors.Is(err, errTooFewShares) || HasCluster(dir) {
 		t.Errorf("with one intact share: %v", err)
+	} else if !strings.Contains(err.Error(), "write {} to that file, and set new values") {
+		t.Errorf("an operator without a copy gets no way out: %v", err)
 	}
 	if err := recoverFrom(drives); err != nil {
 		t.Fatal(err)
@@ -163,18 +165,36 @@ func TestAnErasedFileIsOverwrittenUnlessItHasAnotherName(t *testing.T) {
 }
 
 func TestSecretsThatARestoreSetAside(t *testing.T) {
-	own, other, drive := NewSecrets(), NewSecrets(), t.TempDir()
+	own, other, drive, dir := NewSecrets(), NewSecrets(), t.TempDir(), t.TempDir()
 	same, unique := filepath.Join(drive, ReplacedPrefix+"1", MirrorDir), filepath.Join(drive, ReplacedPrefix+"2", BackupCopyDir)
 	err := errors.Join(os.MkdirAll(same, 0o700), os.MkdirAll(unique, 0o700), SaveSecrets(same, own), SaveSecrets(unique, other))
-	if err := errors.Join(err, EraseSetAsideCopies(drive, secretFilesOf(t, own))); err != nil {
+	obstacle := filepath.Join(dir, ReplacedPrefix+"2")
+	if err := errors.Join(err, os.WriteFile(obstacle, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if s, _ := LoadSecrets(unique); isPresent(filepath.Join(same, SecretsFile)) || s.SealingKeys != other.SealingKeys {
-		t.Error("a second copy was kept, or the only copy of a key was erased")
+	if err := EraseSetAsideCopies(drive, dir, secretFilesOf(t, own)); err == nil || !isPresent(filepath.Join(unique, SecretsFile)) {
+		t.Fatalf("the only copy of a key was erased, although it could not be moved: %v", err)
 	}
-	err = EraseKeysFromCopies(drive, []string{other.SealingKeys})
+	if err := errors.Join(os.Remove(obstacle), EraseSetAsideCopies(drive, dir, secretFilesOf(t, own))); err != nil {
+		t.Fatal(err)
+	}
+	if isPresent(filepath.Join(same, SecretsFile)) || isPresent(filepath.Join(unique, SecretsFile)) {
+		t.Error("the drive keeps plaintext secrets")
+	}
+	moved, err := filesBelow(dir)
+	if err != nil || len(moved) != 1 {
+		t.Fatalf("the data directory has %q: %v", moved, err)
+	}
+	if b, err := os.ReadFile(moved[0]); !bytes.Contains(b, []byte(other.SealingKeys)) {
+		t.Errorf("the only copy of a key is lost: %v", err)
+	}
+	err = errors.Join(SaveSecrets(unique, other), EraseKeysFromCopies(drive, []string{other.SealingKeys}))
 	if s, errLoad := LoadSecrets(unique); err != nil || errLoad != nil || s.SealingKeys != "" || s.ClusterSecret != other.ClusterSecret {
 		t.Errorf("after erasing its key: %+v, %v, %v", s, err, errLoad)
+	}
+	err = EraseKeysFromCopies(dir, []string{other.SealingKeys})
+	if b, _ := os.ReadFile(moved[0]); err != nil || bytes.Contains(b, []byte(other.SealingKeys)) {
+		t.Errorf("the moved copy keeps an erased key: %v", err)
 	}
 	if err := EraseDriveSecrets(drive); err != nil || isPresent(filepath.Join(unique, SecretsFile)) {
 		t.Errorf("a drive that leaves keeps secrets: %v", err)

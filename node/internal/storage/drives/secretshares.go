@@ -59,7 +59,7 @@ func (c *backupCopier) splitSecrets(ctx context.Context, goal copyGoal, working 
 	}
 	for _, d := range c.presentDrives() {
 		errErase := c.withSecretsOf(ctx, d, func() error {
-			err := datadir.EraseSetAsideCopies(d.Dir, files)
+			err := datadir.EraseSetAsideCopies(d.Dir, c.cfg.DataDir, files)
 			if split == nil {
 				return err
 			}
