@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/keys/keycheck"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -37,6 +38,22 @@ func (c Config) checkRestoredSecrets() error {
 	check("secret_access_key", c.SecretAccessKey == restored.SecretAccessKey)
 	check("sealing_keys", !slices.ContainsFunc(sealing.SplitKeys(restored.SealingKeys), isMissing))
 	return errors.Join(errs...)
+}
+
+// withRestoredKeys returns c with the saved key-encryption keys that a restored registry may need, after its other
+// keys. See Identity.RestoredKeys.
+func (c Config) withRestoredKeys(saved datadir.Secrets) Config {
+	id, err := datadir.Load(c.DataDir, "")
+	if err != nil || datadir.AwaitsFirstStart(c.DataDir) { // opening the directory reports a damaged identity
+		return c
+	}
+	for _, key := range sealing.SplitKeys(saved.SealingKeys) {
+		mayBeNeeded := id.RestoreHold || slices.Contains(id.RestoredKeys, keycheck.KeyID(key))
+		if mayBeNeeded && !slices.Contains(sealing.SplitKeys(c.SealingKeys), key) {
+			c.SealingKeys = joinKeys(c.SealingKeys, key)
+		}
+	}
+	return c
 }
 
 // withRestoredTokens returns c with the admin tokens that a restore has saved, unless c configures access to the

@@ -41,7 +41,7 @@ func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	}
 	c = c.withJoinSettings(saved)
 	c = c.withSavedSecrets(saved)
-	return c.withRestoredTokens(), unsaved, nil
+	return c.withRestoredKeys(saved).withRestoredTokens(), unsaved, nil
 }
 
 // secretsToSave returns the new content of secrets.json, or nil if the file stays as it is. Configured values are

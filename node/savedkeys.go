@@ -21,14 +21,15 @@ import (
 type keyOrigins struct {
 	saved      []string // in secrets.json
 	configured []string // in the settings
-	implicit   bool     // sealing_keys is not set, so the node decrypts with all saved keys
+	generated  bool     // the saved keys were generated at this start
 }
 
-// keyOrigins must be called on the settings, not on a result of withSecrets.
+// keyOrigins must be called on the settings, not on a result of withSecrets, and before new secrets are saved.
 func (c Config) keyOrigins(saved datadir.Secrets) keyOrigins {
+	before, err := datadir.LoadSecrets(c.DataDir)
 	return keyOrigins{
 		saved: sealing.SplitKeys(saved.SealingKeys), configured: sealing.SplitKeys(joinKeys(c.PrimarySealingKey, c.SealingKeys)),
-		implicit: c.SealingKeys == "",
+		generated: err == nil && before.SealingKeys == "" && c.Invitation == nil,
 	}
 }
 
@@ -46,35 +47,47 @@ func (o keyOrigins) configuredOnly(usesSaved bool) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(o.configured), isSaved), ",")
 }
 
-// recordUsedKeys adds the saved keys that are not replaced to Identity.UsedKeys.
-func (c *core) recordUsedKeys() error {
-	used, replaced := c.dir.Identity().UsedKeys, c.keyOrigins.replaced()
-	var added []string
-	for _, key := range c.keyOrigins.saved {
-		if id := keycheck.KeyID(key); !slices.Contains(replaced, key) && !slices.Contains(used, id) {
-			added = append(added, id)
+// record adds the saved keys to the lists in id, and reports whether that has changed it.
+func (o keyOrigins) record(id *datadir.Identity) (changed bool) {
+	add := func(ids *[]string, key string) {
+		if keyID := keycheck.KeyID(key); !slices.Contains(*ids, keyID) {
+			*ids, changed = append(slices.Clip(*ids), keyID), true
 		}
 	}
-	if len(added) == 0 {
+	for _, key := range o.saved {
+		switch {
+		case !slices.Contains(o.replaced(), key):
+			add(&id.UsedKeys, key)
+		case o.generated:
+			add(&id.SpareKeys, key)
+		case id.RestoreHold:
+			add(&id.RestoredKeys, key)
+		}
+	}
+	return changed
+}
+
+func (c *core) recordKeys() error {
+	if id := c.dir.Identity(); !c.keyOrigins.record(&id) {
 		return nil
 	}
-	return c.dir.Update(func(id *datadir.Identity) { id.UsedKeys = slices.Concat(id.UsedKeys, added) })
+	return c.dir.Update(func(id *datadir.Identity) { c.keyOrigins.record(id) })
 }
 
 func (c *core) savedKeys() keycheck.SavedKeys {
 	wasUsed := func(id string) bool { return slices.Contains(c.dir.Identity().UsedKeys, id) }
 	return keycheck.SavedKeys{
-		Old:      c.keyOrigins.replaced(),
-		MayErase: func(id string) bool { return c.backups != nil && wasUsed(id) },
-		// A store that has always had a primary key has never encrypted with its generated one.
-		MayBeSpare: func(id string) bool { return c.keyOrigins.implicit && !wasUsed(id) },
+		Old:        c.keyOrigins.replaced(),
+		MayErase:   func(id string) bool { return c.backups != nil && wasUsed(id) },
+		IsSpare:    func(id string) bool { return slices.Contains(c.dir.Identity().SpareKeys, id) && !wasUsed(id) },
+		IsRestored: func(id string) bool { return slices.Contains(c.dir.Identity().RestoredKeys, id) },
 		Blocked:    c.oldKeysMayBeNeeded, BackUp: c.backUpForKeys, Erase: c.eraseKeys,
 	}
 }
 
 // eraseOldKeys is a worker.
 func (c *core) eraseOldKeys(ctx context.Context) error {
-	if err := c.recordUsedKeys(); err != nil { // after a rotation, health then asks for a command
+	if err := c.recordKeys(); err != nil { // after a rotation, health then asks for a command
 		c.log.Warn("cannot record which key-encryption keys are in use", "err", err)
 	}
 	return c.keys.EraseOldKeys(ctx)

@@ -105,6 +105,12 @@ type Identity struct {
 	// UsedKeys lists the IDs of the key-encryption keys in secrets.json that the node has run with, since release 0.8.
 	// Only these are erased without an operator's command.
 	UsedKeys []string `json:"used_keys,omitempty"`
+	// SpareKeys lists the IDs of the keys that the node generated while its settings had another. Unless UsedKeys also
+	// lists such a key, it has never encrypted anything.
+	SpareKeys []string `json:"spare_keys,omitempty"`
+	// RestoredKeys lists the IDs of the keys in secrets.json that the settings lacked during RestoreHold. They decrypt
+	// until they are erased, because the restored registry may be older than a rotation.
+	RestoredKeys []string `json:"restored_keys,omitempty"`
 	// Successor, if not nil, is the restored cluster that the directory is being moved into. The node does not
 	// start until the move is finished.
 	Successor *Successor `json:"successor,omitempty"`

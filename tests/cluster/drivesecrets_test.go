@@ -25,6 +25,8 @@ type savingNode struct {
 	drives []string
 	saved  string // the key in secrets.json
 	keys   string // the setting sealing_keys
+
+	primary string // the setting primary_sealing_key
 }
 
 func startSavingNode(t *testing.T, drives int) *savingNode {
@@ -40,6 +42,7 @@ func startSavingNode(t *testing.T, drives int) *savingNode {
 	}
 	n.Cluster = startNodes(t, 1, smallScheme, quickRepair, func(cfg *node.Config) {
 		cfg.BackupDir, cfg.BackupInterval, cfg.StoreDirs, cfg.SealingKeys = "", time.Hour, n.drives, n.keys
+		cfg.PrimarySealingKey = n.primary
 	})
 	n.restart("", func() error { return datadir.SaveSecrets(n.Dir(1), datadir.Secrets{SealingKeys: n.saved}) })
 	n.Must(n.Client(1).CreateBucket(t.Context(), bucket))
@@ -199,4 +202,54 @@ func TestAKeyThatWasRotatedEarlierTakesACommand(t *testing.T) {
 	n.awaitErased()
 	n.awaitSplit(n.drives, before)
 	awaitCodes(n.Cluster, n.Admin(1), "old_encryption")
+}
+
+func TestAKeyThatAPrimaryKeyReplacedEarlierIsReported(t *testing.T) {
+	testtier.Gate(t)
+	n := startSavingNode(t, 2)
+	n.primary = datadir.NewSecrets().SealingKeys
+	n.restart("", nil)
+	n.reencrypt()
+	n.restart("", func() error { // release 0.7 does not record the keys that it uses
+		id := awaitIdentity(n.Cluster, 1)
+		id.UsedKeys = nil
+		return datadir.Save(n.Dir(1), id)
+	})
+	awaitCodes(n.Cluster, n.Admin(1), "old_encryption", admin.ReasonOldKeySaved)
+}
+
+func TestTheSavedKeyStaysWhileNothingIsEncrypted(t *testing.T) {
+	testtier.Gate(t)
+	n := startSavingNode(t, 2)
+	requestS3(t.Context(), n.Cluster, http.MethodPut, "/secret", "not encrypted")
+	n.restart(datadir.NewSecrets().SealingKeys, nil)
+	awaitCodes(n.Cluster, n.Admin(1), "old_encryption", admin.ReasonOldKeySaved)
+	n.restart("", nil)
+	requestS3(t.Context(), n.Cluster, http.MethodPut, "/secret", "again", "X-Amz-Server-Side-Encryption", "AES256")
+	if got := requestS3(t.Context(), n.Cluster, http.MethodGet, "/secret", ""); string(got) != "again" {
+		t.Errorf("the object holds %q", got)
+	}
+}
+
+func TestARestoredKeyDecryptsUntilItIsErased(t *testing.T) {
+	testtier.Gate(t)
+	n, next := startSavingNode(t, 2), datadir.NewSecrets().SealingKeys
+	for _, hold := range []bool{true, false} { // after the restore of a backup from before a rotation, and after the release
+		n.restart(next, func() error {
+			id := awaitIdentity(n.Cluster, 1)
+			id.RestoreHold = hold
+			return datadir.Save(n.Dir(1), id)
+		})
+		awaitCodes(n.Cluster, n.Admin(1), "old_encryption", admin.ReasonOldKeySaved)
+		if got := requestS3(t.Context(), n.Cluster, http.MethodGet, "/secret", ""); string(got) != "text" {
+			t.Fatalf("the object holds %q", got)
+		}
+		erased, err := admin.EraseOldKeys.Call(t.Context(), n.Admin(1), admin.None{})
+		if err != nil || len(erased.Failed) != 1 || len(n.filesWithKey(n.Dir(1))) == 0 {
+			t.Fatalf("a key that an object needs was not kept: %+v, %v", erased, err)
+		}
+	}
+	n.reencrypt()
+	n.restart(next, nil)
+	n.awaitErased()
 }

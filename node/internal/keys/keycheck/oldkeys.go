@@ -23,8 +23,10 @@ type SavedKeys struct {
 
 	// MayErase reports whether the node may erase a key without an operator's command.
 	MayErase func(id string) bool
-	// MayBeSpare reports whether a key may never have encrypted anything. Health does not report such a key.
-	MayBeSpare func(id string) bool
+	// IsSpare reports whether a key is known never to have encrypted anything. Health does not report such a key.
+	IsSpare func(id string) bool
+	// IsRestored reports whether a key decrypts because of a restore. Health reports it even while records need it.
+	IsRestored func(id string) bool
 	// Blocked returns an error if something other than the registry's records may still need an old key.
 	Blocked func(context.Context) error
 	// BackUp backs up the registry, and waits for the copies on the drives. It does nothing if backups are off.
@@ -73,22 +75,30 @@ func (sc *Scanner) EraseOldKeys(ctx context.Context) error {
 func (sc *Scanner) eraseUnattended(ctx context.Context, overdue bool) error {
 	sc.erasing.Lock()
 	defer sc.erasing.Unlock()
-	if !slices.ContainsFunc(sc.old, func(key string) bool { return !sc.cfg.Saved.MayBeSpare(KeyID(key)) }) {
+	if !slices.ContainsFunc(sc.old, func(key string) bool { return !sc.cfg.Saved.IsSpare(KeyID(key)) }) {
 		return nil
 	}
 	blocked := sc.cfg.Saved.Blocked(ctx) // before the scan, so that no node adds a record behind it
-	unneeded, _, err := sc.sortOldKeys(ctx)
+	inUse, err := sc.keysInUse(ctx)
 	if err != nil {
 		return err
 	}
 	var allowed, reported []string
-	for _, key := range unneeded {
-		mayErase := sc.cfg.Saved.MayErase(KeyID(key))
+	for _, key := range sc.old {
+		id := KeyID(key)
+		if slices.Contains(inUse, id) {
+			if sc.cfg.Saved.IsRestored(id) {
+				reported = append(reported, id)
+			}
+			continue
+		}
+		// While nothing is encrypted, a start without the new setting must still find a key.
+		mayErase := len(inUse) > 0 && sc.cfg.Saved.MayErase(id)
 		if mayErase {
 			allowed = append(allowed, key)
 		}
-		if (!mayErase || overdue) && !sc.cfg.Saved.MayBeSpare(KeyID(key)) {
-			reported = append(reported, KeyID(key))
+		if (!mayErase || overdue) && !sc.cfg.Saved.IsSpare(id) {
+			reported = append(reported, id)
 		}
 	}
 	sc.leftOver.Store(&reported)
@@ -125,9 +135,15 @@ func (sc *Scanner) HandleErase(ctx context.Context, _ layout.NodeID, _ struct{})
 	return ids, sc.erase(ctx, unneeded)
 }
 
+// keysInUse scans the registry, and returns the IDs of the keys that its records need.
+func (sc *Scanner) keysInUse(ctx context.Context) ([]string, error) {
+	ids, _, err := sc.findMissingKeys(ctx, nil, func([]string) {}) // an empty ring lacks every key
+	return ids, err
+}
+
 // sortOldKeys scans the registry. It returns the old keys that no record needs, and the IDs of the others.
 func (sc *Scanner) sortOldKeys(ctx context.Context) (unneeded, neededIDs []string, _ error) {
-	needed, _, err := sc.findMissingKeys(ctx, nil, func([]string) {}) // an empty ring lacks every key that is in use
+	needed, err := sc.keysInUse(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -161,7 +177,7 @@ func (sc *Scanner) erase(ctx context.Context, keys []string) error {
 	return nil
 }
 
-// LeftOver returns the IDs of the old keys that no record needs, and that the node does not erase by itself.
+// LeftOver returns the IDs of the old keys that the node leaves to an operator.
 func (sc *Scanner) LeftOver() []string {
 	if ids := sc.leftOver.Load(); ids != nil {
 		return *ids
