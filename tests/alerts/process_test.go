@@ -121,6 +121,7 @@ var inProcess = []scenario{
 	{"a backup never ends", "DeletionBlocked", endlessBackup},
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a scheduled backup fails", "BackupFailed", failedBackup},
+	{"a backup goes to a mount without file modes", "BackupExposed!", exposedBackup},
 	{"a scheduled backup never starts", "BackupOverdue", overdueBackup},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 	{"one node has its own region", "SettingsDiffer", func(x *trial) func() {
@@ -507,6 +508,17 @@ func failedBackup(x *trial) func() {
 		x.Fatal("the backup succeeded without its drive")
 	}
 	return func() { x.partctl("backup", "create", x.TempDir(), "--every", "24h") }
+}
+
+// exposedBackup sends what partctl reports of such a mount.
+func exposedBackup(x *trial) func() {
+	x.nodes(1)
+	s, err := x.admin().Status(x.Context())
+	x.must(err)
+	report := admin.BackupReport{Cluster: s.Cluster, Created: time.Now(), Directory: "/mnt/share", Number: 1, Exposed: true}
+	_, err = admin.ReportBackup.Call(x.Context(), x.admin(), report)
+	x.must(err)
+	return func() { x.partctl("backup", "create", x.TempDir()) }
 }
 
 func overdueBackup(x *trial) func() {
