@@ -918,8 +918,8 @@ var findings = []finding{
 	},
 	{
 		code: ReasonOldKeySaved, health: HealthOK, severity: SeverityWarning,
-		means: "`secrets.json` on the named nodes holds a key-encryption key that is no longer in use. The key was rotated before release 0.8, " +
-			"or the node cannot erase it by itself, for example because it makes no registry backups",
+		means: "`secrets.json` on the named nodes holds a key-encryption key that the settings have replaced. " +
+			"It was replaced before release 0.8, a restore brought it back, or the node cannot erase it by itself, as without registry backups",
 		risk: "whoever gets the drive can decrypt objects with that key and an older registry backup",
 		do: "registry backups from before the rotation need the key. If you keep any, copy `sealing_keys` from `secrets.json` to a safe place. " +
 			"Then run `partctl key re-encrypt --erase-old-keys`",
