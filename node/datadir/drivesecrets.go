@@ -117,7 +117,13 @@ func keepUnknownKeys(dir, to string, own SecretFiles) error {
 	}
 	folder := filepath.Dir(to)
 	name := fmt.Sprintf("%.8x.json", sha256.Sum256(b)) // the drives' copies may differ
-	return errors.Join(writeFile(to, name, b), syncDir(folder), syncDir(filepath.Dir(folder)))
+	if err := writeFile(to, name, b); err != nil {
+		return err
+	}
+	if err := syncDir(folder); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(folder))
 }
 
 // EraseDriveSecrets erases all copies and shares of the secrets from a drive that leaves its node.
