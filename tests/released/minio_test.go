@@ -311,15 +311,15 @@ func checkWebhooks(v *volume) {
 
 	v.start(today, enable, endpoint+receiver.URL+"/moved", "MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_Main=token")
 	await("/moved Bearer token ", "announced")
-	if list := string(v.ctl("target", "list", "-o", "json")); strings.Contains(list, "/unnamed") {
+	if list := string(v.ctl("target", "list", "-o", "json")); strings.Count(list, `"type": "webhook"`) != 1 {
 		v.t.Errorf("a webhook outlives its variables: %s", list)
 	}
 
-	v.ctl("target", "add", "Own", "--type", "webhook", "--url", receiver.URL+"/manual")
+	v.ctl("target", "add", "Own", "--type", "webhook", "--url", "http://127.0.0.1:2/manual")
 	v.start(today, "MINIO_NOTIFY_WEBHOOK_ENABLE_Own=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_Own="+receiver.URL+"/other")
 	v.expectLog("made by hand")
 	v.start(today)
-	if list := string(v.ctl("target", "list", "-o", "json")); !strings.Contains(list, "/manual") {
+	if list := string(v.ctl("target", "list", "-o", "json")); !strings.Contains(list, `"http://127.0.0.1:2"`) {
 		v.t.Errorf("variables changed a target that was made by hand: %s", list)
 	}
 }
