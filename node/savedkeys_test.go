@@ -17,7 +17,8 @@ func TestOnlyAKeyGeneratedBesideAPrimaryKeyIsSpare(t *testing.T) {
 	if !isSpare(c) {
 		t.Error("a key that was just generated is not spare")
 	}
-	if isSpare(Config{DataDir: c.DataDir}) || isSpare(Config{DataDir: c.DataDir, PrimarySealingKey: c.PrimarySealingKey, Invitation: &secrets}) {
+	if isSpare(Config{DataDir: c.DataDir}) ||
+		isSpare(Config{DataDir: c.DataDir, PrimarySealingKey: c.PrimarySealingKey, Invitation: &secrets}) {
 		t.Error("a key that encrypts, or that a cluster has sent, is spare")
 	}
 	if err := datadir.SaveSecrets(c.DataDir, secrets); err != nil || isSpare(c) {

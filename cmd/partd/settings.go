@@ -154,7 +154,9 @@ var settings = []setting{
 		field: text(func(c *serveConfig) *string { return &c.node.AdminToken })},
 	{key: "admin_tokens_file", kind: "path", help: "file with more admin API tokens, one NAME ROLE TOKEN per line, where ROLE is metrics, read or admin; changes take effect within one second; when set, the admin API always requires a token",
 		field: text(func(c *serveConfig) *string { return &c.node.AdminTokensFile })},
-	{key: "admin_local_access", kind: "restricted or open", help: "which local accounts can make changes and read secrets through the admin API without a token; restricted allows root and the account that runs partd, and open allows all",
+	{key: "admin_local_access", kind: "restricted or open",
+		help: "which local accounts can make changes and read secrets through the admin API without a token; " +
+			"restricted allows root and the account that runs partd, and open allows all",
 		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
 	clusterSetting("base_domains"),
 	clusterSetting("s3_region"),

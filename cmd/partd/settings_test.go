@@ -144,7 +144,8 @@ func TestEverySettingReachesTheConfiguration(t *testing.T) {
 	example := map[string]string{
 		"text": "x", "path": "x", "host": "x", "host:port": "x:1", "secret": "x", "list of host:port": "x:1", "list of origins": "http://x", "list of paths": "x", "list of domains": "x", "list of hosts": "x", "list of networks": "10.0.0.0/8",
 		"count": "3", "bytes per second or auto": "3", "k+m or auto": "2+1", "duration": "3m", "debug, info, warn or error": "debug", "text or json": "json",
-		"auto, on or off": "on", "auto, ssd or hdd": "ssd", "restricted or open": "open", "host:port, auto or off": "off", "on or off": "off", "MiB": "3", "off, errors, all or 1/N": "1/7", "path or -": "/x",
+		"auto, on or off": "on", "auto, ssd or hdd": "ssd", "restricted or open": "open", "host:port, auto or off": "off",
+		"on or off": "off", "MiB": "3", "off, errors, all or 1/N": "1/7", "path or -": "/x",
 		"list of names": "x", "true or false": "true", "size": "3KiB", "URL": "http://x", "host:port or off": "x:1", "refuse, ignore or enable": "ignore",
 	}
 	for _, s := range settings {

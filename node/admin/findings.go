@@ -149,9 +149,11 @@ const startOrWait = "start the offline node or mount the missing drive, or wait 
 
 // Any client can cause ReasonProxyUntrusted, so it raises no alert and marks no node.
 const (
-	proxyFound    = "a policy tests aws:SourceIp, and requests were forwarded by an address that is not in trusted_proxies"
-	proxyRisk     = "the client's address is unknown, so an Allow that tests it fails and a Deny applies. Clients behind that proxy may be refused"
-	trustOwnProxy = "if the address is your own proxy, [add it to `trusted_proxies`](../guides/reverse-proxy.md#trust-the-proxy) on every node, and have it send `X-Forwarded-For`. Otherwise do nothing: a trusted address can claim to be any client"
+	proxyFound = "a policy tests aws:SourceIp, and requests were forwarded by an address that is not in trusted_proxies"
+	proxyRisk  = "the client's address is unknown, so an Allow that tests it fails and a Deny applies. " +
+		"Clients behind that proxy may be refused"
+	trustOwnProxy = "if the address is your own proxy, [add it to `trusted_proxies`](../guides/reverse-proxy.md#trust-the-proxy) " +
+		"on every node, and have it send `X-Forwarded-For`. Otherwise do nothing: a trusted address can claim to be any client"
 )
 
 // findings is sorted by severity, worst first.
@@ -895,7 +897,8 @@ var findings = []finding{
 	},
 	{
 		code: ReasonProxyUntrusted, health: HealthOK, severity: SeverityWarning,
-		means: "in the last hour, a policy tested `aws:SourceIp` for a request with a forwarding header, such as `X-Forwarded-For`, from a private or loopback address that is not in `trusted_proxies`. The header is ignored",
+		means: "in the last hour, a policy tested `aws:SourceIp` for a request with a forwarding header, such as `X-Forwarded-For`, " +
+			"from a private or loopback address that is not in `trusted_proxies`. The header is ignored",
 		risk:  proxyRisk,
 		do:    trustOwnProxy,
 		found: func(s *Status) string { return s.Upkeep.InternalProxies.message(proxyFound) },

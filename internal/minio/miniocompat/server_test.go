@@ -40,7 +40,8 @@ func translate(args, env, native string) (*Server, error) {
 func TestTranslation(t *testing.T) {
 	const key = "MINIO_ROOT_USER=user MINIO_ROOT_PASSWORD=hunter22 "
 	for _, tc := range []struct{ files, args, env, native, want, warning string }{
-		{args: "d", want: "data_dir=d s3_listen=:9000 cors_origins=* secret_access_key=minioadmin qingstor_listen=127.0.0.1:0 peer_listen=127.0.0.1:0 gossip_listen=127.0.0.1:0", warning: "only from loopback"},
+		{args: "d", want: "data_dir=d s3_listen=:9000 cors_origins=* secret_access_key=minioadmin " +
+			"qingstor_listen=127.0.0.1:0 peer_listen=127.0.0.1:0 gossip_listen=127.0.0.1:0", warning: "only from loopback"},
 		{args: "--console-address :2 d -address=:1 --json", env: key, native: "data_dir=/data", want: "data_dir=d s3_listen=:1 console_listen=:2 log_format=json access_key_id=user"},
 		{env: key + "MINIO_VOLUMES=d MINIO_ADDRESS=:1 MINIO_CONSOLE_ADDRESS=:2", want: "data_dir=d s3_listen=:1 console_listen=:2"},
 		{args: "--address=:1 d", env: key + "MINIO_OPTS=--address=':1'", want: "s3_listen=:1"},
