@@ -234,8 +234,8 @@ var registryMutants = []mutant{
 		tests: model, in: catalog,
 	}, {
 		name: "the wall clock alone ends a retention", file: "metadata/internal/catalog/objects/objectlock.go",
-		old:   "if now := b.M.Meta.Time; l.NotBefore > now {",
-		new:   "if now := b.M.Meta.Time; false && l.NotBefore > now {",
+		old:   "return max(left, l.runningTimeLeft(b.M.Meta.Time))",
+		new:   "return left",
 		tests: model, in: catalog,
 	}, {
 		name: "an extension lowers NotBefore", file: "metadata/internal/catalog/objects/objectlock.go",
