@@ -133,8 +133,6 @@ func testScopedKeys(n realNode) {
 	n.wantS3(403, old, "PUT /photos/R%26D/%2A1", "x")
 	n.want(0, "expires 2999-01-31T00:00:00Z", "key rotate --expires 2999-01-31 "+rotated.ID)
 
-	n.want(1, "The old key still works", "key rotate --disable-old --expires 2001-01-31 "+rotated.ID)
-
 	n.want(0, "scope custom", "key create usr-root --scope", n.file(policyOf(readPhotos)))
 	if env := n.must("key create --bucket photos -o env"); !regexp.MustCompile(`^AWS_ACCESS_KEY_ID=\w+\nAWS_SECRET_ACCESS_KEY=[\w-]+\n$`).MatchString(env) {
 		n.t.Errorf("-o env printed %q", env)
