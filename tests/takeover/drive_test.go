@@ -39,10 +39,13 @@ func (d *drive) fill(leave int64) {
 		d.t.Skipf("SKIPPED: no drive can be mounted, so the run ends where it would fill one: %v", d.mountErr)
 	}
 	d.wasFilled = true
-	d.removeFiller()
 	var space syscall.Statfs_t
 	must(d.t, syscall.Statfs(d.dir, &space))
 	size := int64(space.Bavail*uint64(space.Bsize)) - leave
+	if old, err := os.Stat(d.filler); err == nil { // resize it, so that a running node never sees more space than that
+		size += old.Size()
+		must(d.t, os.Truncate(d.filler, size))
+	}
 	must(d.t, exec.Command("fallocate", "--length", strconv.FormatInt(size, 10), d.filler).Run())
 }
 

@@ -58,9 +58,10 @@ func TestAKeyWhoseVersionsDoNotFitKeepsTheWayBack(t *testing.T) {
 	r.wantRefusal(k)
 
 	// With more space, the migration resumes. Its running copies must not make the key look too large.
-	r.drive.fill(112 << 20)
+	// It gets the space only after the stop, because a copy that is interrupted leaves orphans, which take space.
 	r.node.ctl("target", "update", "minio-volume", "--bandwidth", "16MiB")
 	r.stop(syscall.SIGTERM)
+	r.drive.fill(112 << 20)
 	r.node.start()
 	r.node.expect(r.beginFree([]string{asCopied}), 0)
 }
