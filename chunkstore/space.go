@@ -3,6 +3,7 @@ package chunkstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -51,6 +52,7 @@ type spaceCache struct {
 	capacity atomic.Int64
 	kept     atomic.Int64          // bytes kept free for healing; see KeepFree
 	reserve  atomic.Pointer[int64] // overrides DiskConfig.ReserveBytes; nil until SetReserve is called
+	onFull   atomic.Pointer[func(context.Context)]
 }
 
 // KeepFree reserves free space for healing, which rebuilds lost chunks. Once the free space has fallen to the
@@ -60,6 +62,10 @@ func (d *Disk) KeepFree(bytes int64) { d.free.kept.Store(bytes) }
 
 // KeptFree returns the amount that was last passed to KeepFree.
 func (d *Disk) KeptFree() int64 { return d.free.kept.Load() }
+
+// OnFull sets a function that a write calls, and waits for, before it fails for lack of space. The write continues if
+// there is space afterwards.
+func (d *Disk) OnFull(makeRoom func(context.Context)) { d.free.onFull.Store(&makeRoom) }
 
 type healingKey struct{}
 
@@ -75,8 +81,18 @@ const spaceCacheAge = 100 * time.Millisecond
 
 // checkSpace returns ErrFull if the drive has no free space that a write with this context may use.
 func (d *Disk) checkSpace(ctx context.Context) error {
+	err := d.checkRecentSpace(ctx, spaceCacheAge)
+	if makeRoom := d.free.onFull.Load(); errors.Is(err, ErrFull) && makeRoom != nil {
+		(*makeRoom)(ctx)
+		err = d.checkRecentSpace(ctx, 0)
+	}
+	return err
+}
+
+// checkRecentSpace queries the file system unless the cached free space is younger than maxAge.
+func (d *Disk) checkRecentSpace(ctx context.Context, maxAge time.Duration) error {
 	now := time.Now().UnixNano()
-	if checked := d.free.checked.Load(); now-checked > int64(spaceCacheAge) || now < checked {
+	if checked := d.free.checked.Load(); now-checked >= int64(maxAge) || now < checked {
 		space, err := d.Space()
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)

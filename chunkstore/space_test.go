@@ -1,6 +1,7 @@
 package chunkstore_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -44,5 +45,26 @@ func TestABurstOfUploadsLeavesTheSpaceForHealing(t *testing.T) {
 	}
 	if err := chunkstoretest.Write(chunkstore.ForHealing(t.Context()), d, id, nil, chunkstoretest.Content(id, size)); err != nil {
 		t.Errorf("healing after %d bytes of uploads: %v", drive.used.Load(), err)
+	}
+}
+
+func TestAWriteContinuesIfRoomIsMade(t *testing.T) {
+	drive := &countedDrive{FS: vfs.NewMem(), capacity: 64 << 20}
+	d := openDisk(t, crashConfig(drive, layout.StoreID{}))
+	drive.used.Store(drive.capacity)
+	asked := 0
+	d.OnFull(func(context.Context) {
+		if asked++; asked == 2 {
+			drive.used.Store(0)
+		}
+	})
+	for _, want := range []error{chunkstore.ErrFull, nil, nil} {
+		id := chunkstoretest.ID(asked)
+		if err := chunkstoretest.Write(t.Context(), d, id, nil, chunkstoretest.Content(id, 1000)); !errors.Is(err, want) {
+			t.Errorf("after %d requests for room: %v, want %v", asked, err, want)
+		}
+	}
+	if asked != 2 {
+		t.Errorf("room was requested %d times", asked)
 	}
 }

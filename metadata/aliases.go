@@ -89,6 +89,7 @@ type (
 	OwnedPart          = maintenance.OwnedPart
 	Ownership          = objects.Ownership
 	Part               = objects.Part
+	PartList           = objects.PartList
 	PartPage           = objects.PartPage
 	PartRef            = objects.PartRef
 	PartRun            = objects.PartRun
@@ -366,6 +367,9 @@ var (
 
 // ReadOwnership decodes the stored value of the bucket setting SettingOwnership (S3 Object Ownership).
 func ReadOwnership(document []byte) Ownership { return objects.ReadOwnership(document) }
+
+// PartListOf returns a list of part records that are already in memory.
+func PartListOf(parts []Part) PartList { return objects.PartListOf(parts) }
 
 // NewNames returns a set that holds the given names of policies or user groups.
 func NewNames(names ...string) Names { return access.NewNames(names...) }

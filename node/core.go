@@ -191,6 +191,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, KMS: c.kms, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.WriteFailed, GiveUp: c.view.GiveUp, Busy: c.view.Busy, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged, FullMessage: c.background.FullMessage,
+		AwaitSpace: c.background.AwaitSpace, InUse: &c.background.InUse,
 		Redundancy: c.redundancyGuard(), Now: c.clock.Now, Logger: c.log,
 	})
 	c.settings.Follow(c.adjustServices)

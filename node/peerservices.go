@@ -51,6 +51,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Drop: starting, calls.Sweep: starting, calls.Lost: starting, calls.Scrub: starting, calls.AddDrive: starting, calls.Pace: starting,
 		calls.Unfence: starting, calls.SkipGrace: starting, calls.BackupHolds: starting, calls.Describe: starting, calls.EraseKeys: starting,
 		calls.DiscardUnread: starting, calls.SkipWait: starting, calls.Settings: starting, calls.Restart: starting,
+		calls.Readers: starting, calls.FreeFor: starting, calls.MakeRoom: starting,
 		calls.RestartState: respond(func() restart.State { return restart.State{NotReady: "it is starting"} }),
 	}
 }
@@ -90,6 +91,9 @@ func (c *core) runningServices() map[string]peer.Handler {
 		calls.DiscardUnread:   calls.Handler(c.background.HandleDiscardUnread),
 		calls.KeptBackups:     calls.Handler(c.handleKeptBackups),
 		calls.SkipGrace:       calls.Handler(c.background.HandleSkipGrace),
+		calls.Readers:         calls.Handler(c.background.HandleReaders),
+		calls.FreeFor:         calls.Handler(c.background.HandleFreeFor),
+		calls.MakeRoom:        calls.Handler(c.background.HandleMakeRoom),
 		calls.SkipWait:        calls.Handler(c.rebuildWait.HandleSkip),
 		calls.EraseKeys:       calls.Handler(c.keys.HandleErase),
 		calls.Restart:         calls.Handler(c.operator.HandleRestart),

@@ -20,8 +20,9 @@ func newGCStatus(e *env) *cobra.Command {
 		Use:   "status",
 		Short: "Show how much space is waiting to be freed",
 		Long: `Show the chunks of deleted objects, overwritten objects and aborted uploads that
-are not freed yet. They wait for gc_grace to pass, or for their drive to come
-back online. FREED is the total since the node started.
+are not freed yet. They wait for gc_grace to pass, for a download to end, or for
+their drive to come back online. A nearly full drive has them freed early. FREED
+is the total since the node started.
 
 On file systems other than ext4 and XFS, such as Btrfs, ZFS and NFS, the space
 of a freed chunk may come back only when the node compacts the drive. FREED then
@@ -135,6 +136,9 @@ func (e *env) gcRun(ctx context.Context, c *admin.Client, skipGrace bool) error 
 		fmt.Fprintf(w, "Freed %s from %d parts.\n", amount(s.Freed), s.Parts)
 		if s.Waiting > 0 {
 			fmt.Fprintf(w, "%d parts still have a chunk on a drive that is unreachable.\n", s.Waiting)
+		}
+		if s.InUse > 0 {
+			fmt.Fprintf(w, "%d deleted objects are kept because they are still being downloaded or copied.\n", s.InUse)
 		}
 		if s.Refused > 0 {
 			fmt.Fprintf(w, "%d queued entries were not freed because the registry still references them. See the leader's log.\n", s.Refused)

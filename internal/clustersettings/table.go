@@ -108,8 +108,8 @@ var table = []Setting{
 	},
 	{
 		Key: "gc_grace", Kind: "duration", CanDelete: true,
-		Help: "how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted uploads; a download of " +
-			"such an object that takes longer can fail",
+		Help: "how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted uploads; a running " +
+			"download extends it, and a nearly full drive shortens it",
 		field: duration(func(v *Values) *time.Duration { return &v.GCGrace }),
 	},
 	{

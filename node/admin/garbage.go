@@ -54,6 +54,8 @@ type GarbageSwept struct {
 	Parts   int    `json:"parts"`   // taken off the queue
 	Waiting int    `json:"waiting"` // due parts that still have a chunk on an unreachable drive
 	Refused int    `json:"refused"` // entries that a record still references; this must not happen
+	// InUse counts the deleted objects whose grace period has passed, but which are still being downloaded or copied.
+	InUse int `json:"in_use,omitempty"`
 	// Unfinished says that the sweep reached its time limit. The leader continues it.
 	Unfinished bool `json:"unfinished"`
 }

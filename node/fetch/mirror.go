@@ -22,16 +22,16 @@ const maxAttribute = 2048
 
 // Read is an authorized request for the bytes of an object.
 type Read struct {
-	Bucket    *metadata.BucketRights // that the request is addressed to
-	Target    object.Target
-	Selection object.Selection
-	Header    http.Header // of the request
+	Bucket *metadata.BucketRights // that the request is addressed to
+	Target object.Target
+	Part   int         // the position of the part that is wanted, from 1; 0 if none is
+	Header http.Header // of the request
 }
 
-// ReadMirrored is object.Service.ReadSelected, but first stores a missing object if the bucket's
+// ReadMirrored is object.Service.ReadPart, but first stores a missing object if the bucket's
 // mirror source has it. f may be nil.
 func (f *Fetcher) ReadMirrored(ctx context.Context, objects *object.Service, r Read) (*object.Reader, error) {
-	o, err := objects.ReadSelected(ctx, r.Target, r.Selection)
+	o, err := objects.ReadPart(ctx, r.Target, r.Part)
 	if err == nil || !r.mirrors(objects.Doubt(err)) {
 		return o, err
 	}
@@ -42,7 +42,7 @@ func (f *Fetcher) ReadMirrored(ctx context.Context, objects *object.Service, r R
 	if err := f.fillOnce(ctx, fillKey{r.Target.Bucket, r.Target.Key}, func() error { return f.store(ctx, objects, r, source) }); err != nil {
 		return nil, err
 	}
-	return objects.ReadSelected(ctx, r.Target, r.Selection)
+	return objects.ReadPart(ctx, r.Target, r.Part)
 }
 
 // mirrors reports whether a failed lookup is a reason to ask the source. A delete marker is not:

@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -28,11 +29,15 @@ func (o *Reader) checkRestored(offset, length int64) error {
 	if !layout.RestoredElsewhere(groups) {
 		return nil
 	}
-	for i := range o.parts {
-		overlaps := o.starts[i] < offset+length && offset < o.starts[i]+o.parts[i].Size
-		if overlaps && layout.AwaitsData(groups, o.parts[i].Layout) {
+	for end := offset + length; offset < end && o.info.Stub == metadata.NoStub; {
+		run, err := o.runAt(offset, end-offset)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(run.Parts, func(p metadata.Part) bool { return layout.AwaitsData(groups, p.Layout) }) {
 			return errReadTooEarly
 		}
+		offset = endOf(run)
 	}
 	return nil
 }

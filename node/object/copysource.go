@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 )
 
@@ -36,5 +38,19 @@ func (b *lazyBody) close() {
 // The caller must call the function `done` after the write.
 func (o *Reader) payload(ctx context.Context, s Span) (p Payload, done func()) {
 	body := &lazyBody{open: func() (io.ReadCloser, error) { return o.openRange(ctx, s.Offset, s.Length, true) }}
-	return Payload{Body: body, Size: s.Length, source: erasure.Copy(o.widest, s.Length)}, body.close
+	return Payload{Body: body, Size: s.Length, source: erasure.Copy(o.widest(s), s.Length)}, body.close
+}
+
+// widest returns a scheme that is at least as wide as that of every part of a range.
+func (o *Reader) widest(s Span) layout.Scheme {
+	run, _ := o.list.Run(metadata.PartSelection{Offset: s.Offset, Length: s.Length}) // the read reports an error
+	widest := widestIn(run, layout.Scheme{})
+	if o.info.Stub == metadata.NoStub && endOf(run) < s.Offset+s.Length { // cheaper than reading all records
+		for _, g := range o.service.cfg.Holders.View().Groups {
+			if !g.Ended {
+				widest = wider(widest, g.Scheme)
+			}
+		}
+	}
+	return widest
 }

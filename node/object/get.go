@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sort"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -26,60 +25,76 @@ func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error)
 
 // Read looks up an object and opens it for reading. For a client's request, pass the Judge that authorized it in
 // t.Judge: the lookup then runs those permission checks that depend on the object. No data is read until
-// Reader.Range is called.
+// Reader.Range is called, and neither is a long list of parts.
+//
+// The data is not freed early before ctx ends or the first range is closed, whichever comes first.
 func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
-	info, parts, err := s.StatParts(ctx, t)
+	var list metadata.PartList
+	info, claim, err := s.claimVersion(ctx, t, func() (o metadata.Object, err error) {
+		o, list, err = s.versions().VersionPartList(ctx, t.Bucket, t.Key, t.VersionID)
+		return o, err
+	})
 	if err != nil {
 		return nil, err
 	}
-	return s.OpenParts(info, parts)
+	o, err := s.openList(info, list, info.Parts)
+	if err != nil {
+		claim.Release()
+		return nil, err
+	}
+	o.keepClaim(ctx, claim)
+	return o, nil
+}
+
+// ReadPart is like Read, but also finds the nth part for Reader.Part, unless n is 0.
+func (s *Service) ReadPart(ctx context.Context, t Target, n int) (*Reader, error) {
+	o, err := s.Read(ctx, t)
+	switch {
+	case err != nil || n <= 0:
+	case o.info.Stub != metadata.NoStub:
+		return s.openStub(ctx, t, o.info, n)
+	default:
+		o.selected, err = o.list.Run(metadata.PartSelection{Nth: n})
+	}
+	return o, err
 }
 
 // OpenParts opens an object that consists of the given parts. The parts may belong to an upload that is not
 // complete yet. If the object is a stub, whose data is still at the source of a migration, parts is ignored.
 func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
-	if info.Stub != metadata.NoStub {
-		return &Reader{service: s, info: info}, nil
-	}
 	var size int64
 	for i := range parts {
 		size += parts[i].Size
 	}
-	if size != info.Size {
+	if size != info.Size && info.Stub == metadata.NoStub {
 		return nil, fmt.Errorf("object of %d bytes has parts of %d bytes", info.Size, size)
 	}
-	return s.openRun(info, metadata.PartRun{Parts: parts}, len(parts))
+	return s.openList(info, metadata.PartListOf(parts), len(parts))
 }
 
-// openRun opens a consecutive run of an object's parts. count is the object's total number of parts.
-func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int) (*Reader, error) {
-	o := &Reader{service: s, info: info, parts: run.Parts, before: run.Before, count: count, starts: make([]int64, len(run.Parts))}
+func (s *Service) openList(info metadata.Object, list metadata.PartList, count int) (*Reader, error) {
+	if info.Stub != metadata.NoStub {
+		return &Reader{service: s, info: info}, nil
+	}
+	o := &Reader{service: s, info: info, list: list, count: count}
 	if !sse.Of(info.DataKey).IsKMS() { // see withKMSKey
 		var err error
 		if o.key, err = s.openS3DataKey(info.ID, info.DataKey); err != nil {
 			return nil, err
 		}
 	}
-	offset := run.Offset
-	for i, p := range run.Parts {
-		o.starts[i] = offset
-		o.widest = wider(o.widest, p.Layout.Scheme)
-		offset += p.Size
-	}
 	return o, nil
 }
 
-// Reader reads an object as it was when it was opened. It may have loaded only the part records that a request
-// needs; see ReadSelected.
+// Reader reads an object as it was when it was opened.
 type Reader struct {
-	service *Service
-	info    metadata.Object
-	parts   []metadata.Part // the consecutive parts that were loaded
-	before  int             // number of parts before the first loaded part
-	count   int             // total number of parts in the object
-	starts  []int64         // offset of each loaded part in the object
-	widest  layout.Scheme   // the largest k and the largest m in the schemes of the loaded parts
-	key     *CustomerKey    // the data key, or the SSE-C key from Unlock; nil if there is neither
+	service   *Service
+	info      metadata.Object
+	list      metadata.PartList
+	count     int              // total number of parts in the object
+	selected  metadata.PartRun // the part that ReadPart has found
+	key       *CustomerKey     // the data key, or the SSE-C key from Unlock; nil if there is neither
+	endLookup func()           // see keepClaim; may be nil
 }
 
 // Info returns the object's metadata.
@@ -87,26 +102,23 @@ func (o *Reader) Info() metadata.Object { return o.info }
 
 // Part returns the byte range of the nth part. Parts are counted by position, from 1, regardless of the numbers
 // that they were uploaded with. An object without parts is treated as having one empty part. ok is false if the
-// part does not exist or was not loaded.
+// part does not exist. It is also false if its record cannot be read, which ReadPart reports as an error.
 func (o *Reader) Part(n int) (s Span, ok bool) {
-	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
-		return Span{o.starts[i], o.parts[i].Size}, true
+	if run := o.nth(n); len(run.Parts) > 0 {
+		return Span{run.Offset, run.Parts[0].Size}, true
 	}
 	return s, n == 1 && o.count == 0
 }
 
-// PartRecord returns the record of the nth part, if it was loaded.
-func (o *Reader) PartRecord(n int) (metadata.Part, bool) {
-	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
-		return o.parts[i], true
+// nth returns a run of only the nth part, or an empty one.
+func (o *Reader) nth(n int) metadata.PartRun {
+	if len(o.selected.Parts) > 0 && o.selected.Before == n-1 {
+		return o.selected
 	}
-	return metadata.Part{}, false
-}
-
-// holds reports whether a byte range lies within the loaded parts.
-func (o *Reader) holds(offset, length int64) bool {
-	last := len(o.parts) - 1
-	return last >= 0 && offset >= o.starts[0] && offset+length <= o.starts[last]+o.parts[last].Size
+	if run, err := o.list.Run(metadata.PartSelection{Nth: n}); err == nil {
+		return run
+	}
+	return metadata.PartRun{}
 }
 
 // PartChecksum returns the stored checksum of the nth part. Part(n) must have returned true. The result is the
@@ -120,10 +132,11 @@ func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	if o.count <= 1 && !whole.Composite {
 		return whole
 	}
-	sum := o.parts[n-1-o.before].Checksum
-	if sum.Algorithm != whole.Algorithm {
+	run := o.nth(n)
+	if len(run.Parts) == 0 || run.Parts[0].Checksum.Algorithm != whole.Algorithm {
 		return metadata.Checksum{}
 	}
+	sum := run.Parts[0].Checksum
 	sum.Composite = whole.Composite
 	return sum
 }
@@ -147,16 +160,35 @@ type piece struct {
 	run            int // how many blocks to read from a chunk at a time; 0 for the default
 }
 
-func (o *Reader) pieces(offset, length int64) []piece {
-	first := sort.Search(len(o.starts), func(i int) bool { return o.starts[i]+o.parts[i].Size > offset })
+// runAt returns the first of the parts of a byte range, which must not be empty.
+func (o *Reader) runAt(offset, length int64) (metadata.PartRun, error) {
+	run, err := o.list.Run(metadata.PartSelection{Offset: offset, Length: length})
+	if err == nil && len(run.Parts) == 0 {
+		err = fmt.Errorf("no part has the byte at offset %d", offset)
+	}
+	return run, err
+}
+
+// endOf returns the offset of the byte that follows a run.
+func endOf(run metadata.PartRun) int64 {
+	end := run.Offset
+	for i := range run.Parts {
+		end += run.Parts[i].Size
+	}
+	return end
+}
+
+// pieces returns the pieces of a byte range that starts within a run, up to the end of that run.
+func (o *Reader) pieces(run metadata.PartRun, offset, length int64) []piece {
 	var ps []piece
-	for i := first; i < len(o.parts) && length > 0; i++ {
-		from := offset - o.starts[i]
-		n := min(length, o.parts[i].Size-from)
-		if n > 0 {
-			ps = append(ps, piece{upload: o.info.ID, part: o.parts[i], offset: from, length: n, key: o.key})
+	start := run.Offset
+	for i := 0; i < len(run.Parts) && length > 0; i++ {
+		from := offset - start
+		if n := min(length, run.Parts[i].Size-from); n > 0 {
+			ps = append(ps, piece{upload: o.info.ID, part: run.Parts[i], offset: from, length: n, key: o.key})
+			offset, length = offset+n, length-n
 		}
-		offset, length = offset+n, length-n
+		start += run.Parts[i].Size
 	}
 	return ps
 }

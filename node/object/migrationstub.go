@@ -234,11 +234,11 @@ func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Objec
 	return metadata.Object{}, nil, metadata.ErrStub
 }
 
-// openStub returns a Reader that streams a stub's data from the source. If n > 0, it also finds the range of the
+// openStub returns a Reader that streams a stub's data from the source. It also finds the range of the
 // nth part, for Reader.Part.
 func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, n int) (*Reader, error) {
 	span, count := Span{Length: stub.Size}, 1
-	if n > 0 && strings.Contains(stub.ETag, "-") {
+	if strings.Contains(stub.ETag, "-") {
 		err := s.askSource(ctx, &stub, func(source Source) (err error) {
 			span, count, err = source.Part(ctx, stub, n)
 			if err == nil && n <= count && (span.Offset < 0 || span.Length < 0 || span.Length > stub.Size-span.Offset) {
@@ -251,15 +251,14 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 		}
 	}
 	if count <= 0 { // the source hides its part boundaries, so copy the object and use the parts of the copy
-		o, parts, err := s.StatStoredParts(ctx, t)
-		if err != nil {
+		if _, _, err := s.StatStoredParts(ctx, t); err != nil {
 			return nil, err
 		}
-		return s.OpenParts(o, parts)
+		return s.Read(ctx, t)
 	}
 	o := &Reader{service: s, info: stub, count: count}
-	if o.info.Parts = count; n > 0 && n <= count {
-		o.before, o.starts, o.parts = n-1, []int64{span.Offset}, []metadata.Part{{Size: span.Length}}
+	if o.info.Parts = count; n <= count {
+		o.selected = metadata.PartRun{Parts: []metadata.Part{{Size: span.Length}}, Before: n - 1, Offset: span.Offset}
 	}
 	return o, nil
 }

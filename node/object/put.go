@@ -287,6 +287,12 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 		s.cfg.Recheck(ctx)
 		place, err = repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
 	}
+	if errors.Is(err, layout.ErrDrivesFull) && s.cfg.AwaitSpace != nil {
+		s.cfg.AwaitSpace(ctx, func() bool {
+			place, err = repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
+			return !errors.Is(err, layout.ErrDrivesFull)
+		})
+	}
 	if errors.Is(err, layout.ErrDrivesFull) {
 		err = s.refuseFull(err)
 	}

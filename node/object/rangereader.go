@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
@@ -47,15 +48,15 @@ func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved b
 	if o.info.Stub != metadata.NoStub {
 		return o.stubRange(ctx, offset, length)
 	}
-	if !o.holds(offset, length) {
-		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)
+	if offset < 0 || offset+length > o.info.Size {
+		return nil, fmt.Errorf("%d bytes at offset %d are outside the object", length, offset)
 	}
 	if err := o.checkRestored(offset, length); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, sent: fastAfterBytes, widest: o.widest, reserved: reserved}
-	r.sse = sse.Of(o.info.DataKey)
+	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, sent: fastAfterBytes, reserved: reserved}
+	r.sse, r.claim = sse.Of(o.info.DataKey), o.claimRange()
 	err = r.advance()
 	if r.relocate(err) {
 		err = r.advance()
@@ -94,17 +95,19 @@ type rangeReader struct {
 	object   *Reader
 	reserved bool // see openRange
 	sse      sse.Mode
+	claim    *inuse.Claim
 
 	mu                 sync.Mutex // held while reading, but released during a write to the client
 	offset, end        int64      // the range of the object that has not been returned yet
 	memory             *shares.Lease
-	begun              bool        // some data has been returned
-	stepMode           bool        // see the two modes above
-	wide               bool        // the reader fetches and sends larger batches of blocks, because memory is plentiful
-	stepReserved       bool        // in step mode, r.memory still suffices to read the next block
-	sent               int64       // bytes sent since the client was last slow; initially fastAfterBytes, so a new client counts as fast
-	slow               *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
-	pieces             []piece     // pieces that are planned, but not opened yet
+	begun              bool             // some data has been returned
+	stepMode           bool             // see the two modes above
+	wide               bool             // the reader fetches and sends larger batches of blocks, because memory is plentiful
+	stepReserved       bool             // in step mode, r.memory still suffices to read the next block
+	sent               int64            // bytes sent since the client was last slow; initially fastAfterBytes, so a new client counts as fast
+	slow               *time.Timer      // calls releaseReadAhead if a write blocks for slowAfter
+	run                metadata.PartRun // the records of the next few parts
+	pieces             []piece          // pieces that are planned, but not opened yet
 	now                payload
 	block              []byte      // the rest of a block that Read has partly returned
 	blocks             [][]byte    // the blocks being written to the client
@@ -112,7 +115,7 @@ type rangeReader struct {
 	cancelPrefetch     context.CancelFunc
 	canceledPrefetches sync.WaitGroup
 
-	widest      layout.Scheme // the largest k and the largest m in the schemes of the parts
+	widest      layout.Scheme // the largest k and the largest m in the schemes of the parts so far
 	relocated   bool          // relocate has found that chunks moved during the read
 	relocatedAt int64         // r.offset when relocate last allowed a retry
 }
@@ -123,11 +126,14 @@ type opened struct {
 }
 
 // plan chooses the mode, reserves memory for that mode, and fills r.pieces. When reading ahead, r.pieces covers
-// the whole remaining range. In step mode, it covers about one block.
+// the rest of r.run. In step mode, it covers about one block.
 func (r *rangeReader) plan() error {
+	if err := r.loadRun(); err != nil {
+		return err
+	}
 	engine, scheme, left := r.object.service.cfg.Engine, r.widest, r.end-r.offset
 	if r.reserved {
-		r.pieces = r.object.pieces(r.offset, left)
+		r.pieces = r.object.pieces(r.run, r.offset, left)
 		return nil
 	}
 	if r.stepMode && r.stepReserved {
@@ -141,7 +147,7 @@ func (r *rangeReader) plan() error {
 			r.memory = engine.TryRead(r.ctx, scheme, left)
 		}
 		if r.memory != nil {
-			r.stepMode, r.pieces = false, r.object.pieces(r.offset, left)
+			r.stepMode, r.pieces = false, r.object.pieces(r.run, r.offset, left)
 			return nil
 		}
 		r.sent = 0
@@ -154,9 +160,23 @@ func (r *rangeReader) plan() error {
 	return nil
 }
 
+// loadRun makes r.run include the part at r.offset.
+func (r *rangeReader) loadRun() error {
+	if r.offset < endOf(r.run) {
+		return nil
+	}
+	run, err := r.object.runAt(r.offset, r.end-r.offset)
+	if err != nil {
+		return err
+	}
+	widest := widestIn(run, r.widest)
+	r.run, r.widest, r.stepReserved = run, widest, r.stepReserved && widest == r.widest
+	return nil
+}
+
 // step returns the single piece to read next in step mode. left is the number of bytes remaining in the range.
 func (r *rangeReader) step(left int64) []piece {
-	p := r.located(r.object.pieces(r.offset, 1)[0])
+	p := r.located(r.object.pieces(r.run, r.offset, 1)[0])
 	p.length = min(p.step(), left)
 	return []piece{p}
 }
@@ -397,5 +417,6 @@ func (r *rangeReader) Close() error {
 	err := r.drop()
 	r.canceledPrefetches.Wait()
 	r.memory.Release()
+	r.claim.Release()
 	return err
 }

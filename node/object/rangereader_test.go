@@ -24,10 +24,10 @@ import (
 // the object's contents.
 func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, sizes ...int) (*Reader, []byte) {
 	t.Helper()
-	o := &Reader{service: b.Service, key: key, widest: layout.Scheme{Data: 4, Parity: 2}}
+	o := &Reader{service: b.Service, key: key}
+	var parts []metadata.Part
 	var body []byte
 	for i, size := range sizes {
-		o.starts = append(o.starts, int64(len(body)))
 		bytesOf := make([]byte, size)
 		for i := range bytesOf {
 			bytesOf[i] = byte(rnd.Uint32())
@@ -36,9 +36,9 @@ func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, s
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.parts, body = append(o.parts, part.Part), append(body, bytesOf...)
+		parts, body = append(parts, part.Part), append(body, bytesOf...)
 	}
-	o.info = metadata.Object{Size: int64(len(body))}
+	o.info, o.list = metadata.Object{Size: int64(len(body))}, metadata.PartListOf(parts)
 	return o, body
 }
 

@@ -54,7 +54,7 @@ type Versions interface {
 	ConfigureBucket(ctx context.Context, c metadata.BucketChange) error
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
 	VersionParts(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, []metadata.Part, error)
-	VersionRun(ctx context.Context, bucket, key string, id metadata.VersionID, choose func(*metadata.Object) metadata.PartSelection) (metadata.Object, metadata.PartRun, error)
+	VersionPartList(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, metadata.PartList, error)
 	ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error)
 	DeleteCurrent(ctx context.Context, bucket, key string, seen *metadata.Object) (metadata.Deleted, error)
 	DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error)

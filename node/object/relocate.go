@@ -43,7 +43,11 @@ func (r *rangeReader) relocate(err error) bool {
 	if !errors.Is(err, erasure.ErrTooFewShards) || r.ctx.Err() != nil || r.relocated && r.relocatedAt == r.offset {
 		return false
 	}
-	p := r.object.pieces(r.offset, 1)[0]
+	next := r.object.pieces(r.run, r.offset, 1)
+	if len(next) == 0 { // the failed piece had returned all its bytes
+		return false
+	}
+	p := next[0]
 	now := r.object.service.currentLayout(p.upload, p.part)
 	if moved := r.begun && errors.Is(err, chunkstore.ErrNotFound); !moved && now.Attempt == p.part.Layout.Attempt {
 		return false
@@ -60,6 +64,14 @@ func (r *rangeReader) located(p piece) piece {
 		p.part.Layout = r.object.service.currentLayout(p.upload, p.part)
 	}
 	return p
+}
+
+// widestIn returns the wider of a scheme and those of a run's parts.
+func widestIn(run metadata.PartRun, widest layout.Scheme) layout.Scheme {
+	for i := range run.Parts {
+		widest = wider(widest, run.Parts[i].Layout.Scheme)
+	}
+	return widest
 }
 
 // wider returns a scheme that has as many data shards as the larger of a.Data and b.Data, and as many parity

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -70,6 +71,11 @@ type Config struct {
 	// FullMessage, if set, returns what to tell a client whose write is refused because the drives are full. "" selects
 	// the usual message of the API, which advises deleting objects.
 	FullMessage func() string
+	// AwaitSpace, if set, is called before a write is refused because the drives are full. It has deleted data freed,
+	// and returns once `fits` reports true or waiting is of no more use.
+	AwaitSpace func(ctx context.Context, fits func() bool)
+	// InUse, if set, records what is being read, so that it is not freed.
+	InUse *inuse.Table
 	// AvoidReads tracks the drives that reads should try last.
 	AvoidReads *Avoidance
 	// Suspect is called for each chunk that could not be read, so that it can be checked and repaired.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -14,26 +15,38 @@ import (
 var ErrReplaced = errors.New("the object was replaced while it was being copied")
 
 // A Snapshot is an object version as it was at one instant, for a transfer that may take hours. Later appends to
-// the object do not affect it. After the object is overwritten or deleted, the snapshot stays readable until
-// garbage collection frees its chunks.
+// the object do not affect it. After the object is overwritten or deleted, the snapshot stays readable as a running
+// download does. It must be closed.
 type Snapshot struct {
 	Object metadata.Object
 	Parts  []metadata.Part
 
 	service *Service
 	target  Target
+	claim   *inuse.Claim
 }
 
 // Snapshot looks up a version. It returns ErrReplaced if the version does not exist or is a delete marker.
 func (s *Service) Snapshot(ctx context.Context, t Target) (*Snapshot, error) {
-	o, parts, err := s.StatParts(ctx, t)
+	var parts []metadata.Part
+	o, claim, err := s.claimVersion(ctx, t, func() (o metadata.Object, err error) {
+		o, parts, err = s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
+		return o, err
+	})
 	if isGone(err) {
 		err = ErrReplaced
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Object: o, Parts: parts, service: s, target: t}, nil
+	return &Snapshot{Object: o, Parts: parts, service: s, target: t, claim: claim}, nil
+}
+
+// Close lets garbage collection free the data of the snapshot. v may be nil.
+func (v *Snapshot) Close() {
+	if v != nil {
+		v.claim.Release()
+	}
 }
 
 func isGone(err error) bool {
@@ -50,11 +63,13 @@ func (v *Snapshot) Open(ctx context.Context, offset, size int64) (io.ReadCloser,
 	}
 	t := v.target
 	t.Judge = v.service.NewJudge(ctx)
-	r, err := v.service.ReadSelected(ctx, t, Selection{Range: fmt.Sprintf("bytes=%d-%d", offset, offset+size-1)})
+	r, err := v.service.Read(ctx, t)
 	switch {
 	case err == nil && r.info.ID == v.Object.ID && r.info.Size >= v.Object.Size:
 		return r.Range(ctx, offset, size)
-	case err != nil && !isGone(err):
+	case err == nil:
+		r.endLookup()
+	case !isGone(err):
 		return nil, err
 	}
 	if r, err = v.service.OpenParts(v.Object, v.Parts); err != nil {

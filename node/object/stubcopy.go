@@ -16,11 +16,11 @@ var errCopyDiffers = errors.New("the copy differs from the bytes that the source
 
 // copyOf returns the version that a stub has become, or metadata.ErrStub if it has not been copied.
 func (s *Service) copyOf(ctx context.Context, stub metadata.Object) (*Reader, error) {
-	o, parts, err := s.versions().VersionParts(ctx, stub.Bucket, stub.Key, stub.Version())
+	o, list, err := s.versions().VersionPartList(ctx, stub.Bucket, stub.Key, stub.Version())
 	if err != nil || o.Stub != metadata.NoStub || o.ETag != stub.ETag || o.Size != stub.Size || !o.Modified.Equal(stub.Modified) {
 		return nil, metadata.ErrStub
 	}
-	return s.OpenParts(o, parts)
+	return s.openList(o, list, o.Parts)
 }
 
 // switchToCopy reads the bytes that were already returned once more, because the source may have failed by sending

@@ -37,9 +37,11 @@ func (u unversioned) VersionParts(ctx context.Context, bucket, key string, id me
 	return u.ObjectParts(ctx, bucket, key)
 }
 
-func (u unversioned) VersionRun(ctx context.Context, bucket, key string, id metadata.VersionID, _ func(*metadata.Object) metadata.PartSelection) (metadata.Object, metadata.PartRun, error) {
+func (u unversioned) VersionPartList(ctx context.Context, bucket, key string, id metadata.VersionID) (
+	metadata.Object, metadata.PartList, error,
+) {
 	o, parts, err := u.VersionParts(ctx, bucket, key, id)
-	return o, metadata.PartRun{Parts: parts}, err
+	return o, metadata.PartListOf(parts), err
 }
 
 func (u unversioned) ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error) {

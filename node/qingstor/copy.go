@@ -90,9 +90,7 @@ func (c *call) copyPart(ctx context.Context) error {
 		return err
 	}
 	wanted := c.r.Header.Get("X-Qs-Copy-Range")
-	source, err := findSource(ctx, c, copySource, func(ctx context.Context, t object.Target) (*object.Reader, error) {
-		return c.Objects.ReadSelected(ctx, t, object.Selection{Range: wanted})
-	})
+	source, err := findSource(ctx, c, copySource, c.Objects.Read)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func (c *call) getObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o, err := c.readMirrored(ctx, c.target(), object.Selection{Range: c.r.Header.Get("Range"), IfRange: c.r.Header.Get("If-Range")})
+	o, err := c.readMirrored(ctx, c.target())
 	if err != nil {
 		return err
 	}

@@ -156,7 +156,7 @@ func refusePicture(err error) error {
 
 // openPicture finds an object that may be processed.
 func (c *call) openPicture(ctx context.Context, t object.Target) (*object.Reader, error) {
-	o, err := c.readMirrored(ctx, t, object.Selection{})
+	o, err := c.readMirrored(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,6 @@ func (c *call) putMirror(ctx context.Context) error {
 }
 
 // readMirrored opens an object. A missing one may come from the mirror source of the request's bucket.
-func (c *call) readMirrored(ctx context.Context, t object.Target, s object.Selection) (*object.Reader, error) {
-	return c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: t, Selection: s, Header: c.r.Header})
+func (c *call) readMirrored(ctx context.Context, t object.Target) (*object.Reader, error) {
+	return c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: t, Header: c.r.Header})
 }

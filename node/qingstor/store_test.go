@@ -96,9 +96,11 @@ func (s *testStore) VersionParts(ctx context.Context, bucket, key string, id met
 	return s.Registry.VersionParts(ctx, bucket, key, id)
 }
 
-func (s *testStore) VersionRun(ctx context.Context, bucket, key string, id metadata.VersionID, choose func(*metadata.Object) metadata.PartSelection) (metadata.Object, metadata.PartRun, error) {
+func (s *testStore) VersionPartList(ctx context.Context, bucket, key string, id metadata.VersionID) (
+	metadata.Object, metadata.PartList, error,
+) {
 	defer s.afterLookup(key)
-	return s.Registry.VersionRun(ctx, bucket, key, id, choose)
+	return s.Registry.VersionPartList(ctx, bucket, key, id)
 }
 
 func (s *testStore) CopyObject(ctx context.Context, c metadata.CopyObject) (metadata.Object, error) {

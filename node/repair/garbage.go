@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
@@ -67,6 +68,8 @@ type CollectorConfig struct {
 	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind
 	// schedule (see behindIntervals). At other times, or if CommitsAtOnce is 0, the limit is 1.
 	CommitsAtOnce int
+	// Readers, if not nil, asks all nodes whose data they are reading.
+	Readers func(context.Context) inuse.Report
 	// Tell, if not nil, records an event for operators. It must not block.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
@@ -91,6 +94,7 @@ type Collector struct {
 	stuck   stuck             // counts of the entries that could not be freed, and when to retry; guarded by `turn`
 
 	skipBefore atomic.Int64 // entries that were queued before this registry time are due; see SkipGrace
+	freed      freedSpace
 
 	surveys  sync.Mutex // guards the fields below
 	survey   Survey
@@ -126,6 +130,7 @@ type Swept struct {
 	Bytes   int64 `json:"bytes"`   // payload bytes of those chunks
 	Waiting int   `json:"waiting"` // parts that are due, but have a chunk on an unreachable drive
 	Refused int   `json:"refused"` // entries that a record still references, which indicates a bug
+	InUse   int   `json:"in_use"`  // entries that are due, but are still being read
 }
 
 // Run sweeps the queue periodically until ctx is done.
@@ -208,7 +213,15 @@ func (s *sweep) run(ctx context.Context) error {
 		if err != nil || len(due) == 0 {
 			return err
 		}
-		if err := s.free(ctx, due); err != nil {
+		readers := s.askReaders(ctx)
+		keep := func(g metadata.Garbage) bool {
+			needed := s.keptPastGrace(g, readers, now)
+			if needed {
+				s.InUse++
+			}
+			return needed
+		}
+		if err := s.free(ctx, due, keep); err != nil {
 			return err
 		}
 		s.cursor = new(due[len(due)-1])
@@ -249,6 +262,9 @@ type sweep struct {
 	Swept
 	batch       []garbagePart
 	unreachable map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
+
+	short    layout.StoreID // the drive that MakeRoom works for, or zero
+	gathered int64          // the space on it of the parts that have entered a batch
 }
 
 // garbagePart is a part to delete, together with its queue entry. An entry for an upload without parts is
@@ -259,13 +275,17 @@ type garbagePart struct {
 }
 
 // free deletes the chunks of the given entries in batches, and removes the entries from the queue. It first has
-// the registry confirm that no record references them (safety rule 3: a referenced chunk is never deleted).
-func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
+// the registry confirm that no record references them (safety rule 3: a referenced chunk is never deleted). It leaves
+// the entries for which `keep` returns true.
+func (s *sweep) free(ctx context.Context, entries []metadata.Garbage, keep func(metadata.Garbage) bool) error {
 	named, err := s.stillNamed(ctx, entries)
 	if err != nil {
 		return err
 	}
 	for i, g := range entries {
+		if keep(g) {
+			continue
+		}
 		if named[i] {
 			s.Refused++
 			s.cfg.Logger.Error("not deleting data in the garbage queue that is still referenced; please report this bug", "upload", g.Upload, "since", g.Since, "sequence", g.Sequence)
@@ -303,6 +323,7 @@ func (s *sweep) addEntry(ctx context.Context, g metadata.Garbage) error {
 }
 
 func (s *sweep) addPart(ctx context.Context, c garbagePart) error {
+	s.gathered += s.spaceOn(s.short, c.part)
 	if s.batch = append(s.batch, c); len(s.batch) < batchParts {
 		return nil
 	}

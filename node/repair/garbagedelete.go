@@ -75,6 +75,7 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 				s.gone[d.of.Attempt] |= 1 << d.ID.Index
 				s.Chunks++
 				s.Bytes += d.Bytes
+				s.freed.add(store, chunkSpace(d.Bytes))
 			}
 		}
 		mu.Unlock()

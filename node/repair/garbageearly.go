@@ -22,7 +22,7 @@ func FreeAttempts(
 	// The Collector is a new one, because its cache of checks assumes that no entry is left out.
 	s := sweep{Collector: NewCollector(cfg), unreachable: map[layout.StoreID]bool{}}
 	for page := range slices.Chunk(entries, pageEntries) {
-		if err := s.free(ctx, page); err != nil {
+		if err := s.free(ctx, page, func(metadata.Garbage) bool { return false }); err != nil {
 			return nil, err
 		}
 	}

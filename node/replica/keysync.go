@@ -136,6 +136,7 @@ func (k *keySync) send(ctx context.Context, listed *metadata.ListedVersion) erro
 		case data.Object.Seq != listed.Seq:
 			listed.Superseded = time.Time{}
 		}
+		defer data.Close()
 		// A null version may have grown or been replaced since the listing. Starting again might never end.
 		if listed.Object = data.Object; !k.rule.needs(&listed.Object, has) {
 			return nil

@@ -90,6 +90,7 @@ func (l link) sync(ctx context.Context, key string, why feed.Changes) (witness, 
 	made := witness{key: key, deleted: s.action == replica.ActionDelete}
 	if !made.deleted {
 		err = l.snapshot(ctx, &s.want)
+		defer s.want.data.Close()
 	}
 	if err == nil && s.have != nil {
 		err = why.Guard.Check(ctx, made.deleted)

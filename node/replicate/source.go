@@ -125,16 +125,18 @@ func (l link) target(ctx context.Context, o *metadata.Object) object.Target {
 }
 
 // snapshot opens the object of a goal. A null version may have grown or been replaced since it was
-// listed. The goal then takes the new one, because starting again might never end.
+// listed. The goal then takes the new one, because starting again might never end. The caller must close
+// want.data, even after an error.
 func (l link) snapshot(ctx context.Context, want *goal) error {
 	data, err := l.Objects.Snapshot(ctx, l.target(ctx, want.object))
 	if err != nil {
 		return fmt.Errorf("cannot read the source: %w", err)
 	}
+	want.data = data
 	if from, err := l.source(ctx); err != nil || from.deleted { // the lookup was by name
 		return cmp.Or(err, errReplaced)
 	}
-	if want.object, want.data, want.rule = &data.Object, data, l.plan.ruleFor(&data.Object); want.rule == nil {
+	if want.object, want.rule = &data.Object, l.plan.ruleFor(&data.Object); want.rule == nil {
 		return errReplaced
 	}
 	return cmp.Or(l.checkEncryption(want.object), l.mayRead(ctx, want.object))

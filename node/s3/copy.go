@@ -156,9 +156,7 @@ func (c *call) copyPart(ctx context.Context) error {
 		return err
 	}
 	wanted := c.r.Header.Get(copySource + "-Range")
-	source, bucket, err := findSource(ctx, c, func(ctx context.Context, t object.Target) (*object.Reader, error) {
-		return c.Objects.ReadSelected(ctx, t, object.Selection{Range: wanted})
-	})
+	source, bucket, err := findSource(ctx, c, c.Objects.Read)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 
 // getObject answers with an object or a piece of it.
 func (c *call) getObject(ctx context.Context) error {
-	o, err := c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: c.target(), Selection: c.selection(), Header: c.r.Header})
+	o, err := c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: c.target(), Part: c.partNumber(), Header: c.r.Header})
 	if err != nil {
 		return err
 	}
@@ -41,13 +41,12 @@ func (c *call) getObject(ctx context.Context) error {
 	return dialect.Send(c.w, body, wanted.Length)
 }
 
-// selection says which parts to look up. wantedPiece validates the same input later.
-func (c *call) selection() object.Selection {
-	s := object.Selection{Range: c.r.Header.Get("Range"), IfRange: c.r.Header.Get("If-Range")}
+// partNumber says which part to look up, or returns 0. wantedPiece validates the same input later.
+func (c *call) partNumber() (n int) {
 	if number := c.query["partNumber"]; number != "" {
-		s.Part, _ = strconv.Atoi(number)
+		n, _ = strconv.Atoi(number)
 	}
-	return s
+	return n
 }
 
 // headObject sends the same headers as getObject, without reading any data.
@@ -55,7 +54,7 @@ func (c *call) headObject(ctx context.Context) error {
 	var o *object.Reader // its parts cost more than the object, and are seldom asked for
 	info, err := c.Objects.Stat(ctx, c.target())
 	if err == nil && c.query["partNumber"] != "" {
-		if o, err = c.Objects.ReadSelected(ctx, c.target(), c.selection()); err == nil {
+		if o, err = c.Objects.ReadPart(ctx, c.target(), c.partNumber()); err == nil {
 			info = o.Info()
 		}
 	}

@@ -85,7 +85,7 @@ func (v *visit) open(ctx context.Context, key string, withData bool) (info metad
 	switch err = v.authorise(ctx); {
 	case err != nil:
 	case withData:
-		read := fetch.Read{Bucket: &v.bucket, Target: v.target(), Selection: v.selection(), Header: v.r.Header}
+		read := fetch.Read{Bucket: &v.bucket, Target: v.target(), Part: v.partNumber(), Header: v.r.Header}
 		if o, err = v.Fetcher.ReadMirrored(ctx, v.Objects, read); err == nil {
 			info, err = o.Info(), v.unlock(o, ownKey)
 		}

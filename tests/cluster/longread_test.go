@@ -26,7 +26,7 @@ func smallWindow(ctx context.Context, network, addr string) (net.Conn, error) {
 	return conn, conn.(*net.TCPConn).SetReadBuffer(256 << 10)
 }
 
-func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
+func TestADownloadOutlivesReencodingAndAnOverwrite(t *testing.T) {
 	testtier.Gate(t)
 	c := startWithBucket(t, 3, layout.Scheme{Data: 1, Parity: 1}, eagerly, func(cfg *node.Config) {
 		cfg.SealingKeys = base64.StdEncoding.EncodeToString(payload(1, 32))
@@ -48,10 +48,14 @@ func TestADownloadOutlivesReencodingButNotAnOverwrite(t *testing.T) {
 	_, err = c.Admin(1).ChangeScheme(ctx, admin.SchemeChange{To: twoPlusOne, Force: true})
 	c.Must(err)
 	c.Eventually("the objects are re-encoded", func() bool { return len(chunksOf(c, 2, "parts")) == 9 && len(chunksOf(c, 2, "encrypted")) == 3 })
-	waitUntilFreed(c, 2)
-	for key, r := range downloads {
-		if got, err := io.ReadAll(r); !bytes.HasPrefix(long, got) || (err != nil) != (key == "replaced") || err == nil && len(got) != len(body) {
+	c.Eventually("only the overwritten object is not freed", func() bool {
+		s, err := c.Admin(2).Garbage(ctx)
+		return err == nil && s.Entries == 1
+	})
+	for key, want := range map[string][]byte{"parts": body, "encrypted": body, "replaced": long} {
+		if got, err := io.ReadAll(downloads[key]); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: got %d bytes, %v", key, len(got), err)
 		}
 	}
+	waitUntilFreed(c, 2)
 }

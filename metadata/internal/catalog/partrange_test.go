@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"reflect"
 	"testing"
 
@@ -34,8 +35,11 @@ func newGappedObject(t *testing.T) (*bench, *Catalog, objects.Object, []objects.
 }
 
 func selectRun(t *testing.T, c *Catalog, s objects.PartSelection) (objects.PartRun, error) {
-	_, run, err := c.VersionRun(t.Context(), "b", "k", "", func(*objects.Object) objects.PartSelection { return s })
-	return run, err
+	_, list, err := c.VersionPartList(t.Context(), "b", "k", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list.Run(s)
 }
 
 func TestARunHasExactlyTheSelectedParts(t *testing.T) {
@@ -61,6 +65,10 @@ func TestARunHasExactlyTheSelectedParts(t *testing.T) {
 				}
 			}
 			start += p.Size
+		}
+		loaded := objects.PartListOf(all)
+		if got, _ := loaded.Run(s); !reflect.DeepEqual(got, want) {
+			t.Errorf("loaded %+v: %d parts after %d; want %d after %d", s, len(got.Parts), got.Before, len(want.Parts), want.Before)
 		}
 		for name, c := range map[string]*Catalog{"warm": warm, "cold": New(&cachingReplica{b: b})} {
 			if got, err := selectRun(t, c, s); err != nil || len(got.Parts)+len(want.Parts) > 0 && !reflect.DeepEqual(got, want) {
@@ -88,5 +96,44 @@ func TestARunReadsItsOwnRowsAndNoOthers(t *testing.T) {
 	}
 	if run, err := selectRun(t, c, objects.PartSelection{Nth: 10}); err == nil {
 		t.Errorf("a missing part was replaced by %+v", run)
+	}
+}
+
+// The unused parts of the upload are still in the registry, and the delete erases the row that tells them apart.
+func TestAListOutlivesItsObject(t *testing.T) {
+	b, _, o, all := newGappedObject(t)
+	_, list, err := New(&cachingReplica{b: b}).VersionPartList(t.Context(), "b", "k", "")
+	b.Begin()
+	if err := errors.Join(err, b.Delete(objects.RestKey(o.ID)), b.Commit(b.index, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if run, err := list.Run(objects.PartSelection{Length: o.Size}); err != nil || !reflect.DeepEqual(run.Parts, all[:len(all)-1]) {
+		t.Errorf("%d parts, %v", len(run.Parts), err)
+	}
+}
+
+// A lookup, such as that of a 304, reads no record of a large object, and a reader holds only a few at a time.
+func TestAListCostsTheSameForAnyNumberOfParts(t *testing.T) {
+	var allocations []float64
+	for _, count := range []int{50, 500} {
+		b := newStockedBench(t)
+		complete := objects.CompleteUpload{UploadRef: b.open(1, "k")}
+		for i := range count {
+			b.must(commitOf(complete.UploadRef, testPart(layout.PartNumber(i), txn.MinPartSize, b.attempt(uint64(i)))))
+			complete.Parts = append(complete.Parts, objects.CompletePart{Number: layout.PartNumber(i)})
+		}
+		b.must(&objects.CompleteUploadCommand{Request: testRequest(9), CompleteUpload: complete})
+		var list objects.PartList
+		var err error
+		allocations = append(allocations, testing.AllocsPerRun(10, func() {
+			_, list, err = New(&cachingReplica{b: b}).VersionPartList(t.Context(), "b", "k", "")
+		}))
+		run, runErr := list.Run(objects.PartSelection{Length: int64(count) * txn.MinPartSize})
+		if err := errors.Join(err, runErr); err != nil || len(run.Parts) != 32 {
+			t.Errorf("a run has %d of %d parts: %v", len(run.Parts), count, err)
+		}
+	}
+	if allocations[1] > allocations[0]+100 {
+		t.Errorf("a lookup makes %v allocations", allocations)
 	}
 }

@@ -66,8 +66,8 @@ type Stubs interface {
 }
 
 // PartRows reads part records from this node's copy of the registry, without a linearizable read. That is normally
-// recent enough. Old chunks are deleted only a grace period after their part record has changed, so by the time a
-// read finds them missing, the change has usually reached the local copy.
+// recent enough. Old chunks are deleted only a grace period after their part record has changed, or once every
+// node has applied the change. When a read finds them missing, the change has therefore usually reached the local copy.
 type PartRows interface {
 	PartRows(upload layout.UploadID, after, limit int) ([]metadata.Part, error)
 }

@@ -3,6 +3,8 @@
 package objects
 
 import (
+	"sync"
+
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
@@ -16,6 +18,7 @@ type Catalog struct {
 	encryption txn.Cache[sse.Mode]
 	limited    txn.Cache[bool]
 	offsets    txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
+	indexing   sync.Mutex             // held while offsets are computed, so that readers who arrive together share the work
 }
 
 // New returns a Catalog that reaches the registry through db.

@@ -9,10 +9,11 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file finds the parts that a range request needs, without reading all part records of a large object. Each
-// part record is a row, a key-value pair in Pebble, under the object's upload ID and the part number.
+// This file gives a reader the part records of an object a few at a time, so that its memory does not grow with the
+// object. Each part record is a row, a key-value pair in Pebble, under the object's upload ID and the part number.
 
 // PartSelection says which parts of an object a reader needs. If Nth is 0, it selects the parts that contain the
 // Length bytes starting at Offset. Otherwise it selects the Nth part.
@@ -30,24 +31,72 @@ type PartRun struct {
 	Offset int64 // the byte offset of Parts[0] in the object
 }
 
-// fewParts is the number of parts up to which reading all part rows is cheaper than caching their offsets.
-const fewParts = 4
+const (
+	// fewParts is the number of parts up to which reading all part rows is cheaper than caching their offsets.
+	fewParts = 4
+	// maxRunParts limits the parts of a PartRun.
+	maxRunParts = 32
+)
 
-// VersionRun returns an object version and those of its part records that a range request needs. If id is "", it
-// returns the current version. The callback `choose` receives the version and selects the parts. It must not
-// block. For an object with few parts, VersionRun returns all parts without calling the callback. The returned run
-// therefore contains all selected parts that exist, and may contain others.
-func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id VersionID, choose func(*Object) PartSelection) (Object, PartRun, error) {
-	var run PartRun
+// PartList is the list of parts that an object version had when it was looked up. Later appends do not change it.
+// A long list reads its records from this node's copy of the registry when they are needed. They stay there after the
+// version is deleted, for as long as their chunks do. The zero value is an empty list.
+type PartList struct {
+	loaded []Part
+
+	catalog *Catalog // nil if the records are loaded
+	upload  layout.UploadID
+	count   int
+	size    int64
+	kept    PartSet // see keptParts; a delete erases the registry's copy
+}
+
+// PartListOf returns a list of records that are already in memory.
+func PartListOf(parts []Part) PartList { return PartList{loaded: parts} }
+
+// VersionPartList returns an object version and its list of parts. If id is "", it returns the current version. It
+// reads part records only if the version has very few.
+func (r *Catalog) VersionPartList(ctx context.Context, bucket, key string, id VersionID) (Object, PartList, error) {
+	var list PartList
 	o, err := r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
-		if o.Parts <= fewParts {
-			run.Parts, err = ObjectParts(rows, o)
+		if o.Parts <= fewParts || o.Stub != NoStub {
+			list.loaded, err = ObjectParts(rows, o)
 		} else {
-			run, err = r.readRun(rows, o, choose(o))
+			list = PartList{catalog: r, upload: o.ID, count: o.Parts, size: o.Size}
+			list.kept, err = keptParts(rows, o.ID)
 		}
 		return err
 	})
-	return o, run, err
+	return o, list, err
+}
+
+// Run returns the selected parts, or the first maxRunParts of them. The caller must not modify them.
+func (l *PartList) Run(s PartSelection) (run PartRun, err error) {
+	if l.catalog == nil {
+		return runOf(l.loaded, s), nil
+	}
+	err = l.catalog.db.ReadLocal(func(rows pebble.Reader) error {
+		run, err = l.readRun(rows, s)
+		return err
+	})
+	return run, err
+}
+
+func runOf(parts []Part, s PartSelection) (run PartRun) {
+	var start int64
+	for i := range parts {
+		end := start + parts[i].Size
+		if selected := s.Nth == i+1 || s.Nth == 0 && start < s.Offset+s.Length && end > s.Offset; selected {
+			if run.Parts == nil {
+				run.Before, run.Offset = i, start
+			}
+			if run.Parts = parts[run.Before : i+1]; len(run.Parts) == maxRunParts {
+				break
+			}
+		}
+		start = end
+	}
+	return run
 }
 
 // PartOffsets holds the part numbers of an object and the byte offset of each part. These values never change for
@@ -60,12 +109,33 @@ type PartOffsets struct {
 
 const partOffsetBytes = 2 + 8
 
-func offsetsOf(parts []Part) PartOffsets {
-	x := PartOffsets{make([]layout.PartNumber, len(parts)), make([]int64, len(parts)+1)}
-	for i := range parts {
-		x.numbers[i], x.starts[i+1] = parts[i].Number, x.starts[i]+parts[i].Size
+// offsets reads all part rows, unless the result is cached.
+func (l *PartList) offsets(rows pebble.Reader) (PartOffsets, error) {
+	key := string(txn.Be64(txn.Be64(l.upload[:], uint64(l.count)), uint64(l.size)))
+	if x, cached := l.catalog.offsets.Get(0, key); cached {
+		return x, nil
 	}
-	return x
+	l.catalog.indexing.Lock()
+	defer l.catalog.indexing.Unlock()
+	if x, cached := l.catalog.offsets.Get(0, key); cached {
+		return x, nil
+	}
+	x := PartOffsets{make([]layout.PartNumber, 0, l.count), make([]int64, 1, l.count+1)}
+	var size int64
+	err := ScanParts(rows, l.upload, 0, l.kept, l.kept != nil, func(value []byte) (bool, error) {
+		var p Part
+		err := codec.Decode(value, p.Code)
+		size += p.Size
+		x.numbers, x.starts = append(x.numbers, p.Number), append(x.starts, size)
+		return len(x.numbers) < l.count, err
+	})
+	if err != nil {
+		return x, err
+	}
+	if len(x.numbers) != l.count || size != l.size {
+		return x, fmt.Errorf("upload %s has %d parts of %d bytes, not %d of %d", l.upload, len(x.numbers), size, l.count, l.size)
+	}
+	return l.catalog.offsets.Add(0, key, x, l.count*partOffsetBytes), nil
 }
 
 // find returns the positions of the selected parts: from first up to, but not including, end.
@@ -79,35 +149,20 @@ func (x PartOffsets) find(s PartSelection) (first, end int) {
 	return first, max(first, end)
 }
 
-// readRun reads the selected part rows. If the object's offsets are not cached yet, it reads all of its part rows
-// and caches the offsets.
-func (r *Catalog) readRun(rows pebble.Reader, o *Object, s PartSelection) (PartRun, error) {
-	key := string(txn.Be64(txn.Be64(o.ID[:], uint64(o.Parts)), uint64(o.Size)))
-	x, cached := r.offsets.Get(0, key)
-	if !cached {
-		parts, err := ObjectParts(rows, o)
-		if err != nil {
-			return PartRun{}, err
-		}
-		if x = offsetsOf(parts); x.starts[len(parts)] != o.Size {
-			return PartRun{}, fmt.Errorf("object %q of %d bytes has parts of %d bytes", o.Key, o.Size, x.starts[len(parts)])
-		}
-		r.offsets.Add(0, key, x, len(parts)*partOffsetBytes)
-		first, end := x.find(s)
-		return PartRun{slices.Clone(parts[first:end]), first, x.starts[first]}, nil // cloned so that a slow download does not keep all parts in memory
+func (l *PartList) readRun(rows pebble.Reader, s PartSelection) (PartRun, error) {
+	x, err := l.offsets(rows)
+	if err != nil {
+		return PartRun{}, err
 	}
 	first, end := x.find(s)
+	end = min(end, first+maxRunParts)
 	run := PartRun{Before: first, Offset: x.starts[first]}
 	if first == end {
 		return run, nil
 	}
-	kept, err := keptParts(rows, o.ID)
-	if err != nil {
-		return run, err
-	}
-	run.Parts, err = AppendParts(make([]Part, 0, end-first), rows, o.ID, int(x.numbers[first]), kept, kept != nil, end-first)
+	run.Parts, err = AppendParts(make([]Part, 0, end-first), rows, l.upload, int(x.numbers[first]), l.kept, l.kept != nil, end-first)
 	if err == nil && !x.describes(run, end) {
-		err = fmt.Errorf("object %q: part records %d to %d are missing or have changed", o.Key, x.numbers[first], x.numbers[end-1])
+		err = fmt.Errorf("upload %s: part records %d to %d are missing or have changed", l.upload, x.numbers[first], x.numbers[end-1])
 	}
 	return run, err
 }

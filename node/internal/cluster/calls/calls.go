@@ -30,6 +30,9 @@ const (
 	Lost          = "parts/lost"        // lists the uploads in which the node has found lost parts
 	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
 	SkipGrace     = "gc/skip-grace"     // like Sweep, but also frees the garbage whose grace period has not passed
+	Readers       = "gc/readers"        // returns the uploads whose data the node is reading
+	FreeFor       = "gc/free-for"       // asks the leader to free garbage early for a drive that is short of space
+	MakeRoom      = "drive/make-room"   // asks the node to have garbage freed for one of its full drives
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
 	BackupHolds   = "backup/holds"      // exchanges the holds of running backups
 	Describe      = "backup/describe"   // returns the node's identity, settings and secrets for a backup

@@ -27,6 +27,11 @@ import (
 // with the part records in the registry. Until the drive has had its first comparison, its healer reports the
 // drive as unchecked.
 func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
+	d.OnFull(func(ctx context.Context) {
+		if w.hasGarbage() {
+			w.makeRoom(ctx, d)
+		}
+	})
 	healer := w.newHealer(d)
 	orphans := w.newOrphans(d, healer)
 	w.walker.Add(healer, orphans, func() int { return d.Usage().Chunks })

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
@@ -65,11 +66,13 @@ type Work struct {
 	Garbage *repair.Collector
 	Tasks   *schedule.Tasks
 	Pacer   repair.Pacer // limits the combined rate of the healers of all drives
+	InUse   inuse.Table  // the data that this node is reading
 
-	cfg       Config
-	walker    *repair.Walker
-	lostParts *lost.Parts
-	forecast  forecastCache
+	cfg                   Config
+	walker                *repair.Walker
+	lostParts             *lost.Parts
+	forecast              forecastCache
+	shortages, fullDrives sharedQuestions // see makeRoom and AwaitSpace
 }
 
 // New creates the node's background workers and loads their saved progress. Start runs them.
@@ -80,7 +83,7 @@ func New(cfg Config) *Work {
 	w.Garbage = repair.NewCollector(repair.CollectorConfig{
 		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w},
 		Leads:     func() bool { return w.cfg.Registry.Leads() && w.cfg.Gate.KnownHold(nil) == nil },
-		LiveGrace: w.cfg.GCGrace, LiveInterval: w.cfg.GCInterval, CommitsAtOnce: 8, Logger: w.cfg.Logger,
+		LiveGrace: w.cfg.GCGrace, LiveInterval: w.cfg.GCInterval, CommitsAtOnce: 8, Readers: w.askReaders, Logger: w.cfg.Logger,
 		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.StoreID{}, reason) },
 	})
 	w.walker = repair.NewWalker(repair.WalkerConfig{
@@ -98,6 +101,7 @@ func New(cfg Config) *Work {
 // goroutine. The workers of each drive are run by drives.Manager instead.
 func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("garbage", w.Garbage.Run)
+	spawn("early garbage", w.watchSpace)
 	spawn("backup holds", w.cfg.Holds.CatchUp)
 	spawn("deletion gate", w.cfg.Gate.Run)
 	spawn("schedule", w.saveTasks)

@@ -48,6 +48,9 @@ func (dm *Manager) Watch(ctx context.Context) error {
 	}
 }
 
+// AnnounceSoon has the drives' states checked and announced without waiting for the next periodic check.
+func (ds *Set) AnnounceSoon() { tick.Wake(ds.changed) }
+
 // awaitChange waits until the drives should be checked again. It returns false if ctx has ended.
 func (ds *Set) awaitChange(ctx context.Context) bool {
 	select {

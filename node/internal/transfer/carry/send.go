@@ -79,8 +79,7 @@ func SendHandler(objects *object.Service) Handler {
 		}
 		ctx = kms.WithUser(ctx, q.User)
 		version := object.Target{Bucket: q.Bucket, Key: q.Key, VersionID: q.Version, Judge: objects.NewJudge(ctx)}
-		span := object.Selection{Range: fmt.Sprintf("bytes=%d-%d", q.Span.Offset, q.Span.Offset+q.Span.Length-1)}
-		data, err := objects.ReadSelected(ctx, version, span)
+		data, err := objects.Read(ctx, version)
 		switch {
 		case object.IsAbsent(err), errors.Is(err, object.ErrDeleteMarker):
 			return nil, errDeclined // only the leader's snapshot still has the part records
