@@ -177,8 +177,8 @@ func TestAStalledBatchStaysIntact(t *testing.T) {
 		client := &stalling{stall: func() {
 			memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(others)
 			time.Sleep(2 * slowAfter)
-			if held := all - others - memory.Free(); held != erasure.HeldByBatch(o.widest) {
-				t.Errorf("the stalled download holds %d bytes, want %d", held, erasure.HeldByBatch(o.widest))
+			if held := all - others - memory.Free(); held != erasure.HeldByBatch(layout.Scheme{Data: 4, Parity: 2}) {
+				t.Errorf("the stalled download holds %d bytes, want %d", held, erasure.HeldByBatch(layout.Scheme{Data: 4, Parity: 2}))
 			}
 		}}
 		if _, err := io.Copy(client, r); err != nil || !bytes.Equal(client.Bytes(), body) || client.stall != nil {
