@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/partstore/partstore/node/shares"
@@ -21,7 +22,8 @@ var (
 	ErrBodyTooLarge = errors.New("body too large")
 	// ErrLongDocument reports a document that exceeds the limit given to All or Unwrapped.
 	ErrLongDocument = errors.New("document too long")
-	// ErrSlowDocument reports that a document, or the fields of a form, took too long to arrive.
+	// ErrSlowDocument reports that a body of any kind stalled, or that a document or the fields of a form took too
+	// long to arrive. The same request may succeed if it is sent again.
 	ErrSlowDocument = fmt.Errorf("%w: it was sent too slowly", ErrIncompleteBody)
 )
 
@@ -49,7 +51,8 @@ func NewBody(r *http.Request, limit int64) *Body {
 }
 
 // Read implements io.Reader. It wraps read errors in ErrIncompleteBody, because they are the fault of the client
-// or its connection. It does not wrap ErrCutOff, which means that this node disconnected a slow client.
+// or its connection, and in ErrSlowDocument if the body stalled. It does not wrap ErrCutOff, which means that this
+// node disconnected a slow client.
 func (b *Body) Read(p []byte) (int, error) {
 	n, err := b.r.Body.Read(p)
 	b.read += int64(n)
@@ -62,6 +65,8 @@ func (b *Body) Read(p []byte) (int, error) {
 	case err == nil:
 		return n, nil
 	case errors.Is(err, ErrCutOff):
+	case errors.Is(err, os.ErrDeadlineExceeded), hasStalled(b.r.Context()): // net/http hides the cause at the end of a chunked body
+		err = fmt.Errorf("%w: %d bytes read: %w", ErrSlowDocument, b.read, err)
 	case !errors.Is(err, io.EOF), b.announced >= 0 && b.read < b.announced:
 		err = fmt.Errorf("%w: %d bytes read: %w", ErrIncompleteBody, b.read, err)
 	}

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -24,15 +25,23 @@ type conn struct {
 	// closing is set before the TLS layer is closed, so that sending the TLS close alert does not wait for a
 	// stalled client.
 	closing atomic.Bool
+	// stalled is set once a request body has timed out. Later reads fail at once. Otherwise net/http would wait for the
+	// rest before it responds, and then reuse a connection whose context it has canceled.
+	stalled atomic.Bool
 
 	mu       sync.Mutex
 	deadline time.Time // the read deadline that the HTTP server has set; zero for none
 	cut      bool      // true once cutOff has been called
+
+	interrupted bool // deadline had passed when it was set: the server has ended a read, and nothing has timed out
 }
 
 // Read reads from the socket. In the middle of a request body, it times out if the client sends nothing for
 // c.stall.
 func (c *conn) Read(p []byte) (n int, err error) {
+	if c.stalled.Load() {
+		return 0, os.ErrDeadlineExceeded
+	}
 	if c.awaitsBody {
 		if err := c.limitRead(time.Now().Add(c.stall())); err != nil {
 			return 0, err
@@ -43,7 +52,16 @@ func (c *conn) Read(p []byte) (n int, err error) {
 	if n, err = c.Conn.Read(p); err != nil && c.isCut() {
 		err = ErrCutOff
 	}
+	if c.awaitsBody && errors.Is(err, os.ErrDeadlineExceeded) {
+		c.stalled.Store(true)
+	}
 	return n, err
+}
+
+// hasStalled reports whether the body of the request with this context has timed out.
+func hasStalled(ctx context.Context) bool {
+	c, ok := ctx.Value(connKey{}).(*conn)
+	return ok && c.stalled.Load()
 }
 
 func (c *conn) Close() error {
@@ -69,8 +87,14 @@ func (c *conn) limitRead(own time.Time) error {
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.deadline = t
+	c.deadline, c.interrupted = t, !t.IsZero() && t.Before(time.Now())
 	return c.Conn.SetReadDeadline(t)
+}
+
+func (c *conn) isInterrupted() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.interrupted
 }
 
 // cutOff disconnects the client. It makes pending and future reads fail with ErrCutOff. A write fails in the same

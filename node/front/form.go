@@ -48,7 +48,7 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 	for {
 		part, err := parts.NextRawPart()
 		if err != nil {
-			return nil, formError(err, "The form has no field named file")
+			return nil, formError(cmp.Or(limited.failed, err), "The form has no field named file")
 		}
 		disposition := part.Header.Get("Content-Disposition")
 		name := strings.ToLower(formParam(disposition, "name"))
@@ -98,6 +98,8 @@ type fieldReader struct {
 	left int64
 	hold func(int64) error // reserves memory; set to nil once the file begins, because the file is streamed
 	held int64             // bytes that may be read before more memory must be reserved
+
+	failed error // why r or hold failed; the multipart parser loses an error in the middle of a header line
 }
 
 // fieldMemoryStep is the step size for reserving memory: fieldReader reserves enough for this many bytes of form
@@ -105,6 +107,14 @@ type fieldReader struct {
 const fieldMemoryStep = 8 << 10
 
 func (b *fieldReader) Read(p []byte) (int, error) {
+	n, err := b.read(p)
+	if err != io.EOF {
+		b.failed = err
+	}
+	return n, err
+}
+
+func (b *fieldReader) read(p []byte) (int, error) {
 	if b.left <= 0 {
 		return 0, ErrForm(fmt.Sprintf("The fields of the form have more than %d bytes", MaxFormBytes))
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"os"
 	"time"
 
 	"github.com/partstore/partstore/node/shares"
@@ -97,6 +98,9 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	n = c.framing.scan(p[:n])
 	switch {
+	case c.stalledInHeadLine(err):
+		// net/http would parse the piece of the line and respond with 400, which no client retries.
+		_ = c.paced.Close() // the request is lost in any case
 	case err != nil:
 	case errors.Is(c.framing.err, errManyHeaders):
 	case n == 0:
@@ -108,6 +112,12 @@ func (c *framedConn) Read(p []byte) (int, error) {
 		err = c.paced.limitRead(time.Time{})
 	}
 	return n, err
+}
+
+// stalledInHeadLine reports whether err is a timeout in the middle of a line of a request's head.
+func (c *framedConn) stalledInHeadLine(err error) bool {
+	f := &c.framing
+	return errors.Is(err, os.ErrDeadlineExceeded) && !f.inBody() && (len(f.line) > 0 || f.cr) && !c.paced.isInterrupted()
 }
 
 func (c *framedConn) Close() error {

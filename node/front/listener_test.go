@@ -88,6 +88,41 @@ func TestStalledBodyTimesOut(t *testing.T) {
 	}
 }
 
+// A 400 would end the client's upload, whereas it retries after a closed connection.
+func TestStalledHeadGetsNoResponse(t *testing.T) {
+	const head = "PUT /key HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n"
+	testbubble.Run(t, func(t *testing.T) {
+		for sent := 1; sent < len(head); sent++ {
+			client, served := net.Pipe()
+			pipe := make(testpipe.Listener, 1)
+			pipe <- served
+			server := &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: time.Second}
+			go server.Serve(NewListener(pipe, time.Minute, NewPlaces(), nil))
+			io.WriteString(client, head[:sent])
+			if got, _ := io.ReadAll(client); len(got) > 0 {
+				t.Errorf("%q gets %q", head[:sent], got)
+			}
+			server.Close()
+		}
+	})
+}
+
+// After each response, net/http ends a read with a deadline. That is not a stall of the next request.
+func TestAPipelinedHeadMayArriveInPieces(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		client := serveOne(t, func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
+		responses := bufio.NewReader(client)
+		for _, piece := range []string{"GET / HTTP/1.1\r\nHost: h\r\n\r\nGET / HT", "TP/1.1\r\nHost: h\r\n\r\n"} {
+			io.WriteString(client, piece)
+			resp, err := http.ReadResponse(responses, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+		}
+	})
+}
+
 // A client may be arbitrarily slow as long as it makes progress. Once it has sent its body, it may stay silent for
 // as long as the handler runs.
 func TestSlowClientsAreWaitedFor(t *testing.T) {

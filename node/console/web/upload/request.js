@@ -9,7 +9,7 @@ const stallAfter = 60_000;
 // 501 (not implemented) and 507 (drives are full) do not go away by waiting. An error inside a 200 has only its code.
 export const isTransient = ({status, code}) =>
   [0, 408, 429].includes(status) || status >= 500 && status !== 501 && status !== 507 ||
-  ['IncompleteBody', 'InternalError', 'ServiceUnavailable', 'SlowDown'].includes(code);
+  ['IncompleteBody', 'InternalError', 'RequestTimeout', 'ServiceUnavailable', 'SlowDown'].includes(code);
 
 function sleep(ms, signal) {
   return new Promise(resolve => {
