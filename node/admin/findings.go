@@ -101,6 +101,7 @@ const (
 	ReasonSettingsDiffer      = "settings_differ"
 	ReasonAccessKeyExpires    = "access_key_expires"
 	ReasonVersionsUnexpired   = "versions_unexpired"
+	ReasonTooManyUploads      = "too_many_uploads"
 	ReasonSettingsInactive    = "settings_inactive"
 	ReasonProxyUntrusted      = "proxy_untrusted"
 
@@ -938,6 +939,14 @@ var findings = []finding{
 		do:    "[grant the key](../guides/kms.md#find-missing-grants), also in the provisioning document if that lists it. If they are not meant to use those objects, do nothing",
 		found: func(s *Status) string { return s.MissingGrants.message() },
 		cure:  func(s *Status) [][]string { return s.MissingGrants.commands() },
+	},
+	{
+		code: ReasonTooManyUploads, health: HealthOK, severity: SeverityWarning, // any client can cause it, so it has no alert
+		means: "the named buckets have as many incomplete multipart uploads as `max_open_uploads` allows",
+		risk:  "new multipart uploads to those buckets get 503. Open uploads and other requests continue",
+		do:    "[abort abandoned uploads](../guides/lifecycle.md#abort-old-uploads-in-all-buckets), or raise `max_open_uploads`",
+		found: func(s *Status) string { return s.OpenUploads.message() },
+		cure:  func(s *Status) [][]string { return s.OpenUploads.commands() },
 	},
 	{
 		code: ReasonBackupFailed, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,

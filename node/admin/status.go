@@ -130,6 +130,7 @@ type Status struct {
 
 	UnexpiredVersions UnexpiredVersions `json:"unexpired_versions,omitzero"`
 	InactiveSettings  InactiveSettings  `json:"inactive_settings,omitzero"`
+	OpenUploads       OpenUploads       `json:"too_many_uploads,omitzero"`
 
 	// Unhealed are the nodes whose last pass left chunks that it could not heal.
 	Unhealed []NodeRef `json:"unhealed,omitempty"`

@@ -1,5 +1,7 @@
 package object
 
+import "context"
+
 // adjustable is the part of Config that can change while a Service runs.
 type adjustable struct {
 	limits            Limits
@@ -9,11 +11,26 @@ type adjustable struct {
 
 // Adjust replaces Limits, Hosts and DefaultEncryption of the Config. It is safe while requests run.
 func (s *Service) Adjust(limits Limits, hosts Hosts, defaultEncryption bool) {
-	was := s.inEffect().limits
 	s.adjusted.Store(&adjustable{limits, hosts, defaultEncryption})
-	if limits.OpenUploads != was.OpenUploads { // the cached counts stopped at the old limit
-		s.uploads.forget()
+}
+
+// Limits returns the limits that are in effect.
+func (s *Service) Limits() Limits { return s.inEffect().limits }
+
+// ConfirmPlaintextWith makes each write call confirm before it stores new data unencrypted. confirm may call Adjust, and
+// its error fails the write. Call ConfirmPlaintextWith before the first write.
+func (s *Service) ConfirmPlaintextWith(confirm func(context.Context) error) {
+	s.confirmPlaintext = confirm
+}
+
+// encryptsByDefault returns DefaultEncryption, for a write that is otherwise unencrypted.
+func (s *Service) encryptsByDefault(ctx context.Context) (bool, error) {
+	if s.confirmPlaintext != nil && !s.inEffect().defaultEncryption {
+		if err := s.confirmPlaintext(ctx); err != nil {
+			return false, err
+		}
 	}
+	return s.inEffect().defaultEncryption, nil
 }
 
 func (s *Service) inEffect() adjustable {

@@ -56,7 +56,7 @@ func (s *Service) completeEncrypted(ctx context.Context, c metadata.CompleteUplo
 }
 
 // encryptParts replaces each unencrypted part that c lists with an encrypted one. After a failure, a retry continues
-// with the parts that are left.
+// with the parts that are left. A part that the client sends again meanwhile stays, and the next commit checks it.
 func (s *Service) encryptParts(ctx context.Context, c metadata.CompleteUpload) error {
 	if s.optional.uploads == nil {
 		return s.registryLacks("Upload and Parts")
@@ -78,14 +78,15 @@ func (s *Service) encryptParts(ctx context.Context, c metadata.CompleteUpload) e
 		if part.Size == 0 || part.Sealed() || !slices.ContainsFunc(c.Parts, listed) {
 			continue
 		}
-		if err := s.encryptPart(ctx, u.UploadRef, part, key); err != nil {
+		if err := s.encryptPart(ctx, u.UploadRef, part, key); err != nil && !errors.Is(err, metadata.ErrPartChanged) {
 			return err
 		}
 	}
 	return nil
 }
 
-// encryptPart stores a part again with a key. Its ETag and checksum stay the same.
+// encryptPart stores a part again with a key. Its ETag and checksum stay the same. It returns metadata.ErrPartChanged if
+// the part has been replaced.
 func (s *Service) encryptPart(ctx context.Context, ref metadata.UploadRef, part metadata.Part, key *CustomerKey) error {
 	plain, err := s.OpenParts(metadata.Object{ID: ref.ID, Size: part.Size}, []metadata.Part{part})
 	if err != nil {
@@ -97,6 +98,14 @@ func (s *Service) encryptPart(ctx context.Context, ref metadata.UploadRef, part 
 	if part.Checksum.Algorithm != 0 {
 		p.Checksum = &part.Checksum
 	}
-	_, err = s.addPart(ctx, ref, p, label{ref: ref, number: part.Number})
-	return err
+	defer s.busy.begin(ref.ID)()
+	encrypted, err := s.storePayload(ctx, p, label{ref: ref, number: part.Number})
+	if err != nil {
+		return err
+	}
+	c := s.beginCommit(encrypted)
+	for c.prepare(ctx) {
+		c.settle(ctx, s.optional.uploads.ReplacePart(ctx, ref, part.Layout.Attempt, c.part.Part))
+	}
+	return c.err
 }

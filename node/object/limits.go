@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/metadata"
@@ -33,63 +32,95 @@ func (s *Service) admitBucket(ctx context.Context, b metadata.Bucket) error {
 	return ErrTooManyBuckets
 }
 
-func (s *Service) admitUpload(ctx context.Context, bucket string) error {
-	most := s.inEffect().limits.OpenUploads
+// nearUploadLimit is the distance from Limits.OpenUploads within which the count must be exact. A cluster creates fewer
+// uploads in the second by which it may otherwise lag.
+const nearUploadLimit = 10_000
+
+// admitUpload returns ErrTooManyUploads only if the bucket is at its limit now. Otherwise the caller may create one
+// upload, and must then call done. While this node's running creations could fill the bucket, it waits for their outcome.
+func (s *Service) admitUpload(ctx context.Context, bucket string) (done func(), err error) {
+	most := s.Limits().OpenUploads
 	if most == 0 {
-		return nil
+		return func() {}, nil
 	}
-	open, err := s.uploads.next(bucket, s.cfg.Now(), func() (int, error) { return s.cfg.Registry.OpenUploads(ctx, bucket, most) })
-	if err == nil && open > most {
-		err = ErrTooManyUploads
-	}
-	return err
-}
-
-const (
-	uploadCountAge  = 10 * time.Second
-	maxUploadCounts = 10_000 // maximum number of buckets with a cached count; an evicted bucket is counted again
-)
-
-// uploadCounts caches the approximate number of open uploads in each bucket. Counting them in the registry can be
-// slow, so a count is refreshed at most once per uploadCountAge. Between refreshes, the count is incremented for
-// each request to start an upload on this node.
-type uploadCounts struct {
-	mu sync.Mutex
-	of cache.Map[string, *uploadCount]
-}
-
-type uploadCount struct {
-	n  int
-	at time.Time
-}
-
-// next increments the count of a bucket and returns the new value. If the cached count is too old, it first calls
-// count to refresh it.
-func (t *uploadCounts) next(bucket string, now time.Time, count func() (int, error)) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	b, ok := t.of.Get(bucket)
-	if !ok {
-		b = &uploadCount{}
-		t.of.Put(bucket, b, 1, maxUploadCounts)
-	}
-	if now.Sub(b.at).Abs() >= uploadCountAge {
-		b.at = now // concurrent callers use the old count meanwhile
-		t.mu.Unlock()
-		n, err := count()
-		t.mu.Lock()
-		if err != nil {
-			b.at = time.Time{}
-			return 0, err
+	creating := s.creations.in(bucket)
+	for {
+		ended, next := creating.progress()
+		open, err := s.countUploads(ctx, bucket, most)
+		switch {
+		case err != nil:
+			return nil, err
+		case open >= most:
+			return nil, ErrTooManyUploads
+		case creating.begin(ended, most-open):
+			return creating.end, nil
 		}
-		b.n = n
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
-	b.n++
-	return b.n, nil
 }
 
-func (t *uploadCounts) forget() {
+func (s *Service) countUploads(ctx context.Context, bucket string, most int) (int, error) {
+	if s.optional.counter == nil || s.cfg.Registry.Require(metadata.Version8) != nil { // no counter is kept
+		return s.cfg.Registry.OpenUploads(ctx, bucket, most)
+	}
+	n, err := s.optional.counter.RecentUploads(ctx, bucket, int64(most-nearUploadLimit))
+	return int(n), err
+}
+
+// maxCreationBuckets limits uploadCreations. A bucket that is evicted during a burst may exceed its limit slightly.
+const maxCreationBuckets = 10_000
+
+// uploadCreations holds the creations of each bucket.
+type uploadCreations struct {
+	mu sync.Mutex
+	of cache.Map[string, *creations]
+}
+
+func (t *uploadCreations) in(bucket string) *creations {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.of = cache.Map[string, *uploadCount]{}
+	c, ok := t.of.Get(bucket)
+	if !ok {
+		c = &creations{next: make(chan struct{})}
+		t.of.Put(bucket, c, 1, maxCreationBuckets)
+	}
+	return c
+}
+
+// creations counts this node's admitted requests to create an upload in one bucket.
+type creations struct {
+	mu           sync.Mutex
+	begun, ended int
+	next         chan struct{}
+}
+
+// progress returns how many creations have ended, and a channel that is closed when the next one ends.
+func (c *creations) progress() (ended int, next <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ended, c.next
+}
+
+// begin admits a creation, unless those that a count may have missed could take all free places. ended is from before
+// that count.
+func (c *creations) begin(ended, free int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.begun-ended >= free {
+		return false
+	}
+	c.begun++
+	return true
+}
+
+func (c *creations) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended++
+	close(c.next)
+	c.next = make(chan struct{})
 }

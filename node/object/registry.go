@@ -76,6 +76,7 @@ type optionalMethods struct {
 	hidden     capability.HiddenUploads
 	encryption capability.EncryptionDefaults
 	uploads    capability.UploadEncrypter
+	counter    capability.UploadCounter
 	hosts      capability.Hosts
 	stubs      capability.Stubs
 	partRows   capability.PartRows
@@ -93,6 +94,7 @@ func optionalMethodsOf(r Registry) (m optionalMethods) {
 	m.hidden, _ = r.(capability.HiddenUploads)
 	m.encryption, _ = r.(capability.EncryptionDefaults)
 	m.uploads, _ = r.(capability.UploadEncrypter)
+	m.counter, _ = r.(capability.UploadCounter)
 	m.hosts, _ = r.(capability.Hosts)
 	m.stubs, _ = r.(capability.Stubs)
 	m.partRows, _ = r.(capability.PartRows)

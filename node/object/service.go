@@ -21,13 +21,15 @@ type Service struct {
 	cfg        Config
 	adjusted   atomic.Pointer[adjustable] // nil until Adjust is called
 	optional   optionalMethods
-	uploads    uploadCounts // cached numbers of open uploads, for Limits.OpenUploads
+	creations  uploadCreations
 	policies   policyCache[Policy]
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
 	forwarders forwarders
 	busy       busyUploads
+
+	confirmPlaintext func(context.Context) error // nil until ConfirmPlaintextWith is called
 
 	identityPolicies policyCache[Policy] // parsed identity policies, for checking whether any of them tests an object tag
 }

@@ -1,7 +1,9 @@
 package qingstor
 
 import (
+	"crypto/md5"
 	"encoding/base64"
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -67,6 +69,36 @@ func TestPartsOfAnUploadThatIsEncryptedMeanwhile(t *testing.T) {
 	_, err = objects.Complete(ctx, metadata.CompleteUpload{UploadRef: stale.UploadRef, Parts: parts})
 	b.registry.check(err)
 	b.wantEncrypted("k", text+text+"last")
+}
+
+func TestEncryptingAPartKeepsOneThatIsSentAgainMeanwhile(t *testing.T) {
+	source := strings.Repeat("s", 4<<20)
+	for api, complete := range map[string]func(last string) apiRequest{
+		"S3": func(last string) apiRequest {
+			const part = "<Part><PartNumber>%d</PartNumber><ETag>%x</ETag></Part>"
+			return byS3("POST", "/mybucket/k?uploadId=UPLOAD", fmt.Sprintf("<CompleteMultipartUpload>"+part+part+"</CompleteMultipartUpload>",
+				1, md5.Sum([]byte(source)), 2, md5.Sum([]byte(last))))
+		},
+		"QingStor": func(last string) apiRequest {
+			return byQingStor("POST", "/mybucket/k?upload_id=UPLOAD",
+				fmt.Sprintf(`{"object_parts":[{"part_number":1},{"part_number":2,"etag":"%x"}]}`, md5.Sum([]byte(last))))
+		},
+	} {
+		t.Run(api, func(t *testing.T) {
+			b := newBothAPIs(t)
+			b.must(testKey, byS3("PUT", "/mybucket", ""), byS3("PUT", "/mybucket/source", source, encrypted))
+			of := b.startUpload(testKey, byS3("POST", "/mybucket/k?uploads", ""))
+			sendLast := func(text string) { b.must(testKey, of(byS3("PUT", "/mybucket/k?uploadId=UPLOAD&partNumber=2", text))) }
+			sendLast("old")
+			b.must(testKey, of(byS3("PUT", "/mybucket/k?uploadId=UPLOAD&partNumber=1", "", "X-Amz-Copy-Source: /mybucket/source")))
+			b.registry.afterParts.Store(new(func() { sendLast("new") }))
+			if w := b.send(testKey, of(complete("old"))); w.Code != 400 {
+				t.Fatalf("completing with the replaced part = %d %s", w.Code, w.Body)
+			}
+			b.must(testKey, of(complete("new")))
+			b.wantEncrypted("k", source+"new")
+		})
+	}
 }
 
 func TestACopiedPartIsRefusedUntilTheUploadCanBeEncrypted(t *testing.T) {

@@ -92,7 +92,6 @@ var errorTable = []errorRow{
 	{metadata.ErrObjectLocked, 403, "permission_denied", "The version is protected by object lock"},
 	{metadata.ErrQuotaExceeded, 403, "quota_exceeded", "The quota of the bucket or its owner would be exceeded"},
 	{object.ErrTooManyBuckets, 403, "too_many_buckets", "You have too many buckets"},
-	{object.ErrTooManyUploads, 403, "too_many_uploads", "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrBucketNotFound, 404, "bucket_not_exists", "The bucket does not exist"},
 	{metadata.ErrUploadNotFound, 404, "upload_not_exists", "The upload does not exist"},
 	{metadata.ErrObjectNotFound, 404, "object_not_exists", "The object does not exist"},
@@ -115,6 +114,7 @@ var errorTable = []errorRow{
 	// The cluster is temporarily unavailable, and the client may retry.
 	{metadata.ErrFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
 	{layout.ErrDrivesFull, 507, "insufficient_storage", "There is not enough free space. Delete objects or add drives; reads and deletes still work."},
+	{object.ErrTooManyUploads, 503, "too_many_uploads", "The bucket has too many unfinished uploads; complete or abort some"},
 	{metadata.ErrFeedFull, 503, "service_unavailable", "The bucket has too many undelivered notifications. Writes resume when the receiver catches up."},
 	{metadata.ErrOneCopy, 503, "service_unavailable", "One of two nodes is offline. Writes are refused until it is back or replaced."},
 	{metadata.ErrBucketIndexing, 503, "service_unavailable", "The bucket is being migrated, and its index is not complete yet. Try again later."},

@@ -29,6 +29,7 @@ type testStore struct {
 	copies      atomic.Int64           // successful calls of CopyObject
 	beforeCopy  atomic.Pointer[func()] // called by CopyObject
 	afterLookup func(key string)       // called by ObjectVersion and VersionParts
+	afterParts  atomic.Pointer[func()] // called by the next Parts
 }
 
 func newTestStore(t testing.TB) *testStore {
@@ -101,6 +102,13 @@ func (s *testStore) VersionPartList(ctx context.Context, bucket, key string, id 
 ) {
 	defer s.afterLookup(key)
 	return s.Registry.VersionPartList(ctx, bucket, key, id)
+}
+
+func (s *testStore) Parts(ctx context.Context, ref metadata.UploadRef, after, limit int) (metadata.PartPage, error) {
+	if f := s.afterParts.Swap(nil); f != nil {
+		defer (*f)()
+	}
+	return s.Registry.Parts(ctx, ref, after, limit)
 }
 
 func (s *testStore) CopyObject(ctx context.Context, c metadata.CopyObject) (metadata.Object, error) {

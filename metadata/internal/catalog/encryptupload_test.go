@@ -31,3 +31,21 @@ func TestAnUploadKeepsItsFirstKeyAndCompletesOnlyEncrypted(t *testing.T) {
 	}
 	b.want(&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 3}}, txn.ErrUploadNotFound)
 }
+
+func TestReplacePartKeepsANewerPart(t *testing.T) {
+	b := newStockedBench(t)
+	b.must(&RaiseVersion{To: txn.Version12})
+	ref := b.open(1, "k")
+	replace := func(old, by layout.AttemptID) *objects.ReplacePart {
+		return &objects.ReplacePart{Old: old, Commit: *commitOf(ref, testPart(1, txn.MinPartSize, by))}
+	}
+	first, second, third := b.attempt(1), b.attempt(2), b.attempt(3)
+	early := replace(first, b.attempt(4))
+	b.want(early, txn.ErrPartChanged)
+	b.must(commitOf(ref, testPart(1, txn.MinPartSize, first)))
+	b.want(early, txn.ErrPartChanged) // its chunks may have been deleted
+	b.must(replace(first, second))
+	b.must(replace(first, second)) // a duplicate
+	b.want(replace(first, b.attempt(5)), txn.ErrPartChanged)
+	b.must(replace(second, third))
+}

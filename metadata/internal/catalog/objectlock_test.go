@@ -317,6 +317,7 @@ func (w *twice) againstLock(o objects.Object) []txn.Command {
 		&objects.DeleteObject{Request: id(), Bucket: o.Bucket, Key: o.Key},
 		commitOf(ref, w.part(1)),
 		&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 2}},
+		&objects.ReplacePart{Commit: *commitOf(ref, w.part(1))},
 		&objects.AbortUpload{Ref: ref},
 		&objects.ConfigureBucket{Request: id(), BucketChange: objects.BucketChange{Bucket: o.Bucket, Versioning: objects.VersioningSuspended}},
 		&objects.ConfigureBucket{Request: id(), BucketChange: objects.BucketChange{Bucket: o.Bucket, DefaultRetention: &objects.DefaultRetention{}}},

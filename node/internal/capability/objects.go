@@ -15,6 +15,7 @@ type Objects interface {
 	HiddenUploads
 	EncryptionDefaults
 	UploadEncrypter
+	UploadCounter
 	Hosts
 	Stubs
 	PartRows
@@ -48,8 +49,15 @@ type EncryptionDefaults interface {
 // UploadEncrypter holds the registry methods for encrypting an upload after its creation.
 type UploadEncrypter interface {
 	EncryptUpload(ctx context.Context, ref metadata.UploadRef, dataKey []byte) (metadata.Upload, error)
+	ReplacePart(ctx context.Context, ref metadata.UploadRef, old layout.AttemptID, p metadata.Part) error
 	Upload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
 	Parts(ctx context.Context, ref metadata.UploadRef, after, limit int) (metadata.PartPage, error)
+}
+
+// UploadCounter returns the number of open uploads in a bucket without listing them. A result below exactFrom may be out
+// of date by metadata.RightsAge.
+type UploadCounter interface {
+	RecentUploads(ctx context.Context, bucket string, exactFrom int64) (int64, error)
 }
 
 // Hosts looks up the claims on a host name. Both methods read this node's copy of the registry. If that

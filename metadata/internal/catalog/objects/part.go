@@ -161,7 +161,10 @@ func DigestKey(bucket, key string) keyDigest {
 	return keyDigest(sum[:16])
 }
 
-func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
+func (x *CommitPart) Apply(m *Machine) (txn.Result, error) { return x.commit(m, nil) }
+
+// commit records the part. If only is not nil, it must be the attempt of the part that is replaced.
+func (x *CommitPart) commit(m *Machine, only *layout.AttemptID) (txn.Result, error) {
 	if !m.PartIsValid(&x.Part) {
 		return txn.Refuse(txn.ErrInvalid), nil
 	}
@@ -188,6 +191,9 @@ func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
 	}
 	if r, err := m.EarlierRefusal(x.Part.Layout.Attempt); access.Refused(r, err) {
 		return r, err
+	}
+	if only != nil && (!replaces || old.Layout.Attempt != *only) {
+		return m.RefuseAttempt(x.Part.Layout.Attempt, txn.Refuse(txn.ErrPartChanged))
 	}
 	if !m.ForgetMoved(&x.Part.Layout) {
 		return m.RefuseAttempt(x.Part.Layout.Attempt, txn.Refuse(txn.ErrSlotsMoved))
@@ -285,7 +291,12 @@ func (r *Catalog) CommitPart(ctx context.Context, ref UploadRef, p Part) error {
 	if !r.db.Replica.Knows(txn.Version2) {
 		p.Checksum = Checksum{}
 	}
-	err := r.db.Do(ctx, &CommitPart{Upload: ref.ID, Key: DigestKey(ref.Bucket, ref.Key), Part: p})
+	return r.proposePart(ctx, &CommitPart{Upload: ref.ID, Key: DigestKey(ref.Bucket, ref.Key), Part: p}, ref, p)
+}
+
+// proposePart proposes a command that records p in an open upload. Its error has the outcome.
+func (r *Catalog) proposePart(ctx context.Context, cmd txn.Command, ref UploadRef, p Part) error {
+	err := r.db.Do(ctx, cmd)
 	attempt := p.Layout.Attempt
 	proposed := ProposedPart{PartRef: PartRef{ref.ID, p.Number, attempt}, ResultKey: txn.AttemptRefusalKey(attempt), NeedsUpload: true}
 	return proposed.WithOutcome(ctx, r.db, err)

@@ -216,6 +216,34 @@ func (r *Catalog) Usages(ctx context.Context) (all map[string]Usage, err error) 
 	return all, err
 }
 
+// LocalUsages is Usages for this node's rows, which may lag.
+func (r *Catalog) LocalUsages() (all map[string]Usage, err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
+		all, err = ReadUsages(rows)
+		return err
+	})
+	return all, err
+}
+
+// RecentUploads returns Usage.Uploads of a bucket, by reading one row. A result of at least exactFrom comes from a
+// linearizable read. A lower one may be out of date by one second.
+func (r *Catalog) RecentUploads(ctx context.Context, bucket string, exactFrom int64) (int64, error) {
+	var u UsageRow
+	err := r.db.Recent(ctx, errManyUploads, func(rows pebble.Reader) error {
+		u = UsageRow{}
+		if _, err := txn.GetRow(rows, UsageKey(bucket), u.Code); err != nil || u.Uploads < exactFrom {
+			return err
+		}
+		return errManyUploads
+	})
+	if errors.Is(err, errManyUploads) {
+		err = nil
+	}
+	return u.Uploads, err
+}
+
+var errManyUploads = errors.New("the number of uploads must be confirmed")
+
 // ReadUsages is Usages for a snapshot.
 func ReadUsages(rows pebble.Reader) (map[string]Usage, error) {
 	all := map[string]Usage{}

@@ -162,6 +162,7 @@ const (
 	KindPutParts Kind = 185
 
 	KindEncryptUpload Kind = 232
+	KindReplacePart   Kind = 233
 
 	KindAddStore Kind = 186
 

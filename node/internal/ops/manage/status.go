@@ -2,7 +2,10 @@ package manage
 
 import (
 	"context"
+	"maps"
+	"slices"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -19,6 +22,23 @@ func (o *Operator) AddToStatus(s *admin.Status) {
 	s.Takeover = o.openTakeover()
 	s.UnexpiredVersions = o.unexpiredVersions()
 	s.InactiveSettings = o.inactiveSettings()
+	s.OpenUploads = o.bucketsAtUploadLimit()
+}
+
+// bucketsAtUploadLimit names no bucket if the registry is unusable, which other findings report.
+func (o *Operator) bucketsAtUploadLimit() (u admin.OpenUploads) {
+	const named = 3
+	limit := o.Objects.Limits().OpenUploads
+	usages, _ := o.Registry.LocalUsages()
+	maps.DeleteFunc(usages, func(_ string, usage metadata.Usage) bool { return usage.Uploads < int64(limit) })
+	if limit == 0 || len(usages) == 0 {
+		return u
+	}
+	u.Limit, u.Count = limit, len(usages)
+	for _, name := range slices.Sorted(maps.Keys(usages))[:min(u.Count, named)] {
+		u.First = append(u.First, admin.BucketUploads{Bucket: name, Uploads: usages[name].Uploads})
+	}
+	return u
 }
 
 // expiringKeys names no key if the registry or the clock is unusable, which other findings report.
