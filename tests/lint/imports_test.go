@@ -90,7 +90,7 @@ var owner = map[string][]string{
 	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
 	"github.com/jedib0t/go-pretty/v6":         {"cmd/partd", "cmd/partctl", "cmd/partload"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"internal/load/report"},
-	"github.com/aws/smithy-go":                {"internal/load/store", "internal/minio/mc"},
+	"github.com/aws/smithy-go":                {"internal/load/store", "internal/minio/mc", "node/s3"},
 	"go.yaml.in/yaml/v3": {
 		"cmd/partd", "internal/backup/nodebackup", "internal/load/mix", "internal/load/faults", "node/provision/manifest", "tests/alerts",
 		"tests/monitoring",
@@ -117,7 +117,7 @@ var owner = map[string][]string{
 	"github.com/hanwen/go-fuse/v2":      {"tests/slowdisk"},
 	"github.com/anishathalye/porcupine": {"internal/test/history"},
 	"github.com/aws/aws-sdk-go-v2": {
-		"internal/load/store", "internal/minio/mc", "partstoretest", "tests/cluster", "tests/console", "tests/released",
+		"internal/load/store", "internal/minio/mc", "node/s3", "partstoretest", "tests/cluster", "tests/console", "tests/released",
 	},
 }
 
