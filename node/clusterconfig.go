@@ -12,11 +12,13 @@ import (
 )
 
 func (c *core) newClusterConfig() *clusterconfig.Service {
-	return clusterconfig.New(clusterconfig.Config{
+	s := clusterconfig.New(clusterconfig.Config{
 		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
 		EncryptedBefore: c.noteEncryption(),
 	})
+	c.objects.ConfirmPlaintextWith(s.AwaitPeers)
+	return s
 }
 
 // noteEncryption reports whether an earlier run or a restored backup had default_encryption in its own settings. It notes this
@@ -33,12 +35,7 @@ func (c *core) noteEncryption() (before bool) {
 
 // catchUpSettings implements servers.Config.CatchUp. A node that serves clients has a core.
 func (n *Node) catchUpSettings(ctx context.Context) error {
-	c := n.core.Load()
-	err := c.follower.CatchUp(ctx)
-	if err == nil {
-		c.clusterConfig.FollowPeers(ctx)
-	}
-	return err
+	return n.core.Load().follower.CatchUp(ctx)
 }
 
 // promoteSettings implements membership.Config.BeforeJoin. Neither seeds nor the token that a new cluster prints need an invite.

@@ -49,7 +49,12 @@ func (s *Service) chooseSSE(ctx context.Context, bucket string, requested, sourc
 		m, err = s.bucketSSE(ctx, bucket)
 	}
 	if !m.Encrypts() {
-		m = requestedSSE(source, s.inEffect().defaultEncryption)
+		m = source
+	}
+	if err == nil && !m.Encrypts() {
+		var encrypts bool
+		encrypts, err = s.encryptsByDefault(ctx)
+		m = requestedSSE(m, encrypts)
 	}
 	if err != nil || !m.IsKMS() {
 		return m, err
@@ -115,7 +120,10 @@ func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Head
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
 	// Unlike a bucket's default encryption, the node-wide Config.DefaultEncryption blocks only appends. It lets
 	// open uploads finish, and it allows a move, which stores no new data.
-	if err == nil && (encrypts || s.inEffect().defaultEncryption && advice == plainAppend) {
+	if err == nil && !encrypts && advice == plainAppend {
+		encrypts, err = s.encryptsByDefault(ctx)
+	}
+	if err == nil && encrypts {
 		err = Refuse(ErrInvalid, "The bucket has default encryption, and %s", advice)
 	}
 	return err

@@ -65,6 +65,35 @@ func TestEncryptionOutlastsItsSettingBeforeTheClusterHasTheValue(t *testing.T) {
 	}
 }
 
+func TestANodeKeepsAskingAnOfflineNodeWhetherItEncrypts(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	old := programsOf(t, releases(t)[metadata.Version11-1])
+	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 4, Own: func(node int) []string {
+		if node == 4 {
+			return []string{"PARTSTORE_DEFAULT_ENCRYPTION=true"}
+		}
+		return nil
+	}})
+	c.rises(old.knows)
+	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
+	c.Must(errors.Join(c.Stop(4), c.Stop(1)))
+	c.Use(1, today.partd)
+	c.Must(c.Start(1))
+	awaitUpload := func(encryption string) {
+		c.Await("an upload with the encryption "+encryption, func() error {
+			r, err := c.S3(1).OK(t.Context(), http.MethodPut, "/"+bucket+"/key", "text")
+			if got := r.Header.Get("X-Amz-Server-Side-Encryption"); err == nil && got != encryption {
+				return fmt.Errorf("the encryption is %q", got)
+			}
+			return err
+		})
+	}
+	awaitUpload("")
+	c.Must(c.Start(4))
+	awaitUpload("AES256")
+}
+
 func (c *cluster) firstUploadIsEncrypted(node int) {
 	c.T.Helper()
 	c.Await("an upload", func() error {

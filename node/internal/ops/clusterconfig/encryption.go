@@ -6,14 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 )
-
-// peersTimeout limits how long a starting node waits for most of its peers to say whether they encrypt.
-const peersTimeout = 5 * time.Second
 
 // encryptsByItself reports whether the node's own settings turn default_encryption on.
 func (p Profile) encryptsByItself() bool {
@@ -41,10 +38,18 @@ func isChosen(stored metadata.ClusterSettings) bool {
 	return stored.Values[encryptionKey] != "" || slices.Contains(stored.Unset, encryptionKey)
 }
 
-// KeepEncryption calls ShareEncryption until it has succeeded, which may be after an upgrade, or until ctx ends.
+// KeepEncryption asks the other nodes whether they encrypt. It then calls ShareEncryption until that has succeeded, which
+// may be after an upgrade, or until ctx ends.
 func (s *Service) KeepEncryption(ctx context.Context) error {
-	if s.Await(ctx) == nil {
-		s.FollowPeers(ctx)
+	for s.Await(ctx) != nil { // the registry reports its own faults
+		if tick.Sleep(ctx, time.Second) != nil {
+			return nil
+		}
+	}
+	for !s.owesEncryption() && !s.peers.askRemaining(ctx) {
+		if tick.Sleep(ctx, calls.StartRetry) != nil {
+			return nil
+		}
 	}
 	for ctx.Err() == nil && s.owesEncryption() {
 		if err := s.ShareEncryption(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, metadata.ErrUnavailable) {
@@ -56,37 +61,30 @@ func (s *Service) KeepEncryption(ctx context.Context) error {
 	return nil
 }
 
-// FollowPeers turns default_encryption on if another node has it in its own settings, and has not made it the cluster's
-// value: nodes before 0.8 do not, and below cluster version 11 none can. Call it after CatchUp, and before each request.
-// It asks only once.
-func (s *Service) FollowPeers(ctx context.Context) {
-	s.askedPeers.Do(func() {
-		if s.registry.Knows(metadata.Version12) || isChosen(s.current()) || s.live.Explicit()[encryptionKey] != "" {
-			return
-		}
-		if s.anyPeerEncrypts(context.WithoutCancel(ctx)) { // other requests wait for the result too
-			s.log.Info("default_encryption is on, because another node has it")
-			s.inheritEncryption()
-		}
-	})
+// AwaitPeers returns nil once this node knows enough of its peers' default_encryption to store plaintext, unless that
+// has turned the setting on. It needs KeepEncryption to run, and fails with metadata.ErrUnavailable after a short wait.
+func (s *Service) AwaitPeers(ctx context.Context) error { return s.peers.await(ctx) }
+
+// knowsEncryption reports whether the own settings of other nodes cannot matter. They do if those nodes may have been
+// unable to make default_encryption the cluster's value: nodes before 0.8 do not, and below cluster version 11 none can.
+func (s *Service) knowsEncryption() bool {
+	return s.registry.Knows(metadata.Version12) || isChosen(s.current()) || s.live.Explicit()[encryptionKey] != ""
 }
 
-func (s *Service) anyPeerEncrypts(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, peersTimeout)
-	defer cancel()
-	for {
-		servers := s.registry.Status().Servers
-		profiles := slices.DeleteFunc(fanout.Map(servers, func(server metadata.Server) *Profile {
-			if r, err := s.ask(ctx, server.Node, Request{}); err == nil {
-				return &r.Profile
-			}
-			return nil
-		}), func(p *Profile) bool { return p == nil })
-		if slices.ContainsFunc(profiles, (*Profile).encryptsByItself) {
-			return true
-		}
-		if len(profiles) > len(servers)/2 || tick.Sleep(ctx, calls.StartRetry) != nil {
-			return false
-		}
+// followPeer turns default_encryption on if the node has it in its own settings. It fails if asking again may help.
+func (s *Service) followPeer(ctx context.Context, node layout.NodeID) error {
+	r, err := s.ask(ctx, node, Request{})
+	if calls.IsUnsupported(err) { // its release cannot tell
+		return nil
 	}
+	if err == nil && r.Profile.encryptsByItself() {
+		s.log.Info("default_encryption is on, because another node has it", "peer", node)
+		s.inheritEncryption()
+	}
+	return err
+}
+
+func (s *Service) isOnline(node layout.NodeID) bool {
+	_, alive := s.cfg.Calls.Gossip.Member(node)
+	return alive
 }

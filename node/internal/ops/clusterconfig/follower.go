@@ -117,10 +117,15 @@ func (f *Follower) inheritEncryption() {
 	f.putInEffect(f.applied)
 }
 
+// inheritsEncryption reports whether inheritEncryption has been called, and no command has chosen a value in stored.
+func (f *Follower) inheritsEncryption(stored metadata.ClusterSettings) bool {
+	return f.peerEncrypts.Load() && !isChosen(stored)
+}
+
 // putInEffect needs f.mu.
 func (f *Follower) putInEffect(stored metadata.ClusterSettings) {
 	values := map[string]string{}
-	if f.peerEncrypts.Load() && !isChosen(stored) {
+	if f.inheritsEncryption(stored) {
 		values[encryptionKey] = "true"
 	}
 	maps.Copy(values, stored.Values)

@@ -46,7 +46,7 @@ func (s *Service) Profile() Profile {
 			p.Own[setting.Key] = OwnValue{value, clustersettings.SourceDefault}
 		}
 	}
-	if s.peerEncrypts.Load() && !isChosen(s.current()) {
+	if s.inheritsEncryption(s.current()) {
 		p.Own[encryptionKey] = OwnValue{"true", clustersettings.SourceDefault}
 	}
 	for _, e := range s.live.List() {
@@ -86,20 +86,29 @@ const releasedTimeout = 2 * time.Second
 // ReleasedProfile returns the profile of a node of 0.6 or earlier, or nil if it cannot be known. Such a node reveals its
 // settings only among its diagnostics, which are large, so it is asked once after each of its starts.
 func (s *Service) ReleasedProfile(ctx context.Context, node layout.NodeID) *Profile {
+	p, _ := s.askReleased(ctx, node) // p is nil after an error
+	return p
+}
+
+// askReleased is ReleasedProfile, but returns an error if asking again may help.
+func (s *Service) askReleased(ctx context.Context, node layout.NodeID) (*Profile, error) {
 	topology, _ := s.registry.LocalTopology()
 	i := slices.IndexFunc(topology.Members, func(m metadata.Member) bool { return m.ID == node })
 	if i < 0 || node == s.cfg.Calls.Self || s.registry.Knows(metadata.Version11) {
-		return nil
+		return nil, nil
 	}
 	run := topology.Members[i].Incarnation
 	cached, _ := s.released.Load(node)
 	if known, ok := cached.(releasedProfile); ok && known.run == run {
-		return &known.Profile
+		return &known.Profile, nil
 	}
 	question := calls.Question[struct{}, admin.NodeSupport]{Service: calls.Support, Timeout: releasedTimeout}
 	support, err := question.AskOne(ctx, s.cfg.Calls, node, struct{}{})
-	if err != nil || len(support.Settings) == 0 {
-		return nil
+	if calls.IsUnsupported(err) || err == nil && len(support.Settings) == 0 {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	p := Profile{Own: map[string]OwnValue{}, Unit: s.cfg.Installation.Unit}
 	for _, setting := range clustersettings.All() {
@@ -110,5 +119,5 @@ func (s *Service) ReleasedProfile(ctx context.Context, node layout.NodeID) *Prof
 		}
 	}
 	s.released.Store(node, releasedProfile{p, run})
-	return &p
+	return &p, nil
 }

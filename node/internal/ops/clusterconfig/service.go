@@ -46,7 +46,7 @@ type Service struct {
 
 	released sync.Map // the releasedProfile of each layout.NodeID that runs 0.6 or earlier
 
-	askedPeers sync.Once // by FollowPeers
+	peers peerPoll
 }
 
 // New returns a Service.
@@ -54,5 +54,10 @@ func New(cfg Config) *Service {
 	if cfg.EncryptedBefore {
 		cfg.Follower.inheritEncryption()
 	}
-	return &Service{Follower: cfg.Follower, cfg: cfg}
+	s := &Service{Follower: cfg.Follower, cfg: cfg}
+	s.peers = peerPoll{
+		servers: func() []metadata.Server { return s.registry.Status().Servers },
+		online:  s.isOnline, ask: s.followPeer, needless: s.knowsEncryption,
+	}
+	return s
 }

@@ -70,8 +70,11 @@ func (s *Service) ask(ctx context.Context, node layout.NodeID, q Request) (Respo
 	question := calls.Question[Request, Response]{Service: calls.Settings, Local: s.Handle, Timeout: surveyTimeout}
 	r, err := question.AskOne(ctx, s.cfg.Calls, node, q)
 	if err != nil {
-		if p := s.ReleasedProfile(ctx, node); p != nil {
+		switch p, failure := s.askReleased(ctx, node); {
+		case p != nil:
 			return Response{Profile: *p}, nil
+		case failure != nil && calls.IsUnsupported(err):
+			err = failure
 		}
 	}
 	return r, err
