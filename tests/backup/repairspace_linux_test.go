@@ -136,7 +136,7 @@ func (s *tightSite) restoreOntoEqualDrives() (release func()) {
 	return func() { s.partctl(0, nil, "registry", "release") }
 }
 
-func TestRepairOfAFilledClusterFreesOnlyRemnants(t *testing.T) {
+func TestRepairOfAFilledClusterFreesRemnantsExceptDuringAHold(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
 	s := startTightSite(t)
@@ -150,16 +150,16 @@ func TestRepairOfAFilledClusterFreesOnlyRemnants(t *testing.T) {
 		end()
 	}
 
-	// In the middle of the repair, clients delete objects and a hold begins.
+	// In the middle of the repair, a hold begins and clients delete objects.
 	const deleted = 4
 	var resume func()
 	disturb := sync.OnceFunc(func() {
+		resume = s.pauseGC()
 		for i := range deleted {
 			path := fmt.Sprint("/data/", i)
 			s.expect(http.StatusNoContent, "", "DELETE "+path, "")
 			delete(s.objects, path)
 		}
-		resume = s.pauseGC()
 	})
 	r, err := nodebackup.Repair(s.T.Context(), s.clientWithToken(1), s.dir, nodebackup.RepairOptions{Progress: func(p nodebackup.Status) {
 		if p.Total > 0 {
@@ -174,7 +174,13 @@ func TestRepairOfAFilledClusterFreesOnlyRemnants(t *testing.T) {
 	resume()
 	s.partctl(0, nil, "backup", "repair", s.dir)
 	s.wantAllObjects()
-	s.wantOldChunks(deleted)
+	s.Await("no remnant is left", func() error { // a short drive may also have had the deleted objects freed
+		garbage, err := s.Admin(1).Garbage(s.T.Context())
+		if err == nil && garbage.Parts > deleted {
+			err = fmt.Errorf("%d parts are queued", garbage.Parts)
+		}
+		return err
+	})
 }
 
 func TestAFullClusterIsRestoredAndRepaired(t *testing.T) {

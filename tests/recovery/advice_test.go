@@ -223,6 +223,7 @@ func fillCluster(s *site) incident {
 func fillAndDelete(s *site) incident {
 	kept := len(s.Objects)
 	in := fillCluster(s)
+	s.node(1).must("partctl gc pause --for 1h") // otherwise the fault would end by itself
 	for i := kept; i < len(s.Objects); i++ {
 		s.delete(i)
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
@@ -82,12 +81,11 @@ func (c *cluster) settle() {
 }
 
 // "Full drives": health warns first, uploads are refused while reads and deletes work, and
-// uploads resume automatically, but not before gc_grace has passed.
+// uploads resume automatically, without waiting for gc_grace.
 func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 	testtier.Slow(t)
 	isolated(t, func() {
-		const grace = 3 * time.Second
-		c := startCluster(t, oneDrive, fmt.Sprint("PARTSTORE_GC_GRACE=", grace), "PARTSTORE_GC_INTERVAL=200ms")
+		c := startCluster(t, oneDrive, "PARTSTORE_GC_GRACE=1h")
 		m, large := c.node(1), object{Size: 2 << 20}
 		c.store(slices.Repeat([]object{large}, 46)...)
 		m.awaitReport(admin.ReasonDrivesFilling)
@@ -106,14 +104,11 @@ func TestAFullDriveAcceptsUploadsAfterDeletes(t *testing.T) {
 		})
 		_, err := m.read()
 		c.must(err)
-		deleted := time.Now()
 		for i := range 30 {
 			c.delete(i)
 		}
-		c.store(large)
-		if waited := time.Since(deleted); waited < grace-time.Second { // the registry's clock advances in steps
-			t.Errorf("space was free after %s, before gc_grace", waited)
-		}
+		c.must(m.put(large))
+		m.must("partctl gc run --override skip-grace") // or the drive stays above 80%
 		c.settle()
 	})
 }
