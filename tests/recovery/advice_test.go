@@ -227,7 +227,7 @@ func fillAndDelete(s *site) incident {
 	for i := kept; i < len(s.Objects); i++ {
 		s.delete(i)
 	}
-	in.repairs = map[string]func(){"of deleted data": func() {}}
+	in.repairs = map[string]func(){"of deleted data": func() { s.node(1).must("partctl gc resume") }}
 	return in
 }
 
