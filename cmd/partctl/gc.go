@@ -116,7 +116,7 @@ func (e *env) gcDryRun(ctx context.Context, c *admin.Client, skipGrace bool) err
 		s.Due = s.Waiting
 	}
 	return e.print(gcDue{s.Due}, func(w io.Writer) {
-		fmt.Fprintf(w, "Would free %s. Nothing was done.\n", amount(s.Due))
+		fmt.Fprintf(w, "Would free up to %s. Nothing was done.\n", amount(s.Due))
 	})
 }
 

@@ -489,7 +489,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"garbage", sound, "gc status", 0, []string{"3.0 GiB in 42 chunks in 7 parts", "1.0 MiB in 6 chunks", "10m0s", "node1", "2.0 MiB in 5 chunks", "?"}},
 		{"free garbage", sound, "gc run", 0, []string{"Freed 1.0 MiB in 6 chunks from 1 parts"}},
 		{"free some garbage", broken, "gc run", 0, []string{"3 parts still have a chunk", "1 queued entries", "The leader continues"}},
-		{"would free garbage", sound, "gc run --dry-run", 0, []string{"Would free 1.0 MiB in 6 chunks. Nothing was done"}},
+		{"would free garbage", sound, "gc run --dry-run", 0, []string{"Would free up to 1.0 MiB in 6 chunks. Nothing was done"}},
 		{"free garbage without a leader", down, "gc run", 4, []string{"registry unavailable"}},
 		{"sound backup", sound, "registry verify " + goldenBackup, 0, []string{"log entry", "parts", "11"}},
 		{"no backup", sound, "registry verify partctl_test.go", 1, []string{"not a registry backup"}},

@@ -19,7 +19,8 @@ type Freeing struct {
 	Hold string `json:"hold,omitempty"`
 }
 
-// String returns a text such as "about 1.2 GiB of deleted data will be freed within 10 minutes (size includes parity)".
+// String returns a text such as "about 1.2 GiB of deleted data will be freed within 10 minutes unless it is being
+// downloaded (size includes parity)".
 func (f Freeing) String() string {
 	what := fmt.Sprintf("about %s of deleted data", units.FormatBytes(f.Bytes))
 	if f.Hold != "" {
@@ -32,5 +33,5 @@ func (f Freeing) String() string {
 	case f.LastSeconds > 2*60:
 		within = count(int(math.Ceil(f.LastSeconds/60)), "minute")
 	}
-	return what + " will be freed within " + within + " (size includes parity)"
+	return what + " will be freed within " + within + " unless it is being downloaded (size includes parity)"
 }

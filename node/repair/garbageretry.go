@@ -12,9 +12,10 @@ import (
 )
 
 // The Collector goes through the garbage queue in periodic passes, called sweeps. It cannot free an entry while a
-// drive with one of the entry's chunks is offline, while a download still reads the entry, or while a record still
-// references it. Such entries stay in the queue, and later sweeps start after them. They are retried with back-off, so that even many of them
+// drive with one of the entry's chunks is offline, or while a record still references the entry. Such entries stay
+// in the queue, and later sweeps start after them. They are retried with back-off, so that even many of them
 // hardly delay the collection of new garbage. They are retried immediately when an offline drive responds again.
+// An entry that is kept for a download starts no back-off.
 
 const (
 	// maxRetryIntervals limits the doubling back-off to this multiple of the time between sweeps.
@@ -28,11 +29,11 @@ const (
 // stuck describes the entries that sweeps had to leave in the queue.
 type stuck struct {
 	// `waiting` counts the parts with a chunk on an unreachable drive. `refused` counts the entries that a record
-	// still references, and inUse those that are being read.
-	waiting, refused, inUse int
-	unreachable             map[layout.StoreID]bool // drives that did not respond
-	pause                   time.Duration           // the last back-off, before retryPausePerPart was applied; the next one is twice as long
-	retry                   time.Time               // when to retry the entries; zero if there are none
+	// still references.
+	waiting, refused int
+	unreachable      map[layout.StoreID]bool // drives that did not respond
+	pause            time.Duration           // the last back-off, before retryPausePerPart was applied; the next one is twice as long
+	retry            time.Time               // when to retry the entries; zero if there are none
 }
 
 // backsOff reports whether sweeps have left entries in the queue and it is too early to retry them. A back-off
@@ -48,9 +49,9 @@ func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 	if fromHead {
 		*k = stuck{pause: k.pause}
 	}
-	k.waiting, k.refused, k.inUse = k.waiting+s.Waiting, k.refused+s.Refused, k.inUse+s.InUse
+	k.waiting, k.refused = k.waiting+s.Waiting, k.refused+s.Refused
 	switch {
-	case k.waiting+k.refused+k.inUse == 0:
+	case k.waiting+k.refused == 0:
 		*k = stuck{}
 		return
 	case k.retry.IsZero():
