@@ -38,7 +38,9 @@ func (n *Node) openNetwork() error {
 	if err != nil {
 		return err
 	}
+	n.delaysClients = n.hasPeers()
 	n.servers, err = servers.Listen(servers.Config{
+		DelayClients: n.delaysClients,
 		CatchUp:      n.catchUpSettings,
 		ClientListen: cfg.ClientListen, PeerListen: cfg.PeerListen, AdminListen: cfg.AdminListen, S3Listen: cfg.S3Listen, WebsiteListen: cfg.WebsiteListen,
 		Advertise: cfg.Advertise, Certificate: certificate, ReloadCertificate: cfg.ClientCertificate == nil,

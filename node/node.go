@@ -81,6 +81,9 @@ type Node struct {
 	// core holds the components that need the registry. It is nil until Run has opened the registry.
 	core atomic.Pointer[core]
 
+	delaysClients bool        // the client ports refuse connections during the start; set by Open
+	opening       atomic.Bool // Run has begun to open the drives and the registry, and has not failed to
+
 	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool
 	process  process // set by AllowRestart

@@ -33,7 +33,10 @@ func (n *Node) Ready(ctx context.Context) error {
 	case c == nil:
 		return n.agent.WhyStarting()
 	}
-	return c.ready(ctx)
+	if err := c.ready(ctx); err != nil {
+		return err
+	}
+	return n.servers.EndDelay() // whoever learns that the node is ready must find its ports open
 }
 
 // ready performs the checks of Ready that need an open registry.

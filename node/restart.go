@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/partstore/partstore/internal/installed"
-	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/internal/ops/restart"
 )
 
@@ -38,28 +36,11 @@ func (n *Node) listening() []string {
 	return []string{a.Client, a.Peer, gossip, a.Admin, a.S3, a.Console, a.Website}
 }
 
-const (
-	// maxClientDelay is how long a restarted node keeps clients away if it does not become ready. They then get errors.
-	maxClientDelay = time.Minute
-	readyPoll      = 50 * time.Millisecond
-)
-
-// startRestartWorker must be called before the client ports are served.
 func (n *Node) startRestartWorker(w *workers) {
 	if n.process.program == nil {
 		return
 	}
-	var admit func() error
-	if n.process.program.RestartedWithin(maxClientDelay) {
-		admit = n.servers.DelayClients()
-	}
 	w.spawn("restart", func(ctx context.Context) error {
-		if admit != nil {
-			n.awaitReady(ctx)
-			if err := admit(); err != nil {
-				return err
-			}
-		}
 		select {
 		case <-ctx.Done():
 		case <-n.process.requested:
@@ -70,14 +51,4 @@ func (n *Node) startRestartWorker(w *workers) {
 		}
 		return nil
 	})
-}
-
-func (n *Node) awaitReady(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, maxClientDelay)
-	defer cancel()
-	for n.Ready(ctx) != nil {
-		if tick.Sleep(ctx, readyPoll) != nil {
-			return
-		}
-	}
 }

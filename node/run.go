@@ -65,6 +65,9 @@ func (n *Node) startListening(w *workers) {
 	w.spawn("peer listener", func(context.Context) error { return n.peerServer.Serve(n.servers.PeerListener()) })
 	n.startRestartWorker(w)
 	n.servers.Start(w.spawn)
+	if n.delaysClients {
+		w.spawn("client ports", n.delayClients)
+	}
 	if file := n.cfg.AdminTokenFile; file != nil {
 		w.spawn("admin token", func(ctx context.Context) error { return file.Watch(ctx, n.log) })
 	}
@@ -90,11 +93,13 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 		return nil, err
 	}
 	w.spawn("other clusters", n.agent.LogForeignClusters)
+	n.opening.Store(true)
 	n.dir.LeaveTrace()
 
 	clusterClock := clock.New(n.cfg.Now)
 	registry, err := n.openStorage(ctx, clusterClock)
 	if err != nil {
+		n.opening.Store(false)
 		return registry, n.agent.AwaitRepair(ctx, err, func() { w.spawn("stores", n.drives.Announce) })
 	}
 

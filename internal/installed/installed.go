@@ -27,8 +27,6 @@ const (
 	CheckEnv = "PARTSTORE_RESTART_CHECK"
 	// ListeningEnv accompanies CheckEnv. It lists the addresses that the running node has bound, separated by spaces.
 	ListeningEnv = "PARTD_LISTENING"
-	// restarted tells the program that Exec started it.
-	restarted = "PARTD_RESTARTED=1"
 
 	// CheckTimeout limits Program.Check.
 	CheckTimeout = 30 * time.Second
@@ -48,13 +46,12 @@ type Report struct {
 type Program struct {
 	path          string
 	args, environ []string
-	found         time.Time
 	files         map[string]string // the stamp of each file at the start
 }
 
 // Find returns the program of this process. settingFiles are the files from which the process has read its settings.
 func Find(args, environ, settingFiles []string) *Program {
-	p := &Program{path: startPath(args[0]), args: args, environ: environ, found: time.Now(), files: map[string]string{}}
+	p := &Program{path: startPath(args[0]), args: args, environ: environ, files: map[string]string{}}
 	for _, file := range append([]string{p.path}, settingFiles...) {
 		p.files[file] = stamp(file)
 	}
@@ -94,11 +91,6 @@ func (p *Program) Changed() bool {
 	return false
 }
 
-// RestartedWithin reports whether Exec has started this process within the given time.
-func (p *Program) RestartedWithin(d time.Duration) bool {
-	return slices.Contains(p.environ, restarted) && time.Since(p.found) < d
-}
-
 // Check asks the program whether it would start. It runs as the current user, as it would after Exec.
 func (p *Program) Check(ctx context.Context, listening []string) (report Report, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
@@ -125,11 +117,7 @@ func (p *Program) Check(ctx context.Context, listening []string) (report Report,
 // Exec replaces this process with the program, and returns only if that fails. The process keeps its ID, so systemd or a
 // container runtime sees no exit.
 func (p *Program) Exec() error {
-	environ := p.environ
-	if !slices.Contains(environ, restarted) {
-		environ = append(slices.Clip(environ), restarted)
-	}
-	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, p.args, environ))
+	return fmt.Errorf("execute %s: %w", p.path, syscall.Exec(p.path, p.args, p.environ))
 }
 
 // head keeps the first maxOutput bytes that are written to it.

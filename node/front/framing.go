@@ -3,6 +3,7 @@ package front
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -14,6 +15,17 @@ var errFraming = errors.New("the length of the request body is ambiguous")
 // maxHeadLines limits the number of lines in a request's head, which is its request line and headers. net/http
 // limits only their total size, but allocates about a hundred bytes for even the shortest header.
 const maxHeadLines = 512
+
+// maxProxyLines is how many of the proxyHeaders do not count towards maxHeadLines, so that a request that is within the
+// limit also passes through a proxy.
+const maxProxyLines = 16
+
+// proxyHeaders are the beginnings of the lines that nginx, Caddy and ingress-nginx add.
+var proxyHeaders = []string{"X-Forwarded-", "X-Original-Forwarded-", "X-Real-IP:", "X-Request-ID:", "X-Scheme:", "Via:"}
+
+func isProxyHeader(line string) bool {
+	return slices.ContainsFunc(proxyHeaders, func(h string) bool { return len(line) >= len(h) && strings.EqualFold(line[:len(h)], h) })
+}
 
 var errManyHeaders = errors.New("the request has too many header lines")
 
@@ -36,6 +48,7 @@ type framing struct {
 	cut    bool   // true if the current line is longer than keptLine, and its end was dropped
 	cr     bool   // the last byte was a CR
 	lines  int    // lines seen so far in the current head
+	spared int    // those of them that do not count; see maxProxyLines
 	http11 bool   // the request is HTTP/1.1, so it may use Transfer-Encoding
 
 	length int64 // the Content-Length, or -1 if there is none
@@ -163,6 +176,9 @@ func (f *framing) refuse(doubtful bool) {
 
 func (f *framing) headLine(line string, cut bool) {
 	f.lines++
+	if f.lines > 1 && f.spared < maxProxyLines && isProxyHeader(line) {
+		f.spared++
+	}
 	switch {
 	case f.lines == 1:
 		f.length, f.coded = -1, false
@@ -170,7 +186,7 @@ func (f *framing) headLine(line string, cut bool) {
 		f.refuse(line == "")
 	case line == "":
 		f.endHead()
-	case f.lines > maxHeadLines:
+	case f.lines-f.spared > maxHeadLines:
 		f.err = errManyHeaders
 	case line[0] == ' ' || line[0] == '\t':
 		f.err = errFraming
@@ -194,7 +210,7 @@ func (f *framing) header(line string, cut bool) {
 }
 
 func (f *framing) endHead() {
-	f.lines = 0
+	f.lines, f.spared = 0, 0
 	switch {
 	case f.coded:
 		f.state = inChunkSize

@@ -70,7 +70,6 @@ type listenerKey struct{}
 // their total number of connections.
 func (s *Servers) serveAPI(api *apiListener, ln net.Listener, conns *shares.Pool) error {
 	api.Listener = front.NewAdjustableListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
-	s.delay.Wait()
 	return serveHTTP(s.client, api)
 }
 
@@ -90,7 +89,7 @@ func (s *Servers) prepareClientServer() {
 		BaseContext: func(ln net.Listener) context.Context { return context.WithValue(s.requests.ctx, listenerKey{}, ln) },
 		ConnContext: front.ConnContext,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if s.diverting.Load() {
+			if s.diverting.Load() || s.delaying.Load() {
 				w.Header().Set("Connection", "close")
 			}
 			listener := r.Context().Value(listenerKey{}).(*apiListener)

@@ -2,7 +2,6 @@ package servers
 
 import (
 	"context"
-	"errors"
 	"net"
 	"time"
 
@@ -33,32 +32,6 @@ func (s *Servers) DivertClients(ctx context.Context) {
 		}
 	}
 	_ = tick.Sleep(ctx, arrivalTime)
-}
-
-// DelayClients makes the client ports refuse connections, or else keep them waiting, until admit is called. A proxy then
-// tries another node, whereas it would pass on the 503 of a starting one. Call it before Start.
-func (s *Servers) DelayClients() (admit func() error) {
-	var paused []net.Listener
-	for ln, address := range map[net.Listener]string{
-		s.listeners.client: s.cfg.ClientListen, s.listeners.s3: s.cfg.S3Listen, s.listeners.website: s.cfg.WebsiteListen,
-	} {
-		if ln != nil && !isAnyPort(address) && pauseListener(ln) == nil {
-			paused = append(paused, ln)
-		}
-	}
-	s.delay.Add(1)
-	return func() (err error) {
-		defer s.delay.Done()
-		for _, ln := range paused {
-			err = errors.Join(err, resumeListener(ln))
-		}
-		return err
-	}
-}
-
-func isAnyPort(address string) bool {
-	_, port, err := net.SplitHostPort(address)
-	return err == nil && (port == "" || port == "0")
 }
 
 // listenTCP turns off Multipath TCP, whose sockets do not pass refuseConnects on to their TCP listener.

@@ -17,18 +17,20 @@ func refuseConnects(ln net.Listener) error {
 	})
 }
 
-// pauseListener makes a listener with a fixed port refuse connections, unless that would reset one that already waits.
+// pauseListener makes a listener with a fixed port refuse connections, and resets those that wait to be accepted. With
+// SO_REUSEADDR, other sockets could bind the port of one that does not listen.
 func pauseListener(ln net.Listener) error {
 	return control(ln, func(fd int) error {
-		if waiting, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0); err != nil || waiting > 0 {
-			return err
-		}
-		return unix.Shutdown(fd, unix.SHUT_RD)
+		return errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 0), unix.Shutdown(fd, unix.SHUT_RD))
 	})
 }
 
+// resumeListener sets SO_REUSEADDR again, because closed connections of the previous process may still have the port.
 func resumeListener(ln net.Listener) error {
-	return control(ln, func(fd int) error { return unix.Listen(fd, math.MaxInt32) }) // the kernel applies its own limit
+	return control(ln, func(fd int) error {
+		const backlog = math.MaxInt32 // the kernel applies its own limit
+		return errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), unix.Listen(fd, backlog))
+	})
 }
 
 func control(ln net.Listener, f func(fd int) error) error {

@@ -36,7 +36,6 @@ func TestListenersRefuseOnlyNewConnections(t *testing.T) {
 	want(send(), syscall.ECONNREFUSED)
 	want(resumeListener(ln), nil)
 	want(send(), nil)
-	want(pauseListener(ln), nil)
 	want(refuseConnects(ln), nil)
 	want(send(), syscall.ECONNREFUSED)
 	conn, err := ln.Accept()

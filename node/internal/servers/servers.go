@@ -1,6 +1,6 @@
 // Package servers owns a node's TCP listeners, HTTP servers and TLS certificate, and tracks the requests in
 // flight. It does not implement the APIs. The node supplies their handlers, and until then the client ports
-// respond that the node is starting.
+// refuse connections or respond that the node is starting.
 package servers
 
 import (
@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +31,9 @@ const (
 type Config struct {
 	ClientListen, PeerListen, AdminListen, S3Listen, WebsiteListen string
 	Advertise                                                      string
+
+	// DelayClients makes the client ports refuse connections from the moment they are bound, until AdmitClients or EndDelay.
+	DelayClients bool
 
 	Certificate       *front.Certificate // nil if clients use plain HTTP
 	ReloadCertificate bool               // whether to reload Certificate when its files change
@@ -58,8 +60,9 @@ type Servers struct {
 	servingSince                   atomic.Pointer[time.Time] // nil until ServeClients
 	serving                        atomic.Bool               // true once ServeClients has installed all four handlers
 
-	delay     sync.WaitGroup // see DelayClients
-	diverting atomic.Bool    // see DivertClients
+	delay     delay
+	delaying  atomic.Bool // DelayClients may still be called
+	diverting atomic.Bool // see DivertClients
 
 	admin    *http.Server
 	adminAPI atomic.Pointer[http.Handler]
@@ -72,9 +75,12 @@ func Listen(cfg Config) (*Servers, error) {
 	if err := s.listeners.bind(cfg); err != nil {
 		return nil, err
 	}
+	s.delayPort(&s.listeners.client, cfg.ClientListen)
 	err := bindOptional(&s.listeners.website, "websites", "website_listen", cfg.WebsiteListen, "", cfg.Logger)
+	s.delayPort(&s.listeners.website, cfg.WebsiteListen)
 	if err == nil {
 		err = bindOptional(&s.listeners.s3, "S3 API", "s3_listen", cfg.S3Listen, DefaultS3Listen, cfg.Logger)
+		s.delayPort(&s.listeners.s3, cfg.S3Listen)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.listeners.Close())
@@ -93,7 +99,12 @@ func Listen(cfg Config) (*Servers, error) {
 // other ports of the node are bound, so that the console's default does not take a port that is configured for
 // another listener.
 func (s *Servers) ListenConsole(listen, defaultAddr string) error {
-	return bindOptional(&s.listeners.console, "console", "console_listen", listen, defaultAddr, s.cfg.Logger)
+	err := bindOptional(&s.listeners.console, "console", "console_listen", listen, defaultAddr, s.cfg.Logger)
+	if listen == "auto" {
+		listen = defaultAddr
+	}
+	s.delayPort(&s.listeners.console, listen)
+	return err
 }
 
 // SetAdminAPI sets or replaces the handler of the admin API. The first call must precede Start.
