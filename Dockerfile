@@ -62,7 +62,8 @@ VOLUME /data
 WORKDIR /data
 # S3, the console and QingStor. In this image, console_listen defaults to :9001.
 EXPOSE 9000 9001 7070
-HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=5 CMD ["/partprobe"]
+# Swarm replaces an unhealthy container, so the start period outlasts a slow start. The first success ends it.
+HEALTHCHECK --interval=5s --timeout=3s --start-period=3600s --retries=5 CMD ["/partprobe"]
 ENTRYPOINT ["/partd"]
 CMD ["serve"]
 ARG VERSION=devel

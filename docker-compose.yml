@@ -28,7 +28,7 @@ x-node: &node
     interval: 2s
     timeout: 3s
     retries: 5
-    start_period: 60s
+    start_period: 3600s # outlasts a slow start; the first success ends it
 
 # An older .env has the secrets themselves.
 x-given-secrets: &given-secrets

@@ -47,12 +47,17 @@ type stream struct {
 }
 
 // streams returns the load. It is light, so that several cells can share a core.
-func streams() []stream {
+func (c cell) streams() []stream {
 	const slow = 10 * time.Second
 	end := beforeFault + afterFault()
 	long := afterFault() * 3 / 4 // outlasts drain_timeout, except in the gate
+	partEvery := time.Second
+	if start := c.fault.start; start != nil {
+		end += start.takes
+		partEvery += start.takes / time.Minute * time.Second // so that the parts fit on the drives
+	}
 	return []stream{
-		{name: fastParts, api: "s3", workload: "upload", size: fastPartBytes, every: time.Second, until: end},
+		{name: fastParts, api: "s3", workload: "upload", size: fastPartBytes, every: partEvery, until: end},
 		{name: slowParts, api: "qingstor", workload: "upload", size: partBytes, every: 8 * time.Second, until: end - slow, takes: slow},
 		{name: longParts, api: "s3", workload: "upload", size: partBytes, every: 500 * time.Millisecond, until: 2 * time.Second, takes: long},
 		{name: longDownloads, api: "s3", workload: "get", size: downloadBytes, every: 7 * time.Second, until: end - long, takes: long},
@@ -91,6 +96,10 @@ func (st stream) config(s *site) load.Config {
 		s.Must(err)
 		cfg.Mixes = []mix.Mix{m}
 	}
+	if s.proxies != nil {
+		cfg.Endpoints = []string{s.proxies[st.api]}
+		return cfg
+	}
 	for _, node := range s.clientNodes() {
 		endpoint := s.Endpoint(node)
 		if st.api == "s3" {
@@ -114,7 +123,7 @@ type clients struct {
 
 func prepareClients(s *site) *clients {
 	c := &clients{site: s, ledgers: map[streamName]*ledger.File{}}
-	for _, st := range streams() {
+	for _, st := range s.cell.streams() {
 		c.loads = append(c.loads, c.prepare(st))
 	}
 	if under := s.cell.fault.under; under != nil {
@@ -143,7 +152,10 @@ func (c *clients) prepare(st stream) *load.Load {
 	cfg := st.config(s)
 	cfg.AdjustTransport = st.pace().adjust
 	cfg.Observe = func(r load.Request) {
-		node := s.clientNodes()[slices.Index(cfg.Endpoints, r.Endpoint)]
+		node := 0 // only the proxy knows
+		if s.proxies == nil {
+			node = s.clientNodes()[slices.Index(cfg.Endpoints, r.Endpoint)]
+		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.requests = append(c.requests, request{r, st.name, node})
@@ -172,7 +184,7 @@ func (c *clients) verify() {
 	s := c.site
 	ctx, cancel := context.WithTimeout(s.T.Context(), testwait.Timeout)
 	defer cancel()
-	for i, st := range streams() {
+	for i, st := range s.cell.streams() {
 		cfg := st.config(s)
 		cfg.Clients = 4
 		if st.name != smallObjects {

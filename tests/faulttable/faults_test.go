@@ -30,9 +30,13 @@ type fault struct {
 	needsDisk bool
 	inject    func(*site) confirmation // nil if nothing fails
 	under     *saturation              // nil for a light load
+	start     *slowStart               // nil unless the fault is a start
 }
 
 func (f fault) onlyLoad() bool { return f.under != nil && f.inject == nil }
+
+// hasBaseline reports whether the median part is measured with the fault in effect and under the usual load.
+func (f fault) hasBaseline() bool { return f.under == nil && f.start == nil }
 
 // confirmation runs after the load. It returns an error unless the fault has taken effect.
 type confirmation func() error
@@ -58,6 +62,10 @@ var (
 		{name: "slow-drive", target: dataDrive, needsDisk: true, inject: delayDrive(slowOperation)},
 		{name: "full-drive", target: dataDrive, inject: fillDrive},
 		{name: "slow-registry", target: registryDrive, needsDisk: true, inject: delayDrive(slowOperation)},
+		startFault(20*time.Second, nginx),
+		startFault(20*time.Second, caddy),
+		startFault(2*time.Minute, nginx),
+		startFault(2*time.Minute, caddy),
 		{name: "busy-drives", under: busyDrives},
 		{name: "busy-links", under: busyLinks},
 		{name: "cpu-quota", under: busyCPUs},

@@ -31,6 +31,10 @@ var descriptions = map[string]string{
 	"slow-drive":       "A drive is slow",
 	"full-drive":       "A drive is full",
 	"slow-registry":    "The drive of a data directory is slow",
+	"start-20s-nginx":  "A node takes 20 seconds to start, behind nginx",
+	"start-20s-caddy":  "A node takes 20 seconds to start, behind Caddy",
+	"start-120s-nginx": "A node takes 2 minutes to start, behind nginx",
+	"start-120s-caddy": "A node takes 2 minutes to start, behind Caddy",
 	"busy-drives":      "All drives are saturated",
 	"busy-links":       "All links are saturated",
 	"cpu-quota":        "All CPUs are saturated",
@@ -96,7 +100,7 @@ func renderSummary() string {
 }
 
 func renderWorst(s shape, f fault) string {
-	if !(cell{s, f, leader}).exists() {
+	if !(cell{s, f, leader}).exists() && !(cell{s, f, follower}).exists() {
 		return ""
 	}
 	worst, exception := result{Passed: true}, -1
@@ -140,6 +144,8 @@ func renderTable() string {
 	for _, f := range allFaults {
 		for _, r := range roles {
 			switch {
+			case f.start != nil && r == leader:
+				continue
 			case !f.onlyLoad():
 				fmt.Fprintf(&b, "| %s | %s |", f.name, r)
 			case r == leader:
@@ -165,7 +171,7 @@ func renderCell(c cell) string {
 		return "not run"
 	}
 	ratio := "–"
-	if base, err := readResult(c.baseline()); err == nil && c.fault.under == nil && base.MedianPart > 0 && r.MedianPart > 0 {
+	if base, err := readResult(c.baseline()); err == nil && c.fault.hasBaseline() && base.MedianPart > 0 && r.MedianPart > 0 {
 		ratio = fmt.Sprintf("%.1f×", r.MedianPart.Seconds()/base.MedianPart.Seconds())
 	}
 	return fmt.Sprintf("%d / %.1f / %s", r.Failed, r.Pause.Seconds(), ratio) + renderMarks(c.exception(), r.Passed)

@@ -33,6 +33,7 @@ type site struct {
 	driveDir string              // of the faulty drive, if there is one
 	disk     *testprocess.Disk   // nil unless the fault needs a block device
 	disks    []*testprocess.Disk // all block devices
+	proxies  map[string]string   // the URL for each API, if the clients use proxies
 }
 
 func must(t testing.TB, err error) {

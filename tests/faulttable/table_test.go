@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +56,9 @@ func (c cell) String() string { return fmt.Sprintf("%s/%s/%s", c.shape, c.fault.
 func (c cell) exists() bool {
 	if c.fault.under != nil && c.shape.nodes*c.shape.drives > maxSaturatedDrives {
 		return false
+	}
+	if c.fault.start != nil { // a node never starts as the leader
+		return c.role == follower && slices.Contains(startShapes, c.shape)
 	}
 	if c.fault.onlyLoad() { // it affects all nodes, so one role is enough
 		return c.role == leader
@@ -128,12 +132,17 @@ func runCell(t *testing.T, c cell, partd string) {
 	s := startSite(t, c, partd)
 	s.assignRole()
 	s.awaitClean()
+	if c.fault.start != nil {
+		s.crashBehindProxies()
+	}
 	clients := prepareClients(s)
 	endWatch := s.watchUndisturbed()
 	lift := s.saturate()
 	clients.start()
 	time.Sleep(beforeFault)
-	s.assignRole()      // a busy machine can cause an election
+	if c.fault.start == nil {
+		s.assignRole() // a busy machine can cause an election
+	}
 	began := time.Now() // a partition or a full drive takes a moment to inject
 	confirm := func() error { return nil }
 	if !c.fault.onlyLoad() {

@@ -66,6 +66,7 @@ website:
 
 # The chart derives s3_url and console_url from the hosts, with https if there is a tlsSecret. If TLS
 # ends elsewhere, set both in settings. A NetworkPolicy must allow ports 9000 and 9001 from the controller.
+# With its defaults, ingress-nginx fails large uploads and long headers: see docs/guides/kubernetes.md#ingress.
 ingress:
   s3:
     enabled: false

@@ -88,7 +88,8 @@ func Start(t testing.TB, n int, scheme layout.Scheme, configure ...func(*node.Co
 // their data and logs in dir.
 func Launch(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{Nodes: n, Secret: rand.Text(), http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	c := &Cluster{Nodes: n, Secret: rand.Text()}
+	c.http = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, DialContext: c.dialClientPort}}
 	c.Observer = testnodes.Observer{T: t, Of: c}
 	c.count.Store(int64(n))
 	c.network = newNetwork(c.owner)

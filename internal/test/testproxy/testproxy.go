@@ -29,7 +29,21 @@ func Nginx(t testing.TB, port string, nodes []string) *exec.Cmd {
 // Caddy is like Nginx.
 func Caddy(t testing.TB, port string, nodes []string) *exec.Cmd {
 	t.Helper()
-	site := edit(t, "guides/reverse-proxy.md#configure-caddy",
+	return caddy(t, port, nodes, "")
+}
+
+// CaddyWithHealthOf returns a function like Caddy, for nodes' QingStor ports. It checks their health on the port of the
+// given S3 address.
+func CaddyWithHealthOf(s3 string) func(testing.TB, string, []string) *exec.Cmd {
+	return func(t testing.TB, port string, nodes []string) *exec.Cmd {
+		t.Helper()
+		return caddy(t, port, nodes, "health_port "+s3[strings.LastIndex(s3, ":")+1:]+"\n")
+	}
+}
+
+func caddy(t testing.TB, port string, nodes []string, options string) *exec.Cmd {
+	t.Helper()
+	site := edit(t, "guides/reverse-proxy.md#configure-caddy", `health_uri`, options+"health_uri",
 		`node1:9000 node2:9000`, strings.Join(nodes, " "), `^store.*com`, ":"+port, `tls /etc.*`, "bind 127.0.0.1")
 	return command(t, "{\nadmin off\nauto_https off\n}\n"+site, "caddy", "run", "--config", "config", "--adapter", "caddyfile")
 }

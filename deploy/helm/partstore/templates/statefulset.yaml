@@ -62,6 +62,12 @@ spec:
             - {name: gossip, containerPort: 7072}
             - {name: gossip-udp, containerPort: 7072, protocol: UDP}
             - {name: admin, containerPort: 7073}
+          startupProbe:
+            # The admin port opens once the node has read its data directory, which may be slow.
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 1800
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             timeoutSeconds: 5
