@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"context"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -21,8 +21,8 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer"
 )
 
 // unopenedDrive keeps a node from opening its drive until release is closed.
@@ -49,14 +49,18 @@ func startStuck(t *testing.T, nodes int, scheme layout.Scheme) (c *testcluster.C
 	})
 	release = sync.OnceFunc(func() { close(released) })
 	t.Cleanup(release)
-	c.Eventually("node 1 has saved its peers", func() bool {
-		peers, err := datadir.LoadPeers(c.Dir(1))
-		return err == nil && len(peers) == nodes-1
-	})
+	awaitSavedPeers(c)
 	stuck.Store(true)
 	c.Must(errors.Join(c.Kill(1), c.Start(1)))
 	c.Eventually("node 1 opens its drive", reached.Load)
 	return c, release
+}
+
+func awaitSavedPeers(c *testcluster.Cluster) {
+	c.Eventually("node 1 has saved its peers", func() bool {
+		peers, err := datadir.LoadPeers(c.Dir(1))
+		return err == nil && len(peers) == c.Nodes-1
+	})
 }
 
 // refusesClients returns nil if no client port of node i accepts a connection, while its liveness probe passes.
@@ -108,37 +112,38 @@ func TestAStartingNodeWithPeersLooksDown(t *testing.T) {
 func TestASingleNodeSaysThatItIsStarting(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
-	c, _ := startStuck(t, 1, layout.Scheme{Data: 1})
+	c, _ := startStuck(t, 1, layout.Scheme{})
 	c.Must(answersInBothAPIs(c, 1, http.StatusServiceUnavailable, "The node is starting"))
 }
 
-// Node 1 starts without a quorum. It then hears from a leader, but cannot finish catching up until its own calls get through.
+// Node 1 starts without a network. It then hears from a leader, but cannot finish its start until its proposals get through.
 func TestAStartingNodeAnswersOnlyWhileItFindsNoQuorum(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
 	var mute atomic.Bool
 	c := testcluster.Start(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) {
-		if dial := cfg.DialPeer; mute.Load() && testcluster.Number(cfg) == 1 {
-			cfg.RegistryTimeout = 5 * time.Second
-			cfg.DialPeer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				if mute.Load() {
-					return nil, syscall.EHOSTUNREACH
-				}
-				return dial(ctx, network, addr)
-			}
+		if !mute.Load() {
+			return
 		}
-	})
-	for i := 1; i <= 3; i++ {
-		c.AwaitStatus(i, "there are three voters", func(s admin.Status) bool { return len(s.Voters) == 3 })
-		c.Eventually("the peers are saved", func() bool {
-			peers, err := datadir.LoadPeers(c.Dir(i))
-			return err == nil && len(peers) == 2
+		cfg.RegistryTimeout = 5 * time.Second
+		checkWrites(cfg, func(string) func([]byte) error {
+			return func(b []byte) error {
+				if mute.Load() && bytes.Contains(b, []byte(peer.ServicePropose)) {
+					return net.ErrClosed
+				}
+				return nil
+			}
 		})
-	}
+	})
+	awaitThreeVoters(c)
+	awaitSavedPeers(c)
+	c.Must(c.Stop(1))
+	c.Await("a write that keeps node 1 from being elected", func() error { return c.Client(2).CreateBucket(t.Context(), bucket) })
 	mute.Store(true)
-	c.Must(errors.Join(c.Kill(1), c.Kill(2), c.Kill(3), c.Start(1)))
+	c.Isolate(1)
+	c.Must(c.Start(1))
 	c.Await("node 1 answers 503", func() error { return answersInBothAPIs(c, 1, http.StatusServiceUnavailable, "") })
-	c.Must(errors.Join(c.Start(2), c.Start(3)))
+	c.Heal(1)
 	c.Await("node 1 looks down", func() error { return refusesClients(c, 1) })
 	mute.Store(false)
 	c.Await("node 1 serves without a probe", func() error { return answersInBothAPIs(c, 1, http.StatusOK, "") })
