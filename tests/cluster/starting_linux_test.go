@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -128,7 +129,7 @@ func TestAStartingNodeAnswersOnlyWhileItFindsNoQuorum(t *testing.T) {
 		cfg.RegistryTimeout = 5 * time.Second
 		checkWrites(cfg, func(string) func([]byte) error {
 			return func(b []byte) error {
-				if mute.Load() && bytes.Contains(b, []byte(peer.ServicePropose)) {
+				if mute.Load() && bytes.Contains(b, []byte(url.PathEscape(peer.ServicePropose))) {
 					return net.ErrClosed
 				}
 				return nil

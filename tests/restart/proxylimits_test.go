@@ -43,7 +43,8 @@ func TestProxiesCarryTheDocumentedLimits(t *testing.T) {
 			t.Run(name+"/"+api, func(t *testing.T) {
 				port := freePort(t)
 				l := &limits{T: t, cluster: c, s3: api == "s3", url: "http://127.0.0.1:" + port, bucket: name + "-" + api}
-				testprocess.Spawn(t, proxy(t, port, []string{node}), testprocess.Options{StopBy: syscall.SIGTERM}).Eventually("the proxy serves", func() bool {
+				running := testprocess.Spawn(t, proxy(t, port, []string{node}), testprocess.Options{StopBy: syscall.SIGTERM})
+				running.Eventually("the proxy serves", func() bool {
 					_, _, err := l.try(qsclient.Request{Method: "PUT"}, "")
 					return err == nil
 				})
