@@ -15,7 +15,9 @@ import (
 // A download loads its part records a few at a time, and so must still find them after an append or a delete.
 func TestADownloadOfManyPartsReturnsTheObjectThatItOpened(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.GCGrace, cfg.GCInterval = time.Nanosecond, 20*time.Millisecond })
+	c := testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) {
+		cfg.GCGrace, cfg.GCInterval = time.Nanosecond, 20*time.Millisecond
+	})
 	s3, ctx := c.S3(1), t.Context()
 	c.Must(c.Client(1).CreateBucket(ctx, "bucket"))
 	body := ""

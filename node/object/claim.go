@@ -9,7 +9,9 @@ import (
 
 // claimVersion authorizes and returns the version that a lookup finds, with a claim that keeps its data from being
 // freed. The caller must release the claim, unless there is an error.
-func (s *Service) claimVersion(ctx context.Context, t Target, lookup func() (metadata.Object, error)) (metadata.Object, *inuse.Claim, error) {
+func (s *Service) claimVersion(ctx context.Context, t Target, lookup func() (metadata.Object, error)) (
+	metadata.Object, *inuse.Claim, error,
+) {
 	var claim *inuse.Claim
 	o, err := s.described(ctx, func() (metadata.Object, error) {
 		claim.Release()

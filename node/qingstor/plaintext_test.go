@@ -18,7 +18,8 @@ func TestOnlyPlaintextWritesWaitForConfirmation(t *testing.T) {
 	for _, r := range []apiRequest{
 		byS3("PUT", "/mybucket/k", "text"), byQingStor("PUT", "/mybucket/k", "text"),
 		byS3("POST", "/mybucket/k?uploads", ""), byQingStor("POST", "/mybucket/k?uploads", ""),
-		byS3("PUT", "/mybucket/k", "", "X-Amz-Copy-Source: /mybucket/old"), byQingStor("PUT", "/mybucket/k", "", "X-QS-Copy-Source: /mybucket/old"),
+		byS3("PUT", "/mybucket/k", "", "X-Amz-Copy-Source: /mybucket/old"),
+		byQingStor("PUT", "/mybucket/k", "", "X-QS-Copy-Source: /mybucket/old"),
 		byS3("PUT", "/mybucket/log", "more", "X-Amz-Write-Offset-Bytes: 4"), byQingStor("POST", "/mybucket/log?append&position=4", "more"),
 	} {
 		if w := b.send(testKey, r); w.Code != 503 {

@@ -18,7 +18,8 @@ import (
 
 // getObject answers with an object or a piece of it.
 func (c *call) getObject(ctx context.Context) error {
-	o, err := c.Fetcher.ReadMirrored(ctx, c.Objects, fetch.Read{Bucket: &c.bucket, Target: c.target(), Part: c.partNumber(), Header: c.r.Header})
+	read := fetch.Read{Bucket: &c.bucket, Target: c.target(), Part: c.partNumber(), Header: c.r.Header}
+	o, err := c.Fetcher.ReadMirrored(ctx, c.Objects, read)
 	if err != nil {
 		return err
 	}
