@@ -42,6 +42,7 @@ func (a *Answer) Gather(length int64) {
 // its headers, is longer than its body, so another Write is certain to follow. The first Write that takes the
 // total past the body's length sends everything.
 func (c *framedConn) Write(p []byte) (int, error) {
+	c.refused.Store(c.midRequest.Load())
 	if c.gathered == nil {
 		return c.Conn.Write(p)
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/node/shares"
@@ -81,6 +83,9 @@ type framedConn struct {
 	paced   *conn   // the bottom layer of the connection, below TLS if there is any; see listener.frame
 	framing framing // only the reading goroutine uses this
 
+	midRequest atomic.Bool // the client has more of a request to send
+	refused    atomic.Bool // the last step was to write a response in the middle of a request; see linger
+
 	gathered   []byte // the start of a response, held back so that it is sent in one write; see Answer.Gather
 	gatherUpTo int
 }
@@ -95,8 +100,10 @@ func (c *framedConn) Read(p []byte) (int, error) {
 		return 0, c.framing.err
 	}
 	c.paced.awaitsBody = c.framing.inBody()
+	c.refused.Store(false)
 	n, err := c.Conn.Read(p)
 	n = c.framing.scan(p[:n])
+	c.midRequest.Store(c.framing.inBody() || c.framing.lines > 0 || c.framing.err != nil)
 	switch {
 	case c.stalledInHeadLine(err):
 		// net/http would parse the piece of the line and respond with 400, which no client retries.
@@ -122,11 +129,28 @@ func (c *framedConn) stalledInHeadLine(err error) bool {
 
 func (c *framedConn) Close() error {
 	c.paced.closing.Store(true)
+	if c.refused.Load() {
+		c.linger()
+	}
 	return c.Conn.Close()
 }
 
+// closeTime limits how long a connection stays open for its client to read an early response.
+const closeTime = time.Second
+
+// linger discards what the client sends until it closes the connection. Closing it with unread data would reset it, and
+// nginx would count that as a failure of the node. net/http waits too, but not after a request that it cannot parse.
+func (c *framedConn) linger() {
+	if c.CloseWrite() == nil && c.paced.Conn.SetReadDeadline(time.Now().Add(closeTime)) == nil {
+		_, _ = io.Copy(io.Discard, c.paced.Conn) // the connection is closed in any case
+	}
+}
+
 // CloseWrite lets the HTTP server shut down the sending side before it closes the connection.
-func (c *framedConn) CloseWrite() error { return closeWrite(c.Conn) }
+func (c *framedConn) CloseWrite() error {
+	c.refused.Store(false)
+	return closeWrite(c.Conn)
+}
 
 func (c *framedConn) framed() *framedConn { return c }
 

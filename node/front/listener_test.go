@@ -175,6 +175,24 @@ func TestClientThatStopsReadingTimesOut(t *testing.T) {
 	})
 }
 
+// nginx counts a failed write against the node, and would stop using it for all clients.
+func TestAnUnparsableRequestIsNotReset(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		for _, line := range []string{"a/b: c", "a: \x01", "Host: second", "Transfer-Encoding: chunked"} {
+			client := serveOne(t, func(http.ResponseWriter, *http.Request) { t.Errorf("%q was served", line) })
+			sent := make(chan error, 1)
+			go func() {
+				_, err := io.WriteString(client, "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 99999\r\n"+line+"\r\n\r\n"+strings.Repeat("x", 99999))
+				sent <- err
+			}()
+			status, _ := bufio.NewReader(client).ReadString('\n')
+			if err := <-sent; err != nil || !strings.Contains(status, " 400 ") {
+				t.Errorf("%q: %q, and the rest of the request got %v", line, status, err)
+			}
+		}
+	})
+}
+
 // This test uses real TCP, where the kernel's buffers accept the first megabytes even though the client reads
 // nothing.
 func TestTCPClientThatStopsReadingTimesOut(t *testing.T) {

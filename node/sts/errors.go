@@ -27,6 +27,7 @@ var (
 	invalidIdentityToken    = code{"InvalidIdentityToken", http.StatusBadRequest}
 	malformedPolicyDocument = code{"MalformedPolicyDocument", http.StatusBadRequest}
 	packedPolicyTooLarge    = code{"PackedPolicyTooLarge", http.StatusBadRequest}
+	requestTimeout          = code{"RequestTimeout", http.StatusBadRequest}
 	validationError         = code{"ValidationError", http.StatusBadRequest}
 	accessDenied            = code{"AccessDenied", http.StatusForbidden}
 	expiredToken            = code{"ExpiredToken", http.StatusForbidden}
@@ -63,7 +64,7 @@ var errorTable = []struct {
 	{ErrAccessDenied, accessDenied, ""},
 	{iam.ErrImplicitKey, accessDenied, iam.ErrImplicitKey.Message},
 	{front.ErrLongDocument, validationError, fmt.Sprintf("The request body may have at most %d bytes.", maxBody)},
-	{front.ErrSlowDocument, validationError, "The request body was sent too slowly."},
+	{front.ErrSlowDocument, requestTimeout, "The request body was sent too slowly."},
 	{front.ErrIncompleteBody, validationError, "The request body is shorter than its Content-Length."},
 	{metadata.ErrNotYet, serviceUnavailable, "Temporary credentials are not available until every node is upgraded."},
 	{metadata.ErrUnavailable, serviceUnavailable, "The service is temporarily unavailable."},
