@@ -55,7 +55,7 @@ func startSmallCluster(t *testing.T, grace time.Duration) *smallCluster {
 	t.Parallel()
 	c := &smallCluster{}
 	c.Cluster = testcluster.Start(t, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) {
-		cfg.GCGrace, cfg.StoreFS = grace, &c.drives[testcluster.Number(cfg)-1]
+		cfg.GCGrace, cfg.StallTimeout, cfg.StoreFS = grace, time.Hour, &c.drives[testcluster.Number(cfg)-1]
 	})
 	for i := range c.drives {
 		disk := c.Node(i + 1).Deleters().Drive.Disk
@@ -178,7 +178,7 @@ func TestOverwritesFillNoDriveAndBreakNoDownload(t *testing.T) {
 	}
 }
 
-func TestADownloadOutlivesTheGracePeriodUntilADriveIsFull(t *testing.T) {
+func TestADownloadOutlivesTheGracePeriodUntilUploadsWouldBeRefused(t *testing.T) {
 	c := startSmallCluster(t, time.Nanosecond)
 	body := randomBody(0, heldSize)
 	for name, api := range objectAPIs {
@@ -197,6 +197,12 @@ func TestADownloadOutlivesTheGracePeriodUntilADriveIsFull(t *testing.T) {
 	c.Must(api.put(c.Cluster, 1, "slow", body))
 	holdDownload(c.Cluster, api, 2, "slow", body)
 	c.Must(c.Client(3).DeleteObject(t.Context(), "bucket", "slow"))
+	c.drives[0].other.Store(smallDriveSize)
+	c.AwaitStatus(1, "one drive is full", func(s admin.Status) bool { return s.Stores.Full == 1 })
+	own := c.Node(1).Deleters()
+	_, err := own.Work.HandleMakeRoom(t.Context(), layout.NodeID{}, own.Drive.ID())
+	c.Must(err)
+	c.awaitEntries(1) // the other drives still take uploads
 	c.fill(smallDriveSize - 10<<20) // no space is left beside the reserves and the deleted object
 	c.awaitEntries(0)
 	c.Await("an upload fits", func() error { return api.put(c.Cluster, 1, "other", "data") })

@@ -85,6 +85,9 @@ func (w *Work) HandleFreeFor(ctx context.Context, _ layout.NodeID, short repair.
 	if err := w.cfg.Gate.MayFree(ctx); err != nil {
 		return repair.Room{}, err
 	}
+	if !w.lacking.refuseUploads(short, w.cfg.View.Current()) {
+		short.Lacks = 0 // no download is cut off while other drives have space
+	}
 	// The caller may stop waiting at any time, and an entry without its chunks would stay queued until it is due.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roomTimeout)
 	defer cancel()

@@ -73,6 +73,7 @@ type Work struct {
 	lostParts             *lost.Parts
 	forecast              forecastCache
 	shortages, fullDrives sharedQuestions // see makeRoom and AwaitSpace
+	lacking               lackingDrives
 }
 
 // New creates the node's background workers and loads their saved progress. Start runs them.
