@@ -43,7 +43,7 @@ func (n *Node) startStage() startStage {
 	switch {
 	case n.agent.OutOfService() != nil:
 		return startHalted
-	case c == nil && n.opening.Load():
+	case c == nil && n.agent.Opening.Load():
 		return startWorking
 	case c == nil:
 		return startWaiting

@@ -81,8 +81,7 @@ type Node struct {
 	// core holds the components that need the registry. It is nil until Run has opened the registry.
 	core atomic.Pointer[core]
 
-	delaysClients bool        // the client ports refuse connections during the start; set by Open
-	opening       atomic.Bool // Run has begun to open the drives and the registry, and has not failed to
+	delaysClients bool // the client ports refuse connections during the start; set by Open
 
 	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool

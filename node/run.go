@@ -93,13 +93,13 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 		return nil, err
 	}
 	w.spawn("other clusters", n.agent.LogForeignClusters)
-	n.opening.Store(true)
+	n.agent.Opening.Store(true)
 	n.dir.LeaveTrace()
 
 	clusterClock := clock.New(n.cfg.Now)
 	registry, err := n.openStorage(ctx, clusterClock)
 	if err != nil {
-		n.opening.Store(false)
+		n.agent.Opening.Store(false)
 		return registry, n.agent.AwaitRepair(ctx, err, func() { w.spawn("stores", n.drives.Announce) })
 	}
 

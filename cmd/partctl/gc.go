@@ -37,7 +37,7 @@ system keep is not shown.`,
 func printGarbage(w io.Writer, s admin.GarbageStatus) {
 	t := newTable(w)
 	t.AppendRow(row("waiting", fmt.Sprintf("%s in %d parts", amount(s.Waiting), s.Parts)))
-	t.AppendRow(row("ready to free", amount(s.Due)))
+	t.AppendRow(row("past grace period", amount(s.Due)))
 	t.AppendRow(row("grace period", seconds(s.GraceSeconds)))
 	t.AppendRow(row("oldest", seconds(s.OldestSeconds)))
 	if s.Freeing.Bytes > 0 {

@@ -91,8 +91,9 @@ func (s *Status) freeDeletedData() []Remedy {
 	case s.Freeing.Hold != "":
 		return []Remedy{{Text: s.Freeing.String()}}
 	}
+	offline := when(s.Nodes.Down > 0, ". It is not freed early while a node is offline; start that node, or decommission it")
 	return []Remedy{{
-		Text:     "wait: " + s.Freeing.String() + ". You can free it now, which fails any running download of a deleted object",
+		Text:     "wait: " + s.Freeing.String() + offline + ". You can free it now, which fails any running download of a deleted object",
 		Commands: commands("partctl", "gc", "run", "--override", "skip-grace"),
 	}}
 }

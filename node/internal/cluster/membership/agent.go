@@ -52,6 +52,9 @@ type Config struct {
 // Agent finds the node's cluster, opens the registry and handles the membership requests of other nodes. It exists
 // for as long as the node runs, even if the registry is not usable. It is safe for concurrent use.
 type Agent struct {
+	// Opening is set once the node has begun to open its drives and its registry, unless that has failed.
+	Opening atomic.Bool
+
 	cfg       Config
 	formation *formation
 	// a random ID that distinguishes this process from one that was started from a copy of its data directory

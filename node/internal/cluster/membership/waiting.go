@@ -50,6 +50,9 @@ func (a *Agent) WhyStarting() error {
 	if text := a.formation.waiting.text; text != "" && (!a.formation.id.Formed || a.formation.waiting.space) {
 		return fmt.Errorf("%w: %s", calls.ErrStarting, text)
 	}
+	if a.Opening.Load() {
+		return fmt.Errorf("%w: it is opening its drives and its registry", calls.ErrStarting)
+	}
 	return calls.ErrStarting
 }
 

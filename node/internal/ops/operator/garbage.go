@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/internal/storage/holds"
 )
 
 // Garbage implements admin.Service. It reports how much data of deleted parts is waiting to be freed, in total and
@@ -40,7 +41,9 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 // asks the leader to immediately free the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader
-	switch {
+	switch hold := o.open.Gate.KnownHold(nil); {
+	case holds.IsPlanned(hold): // the leader's refusal would arrive as a fault
+		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, hold)
 	case leader.IsZero():
 		return admin.GarbageSwept{}, fmt.Errorf("%w: no leader is known", metadata.ErrUnavailable)
 	case leader == o.cfg.Self:
