@@ -202,7 +202,7 @@ func TestADownloadOutlivesTheGracePeriodUntilUploadsWouldBeRefused(t *testing.T)
 	own := c.Node(1).Deleters()
 	_, err := own.Work.HandleMakeRoom(t.Context(), layout.NodeID{}, own.Drive.ID())
 	c.Must(err)
-	c.awaitEntries(1) // the other drives still take uploads
+	c.awaitEntries(1)               // the other drives still take uploads
 	c.fill(smallDriveSize - 10<<20) // no space is left beside the reserves and the deleted object
 	c.awaitEntries(0)
 	c.Await("an upload fits", func() error { return api.put(c.Cluster, 1, "other", "data") })
