@@ -129,7 +129,7 @@ func TestARestoreTakesTheIdentityOfTheDrives(t *testing.T) {
 	}
 	t.Run("drives from the trace file", func(t *testing.T) {
 		m := newLostMachine(t, was, backup)
-		m.must(errors.Join(os.Mkdir(m.dir, 0o700), Save(m.dir, m.was), LeaveTrace(m.dir, Trace{Node: was.Node}), os.RemoveAll(m.dir)))
+		m.must(errors.Join(os.Mkdir(m.dir, 0o700), Save(m.dir, m.was), leaveOneTrace(m.dir, Trace{Node: was.Node}), os.RemoveAll(m.dir)))
 		m.must(m.restore("", nil, -1))
 		m.checkRestored()
 	})

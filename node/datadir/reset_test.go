@@ -22,9 +22,9 @@ func TestOnlyADeletedSingleNodeIsForgotten(t *testing.T) {
 	} {
 		dir, trace, id := filepath.Join(t.TempDir(), "data"), aTrace(), newIdentity("node1")
 		trace.Node, trace.Standalone = id.Node, true
-		err := errors.Join(os.Mkdir(dir, 0o700), Save(dir, id), LeaveTrace(dir, trace))
+		err := errors.Join(os.Mkdir(dir, 0o700), Save(dir, id), leaveOneTrace(dir, trace))
 		trace.Standalone = tc.standalone // simulate a cluster that grew after the first trace file was written
-		if err := errors.Join(err, LeaveTrace(dir, trace), tc.change(dir)); err != nil {
+		if err := errors.Join(err, leaveOneTrace(dir, trace), tc.change(dir)); err != nil {
 			t.Fatal(err)
 		}
 		forgot, err := ForgetDeleted(dir)

@@ -64,7 +64,9 @@ const traceSuffix = ".partstore"
 //
 // If there are two files, LeaveTrace reports only a failure to write the second. If the node lacks permission to
 // create a trace file, an operator can create it in advance as an empty, writable file.
-func LeaveTrace(dir string, trace Trace) error {
+func LeaveTrace(dir string, trace Trace) error { return leaveTrace(dir, trace, mountPoint) }
+
+func leaveTrace(dir string, trace Trace, mountOf func(dir string) (string, error)) error {
 	id, err := read(dir) // a node without an identity has no drives
 	if ioerr.Inconclusive(err) {
 		return err
@@ -86,7 +88,7 @@ func LeaveTrace(dir string, trace Trace) error {
 	if err != nil {
 		return err
 	}
-	mount, err := mountPoint(dir)
+	mount, err := mountOf(dir)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,11 @@ func mustFind(t *testing.T, dir string, want Trace) {
 	}
 }
 
+// leaveOneTrace treats dir as part of the root file system. If /tmp is a mount, LeaveTrace would also write into /.
+func leaveOneTrace(dir string, trace Trace) error {
+	return leaveTrace(dir, trace, func(string) (string, error) { return "/", nil })
+}
+
 func TestATraceOutlivesItsDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -33,7 +38,7 @@ func TestATraceOutlivesItsDirectory(t *testing.T) {
 	}
 	first, second := aTrace(), aTrace()
 	for _, trace := range []Trace{first, first, second} { // each trace replaces the previous trace
-		if err := LeaveTrace(dir, trace); err != nil {
+		if err := leaveOneTrace(dir, trace); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.RemoveAll(dir); err != nil {
