@@ -51,7 +51,7 @@ func TestVolumesOfRealFileSystems(t *testing.T) {
 		{"Btrfs subvolumes", "mkfs.btrfs", "loop", "btrfs subvolume create a; btrfs subvolume create b", true},
 		{"projects without quotas", "mkfs.xfs", "loop", "mkdir a b; xfs_io -c 'chproj 1' -c 'chattr +P' a; xfs_io -c 'chproj 2' -c 'chattr +P' b", true},
 		{"project quotas", "mkfs.xfs", "loop,prjquota", `mkdir a b; xfs_io -c 'chproj 1' -c 'chattr +P' a; xfs_io -c 'chproj 2' -c 'chattr +P' b
-			xfs_quota -x -c 'limit -p bhard=50m 1 2' .`, false},
+			xfs_quota -x -c 'limit -p bhard=50m 1' -c 'limit -p bhard=50m 2' .`, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := t.TempDir()
