@@ -1,7 +1,7 @@
 // Command mutants injects known bugs into the code that keeps data safe, one at a time, and runs the
 // tests that should detect them. It prints which test caught each bug and how quickly. It fails if a
-// bug is not detected or no longer applies to the code. An argument selects the mutant with that name,
-// or a group: chunks, moves, raft, storage, objects or catalog.
+// bug is not detected or no longer applies to the code, or if its tests also fail without it.
+// An argument selects the mutant with that name, or a group: chunks, moves, raft, storage, objects or catalog.
 //
 //	go run ./tests/mutants [NAME | GROUP]...
 package main
@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,7 +65,7 @@ func selected(args []string) (list []mutant, _ error) {
 	return list, nil
 }
 
-// group names the section of scripts/slow that runs the mutant.
+// group names the section of scripts/soak that runs the mutant.
 func (m mutant) group() string {
 	switch {
 	case m.in == fleetsim:
@@ -100,36 +101,71 @@ func run(args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	var escaped []string
-	var broken []error
-	fmt.Printf("%-52s %-9s %s\n", "mutant", "after", "caught by")
-	for _, m := range list {
-		begun := time.Now()
-		by, err := m.hunt(dir, &begun)
-		switch {
-		case err != nil:
-			by = "DOES NOT BUILD"
-			broken = append(broken, fmt.Errorf("%s: %w", m.name, err))
-		case by == "":
-			by = "SURVIVED"
-			escaped = append(escaped, m.name)
-		}
-		fmt.Printf("%-52s %-9s %s\n", m.name, time.Since(begun).Round(100*time.Millisecond), by)
-	}
-	if len(escaped) > 0 {
-		broken = append(broken, fmt.Errorf("%d survived: %s", len(escaped), strings.Join(escaped, ", ")))
-	}
-	return errors.Join(broken...)
+	return hunt(os.Stdout, dir, list)
 }
 
-// hunt builds the tests with the mutant in them and runs them. It returns the
-// test that failed, or "". The time to build does not count.
-func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
-	binary := filepath.Join(dir, "mutant.test")
-	if err := m.build(dir, binary); err != nil {
-		return "", err
+// hunt tries each mutant, with dir for its files.
+func hunt(out io.Writer, dir string, list []mutant) error {
+	var problems []error
+	unmutated := map[[2]string]error{} // by package and tests
+	fmt.Fprintf(out, "%-52s %-9s %s\n", "mutant", "after", "caught by")
+	for _, m := range list {
+		key := [2]string{m.testPackage(), m.tests}
+		if _, known := unmutated[key]; !known {
+			unmutated[key] = m.passesUnmutated(dir)
+		}
+		var result outcome
+		err := unmutated[key]
+		if err == nil {
+			result, err = m.try(dir)
+		}
+		switch {
+		case err != nil:
+			result.culprit = "NOT TRIED"
+			problems = append(problems, fmt.Errorf("%s: %w", m.name, err))
+		case result.culprit == "":
+			result.culprit = "SURVIVED"
+			problems = append(problems, fmt.Errorf("%s survived; repeat it with: scripts/mutants %[1]q", m.name))
+		}
+		fmt.Fprintf(out, "%-52s %-9s %s\n", m.name, result.took.Round(100*time.Millisecond), result.culprit)
 	}
-	*begun = time.Now()
+	return errors.Join(problems...)
+}
+
+// outcome is the result of one run of a mutant's tests.
+type outcome struct {
+	passed  bool
+	culprit string // the test that failed; empty if all passed, or if the time was over
+	took    time.Duration
+	output  []byte
+}
+
+// passesUnmutated runs the mutant's tests on the code as it is. If they fail there, their failure says nothing about the mutant.
+func (m mutant) passesUnmutated(dir string) error {
+	result, err := m.test(dir)
+	if err == nil && !result.passed {
+		return fmt.Errorf("its tests fail without it:\n%s", result.output)
+	}
+	return err
+}
+
+// try runs the tests with the mutant in them.
+func (m mutant) try(dir string) (outcome, error) {
+	overlay, err := m.writeOverlay(dir)
+	if err != nil {
+		return outcome{}, err
+	}
+	return m.test(dir, "-overlay", overlay)
+}
+
+// test builds the mutant's tests with some flags, and runs them. The time to build does not count.
+func (m mutant) test(dir string, buildFlags ...string) (outcome, error) {
+	binary := filepath.Join(dir, "mutant.test")
+	build := slices.Concat([]string{"test", "-vet=off", "-c", "-o", binary}, buildFlags, []string{"./" + m.testPackage()})
+	if out, err := exec.Command("go", build...).CombinedOutput(); err != nil {
+		return outcome{}, fmt.Errorf("build: %w\n%s", err, out)
+	}
+	begun := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), catchTimeout)
 	defer cancel()
 	args := []string{"-test.run", "^(" + m.tests + ")$", "-test.timeout", (catchTimeout - 5*time.Second).String(), "-test.failfast"}
@@ -139,14 +175,16 @@ func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = m.testPackage()
 	out, err := cmd.CombinedOutput()
+	result := outcome{passed: err == nil, took: time.Since(begun), output: out}
 	var failed *exec.ExitError
 	switch {
 	case err == nil, ctx.Err() != nil:
-		return "", nil
-	case !errors.As(err, &failed):
-		return "", err
+	case errors.As(err, &failed):
+		result.culprit = culprit(out)
+	default:
+		return outcome{}, err
 	}
-	return culprit(out), nil
+	return result, nil
 }
 
 // plant returns the mutant's file, of the repository in dir, with the bug in it.
@@ -161,32 +199,22 @@ func (m mutant) plant(dir string) ([]byte, error) {
 	return bytes.Replace(code, []byte(m.old), []byte(m.new), 1), nil
 }
 
-func (m mutant) build(dir, binary string) error {
+// writeOverlay returns the file that makes the compiler use the mutant.
+func (m mutant) writeOverlay(dir string) (string, error) {
 	path, err := filepath.Abs(m.file)
 	if err != nil {
-		return err
+		return "", err
 	}
 	code, err := m.plant(".")
 	if err != nil {
-		return err
+		return "", err
 	}
-	changed := filepath.Join(dir, "mutant.go")
+	changed, file := filepath.Join(dir, "mutant.go"), filepath.Join(dir, "overlay.json")
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {path: changed}})
 	if err != nil {
-		return err
+		return "", err
 	}
-	err = errors.Join(
-		os.WriteFile(changed, code, 0o600),
-		os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600),
-	)
-	if err != nil {
-		return err
-	}
-	out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", binary, "-overlay", filepath.Join(dir, "overlay.json"), "./"+m.testPackage()).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("build: %w\n%s", err, out)
-	}
-	return nil
+	return file, errors.Join(os.WriteFile(changed, code, 0o600), os.WriteFile(file, overlay, 0o600))
 }
 
 var failure = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
