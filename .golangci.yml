@@ -71,6 +71,9 @@ linters:
       - path: metadata/internal/catalog/
         linters: [revive]
         text: "^exported:"
+      # A fork replaces the module path with one of another length.
+      - source: github.com/partstore/partstore
+        linters: [lll]
       # The contracts of io.Reader and chunkstore.Reader say a bare io.EOF.
       - source: (==|!=|case) io\.EOF
         linters: [errorlint]
