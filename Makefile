@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := build
-.PHONY: build package release test campaign recovery proof lint clients fuzz slowdisk bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow help
+.PHONY: build package release test recovery proof lint clients fuzz slowdisk bench bench-report mutants alerts vuln demo prepare up down smoke screenshot generate ci slow soak help
 
 ## build: build everything into bin/
 build:
@@ -20,10 +20,6 @@ test:
 ## lint: gofmt, golangci-lint, tests/lint
 lint:
 	@scripts/lint
-
-## campaign: explore at random; CAMPAIGN="-for 8h" for long, "-seed N" once more
-campaign:
-	@scripts/campaign $(CAMPAIGN)
 
 ## recovery: every case of the fault table for one to three nodes; RECOVERY="-seed N -run PATTERN" repeats some
 recovery:
@@ -104,9 +100,13 @@ generate:
 ci:
 	@.ci/run
 
-## slow: all tests, for hours; continues an earlier run. SLOW="clusters guides" selects sections; also SLOW=--list, SLOW=--report
+## slow: the release run, in two hours; continues an earlier run. SLOW="clusters guides" selects sections; also SLOW=--list, SLOW=--report
 slow:
 	@scripts/slow $(SLOW)
+
+## soak: search with new seeds for an hour, or as in SOAK="-for 8h"; continues an earlier run. SOAK=fuzz selects sections
+soak:
+	@scripts/soak $(SOAK)
 
 ## help: this list
 help:

@@ -62,8 +62,11 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 	for place, list := range scenarios {
 		t.Run(place, func(t *testing.T) {
 			t.Parallel()
-			for _, s := range list { // one at a time: clusters that starve each other fire anything
+			for _, s := range list {
 				t.Run(s.name, func(t *testing.T) {
+					if place != "containers" { // those share one Compose project, and would starve each other
+						t.Parallel()
+					}
 					x := &trial{T: t, alerts: strings.Fields(s.fires), program: partctl, project: *project + "-hurt"}
 					cure := s.hurt(x)
 					x.awaitFiring()

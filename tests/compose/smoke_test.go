@@ -31,7 +31,7 @@ const (
 )
 
 func TestKilledNodeCostsNothing(t *testing.T) {
-	testtier.Gate(t)
+	testtier.Slow(t)
 	if !*smoke {
 		t.Skip("opt-in: needs the compose cluster; run it with scripts/smoke")
 	}

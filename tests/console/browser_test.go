@@ -6,6 +6,7 @@ import (
 	"bufio"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net/url"
@@ -59,12 +60,22 @@ type savedFile struct{ guid, name, state string }
 
 type object = map[string]any
 
+// findBrowser leaves out a snap, which cannot read the tests' files in /tmp.
+func findBrowser() (string, error) {
+	for _, name := range []string{"chromium", "google-chrome"} {
+		if path, err := exec.LookPath(name); err == nil && !strings.HasPrefix(path, "/snap/") {
+			return path, nil
+		}
+	}
+	return "", errors.New("there is no chromium or google-chrome in PATH that is not a snap")
+}
+
 // startBrowser starts a browser that ends with the test. The test fails if a page throws an exception,
 // breaks its content security policy or requests anything from another host.
 func startBrowser(t testing.TB) *browser {
-	program, err := exec.LookPath("chromium")
+	program, err := findBrowser()
 	if err != nil {
-		t.Skip("SKIPPED: there is no chromium; Debian has it in the package of that name")
+		t.Skip("SKIPPED:", err)
 	}
 	b := &browser{t: t, downloads: t.TempDir()}
 	reads, to, err := os.Pipe()

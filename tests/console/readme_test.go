@@ -9,7 +9,6 @@ import (
 	"image/jpeg"
 	"math"
 	"mime"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -26,7 +25,7 @@ func requirePictures(t *testing.T) {
 	if *readmePictures == "" {
 		t.Skip("opt-in: run it with make screenshot")
 	}
-	if _, err := exec.LookPath("chromium"); err != nil {
+	if _, err := findBrowser(); err != nil {
 		t.Fatal(err) // a skipped test would leave the old pictures unnoticed
 	}
 }

@@ -28,7 +28,9 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	need(t, "apt-get", "--version")
+	if _, err := try("bash", "-c", `source "$0"/scripts/lib; is_debian`, root); err != nil {
+		t.Skip("SKIPPED: a release is built on Debian")
+	}
 	// A candidate, so that it can be published. No other run has its number.
 	version := fmt.Sprintf("%s-rc%d", run(t, "bash", "-c", `source "$0"/scripts/lib; release_version`, root), time.Now().UnixNano())
 	// The chart contains the address of the registry, which must therefore be known first.

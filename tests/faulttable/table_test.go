@@ -71,6 +71,17 @@ func (c cell) inGate() bool {
 	return c.shape == shape{3, 1} && (c.fault.name == "stop" || c.fault.name == "kill")
 }
 
+// inReleaseRun reports whether a release run has the cell. It has every fault in every role on 3 × 1, and the faults of a
+// drive also on 1 × 6 and 3 × 4.
+func (c cell) inReleaseRun() bool {
+	switch {
+	case c.fault.under != nil, c.fault.start != nil, c.fault.target == wholeNode:
+		return c.shape == shape{3, 1}
+	default:
+		return c.shape.nodes <= 3
+	}
+}
+
 // dir is where the cell runs, and keeps its result and logs.
 func (c cell) dir() string {
 	name := strings.ReplaceAll(c.String(), "/", "-")
@@ -118,6 +129,9 @@ func TestFaultTable(t *testing.T) {
 	partd := testbin.Path(t, "partd")
 	for _, c := range cells() {
 		t.Run(c.String(), func(t *testing.T) {
+			if !c.inReleaseRun() {
+				testtier.Soak(t)
+			}
 			if !c.inGate() {
 				testtier.Slow(t)
 			}

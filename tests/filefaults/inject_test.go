@@ -61,6 +61,8 @@ type operation struct {
 	offset uint64 // of a pread, and otherwise 0
 }
 
+func (op operation) String() string { return op.name + " " + op.path }
+
 // fault reports whether an operation fails with EIO.
 type fault func(operation) bool
 

@@ -57,7 +57,8 @@ func isolated(t *testing.T, body func(*site)) {
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	cmd := exec.Command(os.Args[0], "-test.v", "-test.run="+pattern, "-programs="+*programs,
-		fmt.Sprint("-all=", *all), fmt.Sprint("-samples=", *samples), "-operations="+*operations, fmt.Sprint("-seed=", testrand.Seed(t)))
+		fmt.Sprint("-all=", *all), fmt.Sprint("-distinct=", *distinct), fmt.Sprint("-samples=", *samples), "-operations="+*only,
+		fmt.Sprint("-seed=", testrand.Seed(t)))
 	cmd.Env = append(os.Environ(), childEnv+"=1")
 	out, err := cmd.CombinedOutput()
 	t.Logf("\n%s", regexp.MustCompile(`(?m)^ *(=== |--- |PASS$|FAIL$).*\n`).ReplaceAll(out, nil))

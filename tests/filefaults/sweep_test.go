@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,9 +14,10 @@ import (
 )
 
 var (
-	all        = flag.Bool("all", false, "fail every operation in every way")
-	samples    = flag.Int("samples", 1, "without -all, how many operations of each procedure fail")
-	operations = flag.String("operations", "", `begin faults only at operations that match this expression, such as "read .*json"`)
+	all      = flag.Bool("all", false, "fail every operation in every way")
+	distinct = flag.Bool("distinct", false, "fail each distinct operation once, for a time that the seed chooses")
+	samples  = flag.Int("samples", 1, "without -all or -distinct, how many operations of each procedure fail")
+	only     = flag.String("operations", "", `begin faults only at operations that match this expression, such as "read .*json"`)
 )
 
 // A procedure prepares a site. It returns a step, which resets the site, runs a command with a fault, and checks
@@ -25,7 +27,7 @@ type procedure func(*site) (step func(fault))
 func TestSweep(t *testing.T) {
 	testtier.Gate(t)
 	shards := 1
-	if *all {
+	if *all || *distinct {
 		shards = 4 // a step spends most of its time waiting
 	}
 	for name, prepare := range map[string]procedure{
@@ -60,21 +62,22 @@ func (s *site) sweep(step func(fault), shard, shards int) {
 	if t.Failed() || len(counted) == 0 {
 		t.Fatalf("the procedure fails without a fault, after %d operations", len(counted))
 	}
-	var numbers []int
-	selected := regexp.MustCompile(*operations)
-	for n, op := range counted {
-		if n%shards == shard && selected.MatchString(op) {
-			numbers = append(numbers, n)
-		}
-	}
-	if !*all {
-		testrand.New(t).Shuffle(len(numbers), func(i, j int) { numbers[i], numbers[j] = numbers[j], numbers[i] })
+	rnd := testrand.New(t)
+	numbers := candidates(counted)
+	if *all || *distinct {
+		numbers = slices.DeleteFunc(numbers, func(n int) bool { return n%shards != shard })
+	} else {
+		rnd.Shuffle(len(numbers), func(i, j int) { numbers[i], numbers[j] = numbers[j], numbers[i] })
 		numbers = numbers[:min(*samples, len(numbers))]
 	}
 	faults := 0
 	for _, n := range numbers {
+		counts := []int{math.MaxInt32, 8, 1}
+		if *distinct {
+			counts = []int{counts[rnd.IntN(len(counts))]}
+		}
 		longest := math.MaxInt
-		for _, count := range []int{math.MaxInt32, 8, 1} {
+		for _, count := range counts {
 			if count < longest { // otherwise the longer outage had the same effect
 				_, failed := s.runStep(step, outage{n, count})
 				longest = len(failed)
@@ -85,8 +88,21 @@ func (s *site) sweep(step func(fault), shard, shards int) {
 	t.Logf("%d faults at %d of %d operations", faults, len(numbers), len(counted))
 }
 
+// candidates returns the numbers of the operations at which a fault may begin. With -distinct, those are all that change
+// something, and the first of each other operation on each file.
+func candidates(operations []operation) (numbers []int) {
+	selected, met := regexp.MustCompile(*only), map[string]bool{}
+	for n, op := range operations {
+		if selected.MatchString(op.String()) && (!*distinct || op.kind == change || !met[op.String()]) {
+			numbers = append(numbers, n)
+		}
+		met[op.String()] = true
+	}
+	return numbers
+}
+
 // runStep returns the operations of the step. Their order varies a little between runs.
-func (s *site) runStep(step func(fault), o outage) (seen, failed []string) {
+func (s *site) runStep(step func(fault), o outage) (seen, failed []operation) {
 	var (
 		failing kind
 		began   time.Time
@@ -95,11 +111,11 @@ func (s *site) runStep(step func(fault), o outage) (seen, failed []string) {
 		if len(seen) == o.first {
 			failing, began = op.kind, time.Now()
 		}
-		seen = append(seen, op.name+" "+op.path)
+		seen = append(seen, op)
 		if op.kind != failing || len(failed) == o.count || time.Since(began) > outageLimit {
 			return false
 		}
-		failed = append(failed, seen[len(seen)-1])
+		failed = append(failed, op)
 		return true
 	}
 	parent := s.t

@@ -14,7 +14,7 @@ import (
 // sectionScripts returns the scripts that decide which tests run, without their comments.
 func sectionScripts(t *testing.T) string {
 	t.Helper()
-	scripts := textFiles(t, `^(\.ci/run|scripts/(test|lint|slow|lib-sections|smoke|clients|machines))$`)
+	scripts := textFiles(t, `^(\.ci/run|scripts/(test|lint|slow|soak|lib-sections|smoke|clients|machines)|tests/pinned\.txt)$`)
 	return regexp.MustCompile(`(?m)(^|\s)#.*$`).ReplaceAllString(strings.Join(slices.Collect(maps.Values(scripts)), "\n"), "")
 }
 
@@ -24,6 +24,18 @@ func TestEverySuiteIsInASection(t *testing.T) {
 	for name := range textFiles(t, `^tests/.*_test\.go$`) {
 		if suite := strings.Split(name, "/")[1]; !regexp.MustCompile(`tests/` + suite + `\b`).MatchString(scripts) {
 			t.Errorf("neither .ci/run nor scripts/slow runs %s", name)
+		}
+	}
+}
+
+// The report of a release run takes a soak test's word that the soak runs it.
+func TestTheSoakRunsEverySuiteWithSoakTests(t *testing.T) {
+	testtier.Gate(t)
+	script := textFiles(t, `^scripts/soak$`)["scripts/soak"]
+	declaration := regexp.MustCompile(`(?m)^\t+testtier\.Soak\(t\)$`)
+	for name, text := range textFiles(t, `_test\.go$`) {
+		if declaration.MatchString(text) && !regexp.MustCompile(` \./`+path.Dir(name)+`[ ;\n]`).MatchString(script) {
+			t.Errorf("scripts/soak does not run the soak tests of %s", name)
 		}
 	}
 }
@@ -42,7 +54,7 @@ func TestSectionsNameTestsThatExist(t *testing.T) {
 // Otherwise a test of these suites would become part of "go test ./...".
 func TestSystemTestsDeclareATier(t *testing.T) {
 	testtier.Gate(t)
-	test := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\) \{(\n\ttesttier\.(Gate|Slow)\()?`)
+	test := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\) \{(\n\ttesttier\.(Gate|Slow|Soak)\()?`)
 	modules := textFiles(t, `^tests/[^/]+/go\.mod$`)
 	for name, text := range textFiles(t, `^tests/[^/]+/[^/]+_test\.go$`) {
 		if _, ownModule := modules[path.Dir(name)+"/go.mod"]; ownModule {
@@ -50,7 +62,7 @@ func TestSystemTestsDeclareATier(t *testing.T) {
 		}
 		for _, match := range test.FindAllStringSubmatch(text, -1) {
 			if match[2] == "" {
-				t.Errorf("%s: %s must begin with testtier.Gate(t) or testtier.Slow(t)", name, match[1])
+				t.Errorf("%s: %s must begin with testtier.Gate(t), Slow(t) or Soak(t)", name, match[1])
 			}
 		}
 	}
@@ -59,7 +71,7 @@ func TestSystemTestsDeclareATier(t *testing.T) {
 // tests/tally reads only the first statement.
 func TestATestDeclaresOneTier(t *testing.T) {
 	testtier.Gate(t)
-	const afterAStatement = `(?m)^\t.*\n\ttesttier\.(Gate|Slow)\(`
+	const afterAStatement = `(?m)^\t.*\n\ttesttier\.(Gate|Slow|Soak)\(`
 	forbid(t, textFiles(t, `_test\.go$`), afterAStatement, "declare the tier once, in the first statement")
 }
 

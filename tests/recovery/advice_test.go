@@ -73,6 +73,9 @@ func TestFollowingTheAdvice(t *testing.T) {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
+				if top.nodes > 1 && top.drives > 1 {
+					testtier.Soak(t)
+				}
 				isolated(t, func() { tc.run(t, top) }, "-all")
 			})
 		}

@@ -2,7 +2,8 @@
 // earlier releases.
 //
 // In the gate, it checks the stored data and names of every release, and one rolling upgrade from the
-// last release, which is the only one that it builds. With -all, it builds and runs every release.
+// last release, which is the only one that it builds. Slow tests also build the releases in namedByTests, and the soak
+// all of them.
 package released
 
 import (
@@ -63,18 +64,14 @@ func releases(t *testing.T) []released.Release {
 
 var allBinaries = flag.Bool("all", false, "build and run the binaries of every release")
 
-// deployed lists the cluster versions of the releases that people upgrade from.
-var deployed = []metadata.Version{
-	metadata.Version1, metadata.Version6, metadata.Version7, metadata.Version8, metadata.Version9, metadata.Version10, metadata.Version11,
-}
+// namedByTests lists the releases that slow tests need for one migration or feature, by cluster version.
+var namedByTests = []metadata.Version{metadata.Version6, metadata.Version8, metadata.Version10, metadata.Version11}
 
 // runsBinaries reports whether the tests build and run the binaries of a release. Its stored data
 // and names are checked either way.
 func runsBinaries(r released.Release) bool {
-	if !testtier.Full() {
-		return r.Newest
-	}
-	return *allBinaries || r.Newest || slices.Contains(deployed, metadata.Version(r.Version))
+	// The last release can have the current version. Slow tests also need one from which the version rises.
+	return *allBinaries || r.Newest || testtier.Full() && r.Version == int(today.knows)-1
 }
 
 // runnableReleases returns the releases whose binaries the tests run, oldest first.
@@ -110,6 +107,11 @@ func TestReleasesBuild(t *testing.T) {
 		}
 		if _, err := r.Build("reader", readerOf(t, r)); err != nil {
 			t.Error(err)
+		}
+	}
+	if testtier.Full() {
+		for _, version := range namedByTests {
+			programsOf(t, releases(t)[version-1])
 		}
 	}
 }

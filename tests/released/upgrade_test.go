@@ -294,7 +294,7 @@ func TestRollingUpgradeFailsNobody(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
 	t.Run("earlier releases", besideEarlierReleases)
-	for _, r := range runnableReleases(t) {
+	for _, r := range releases(t) {
 		if r.Version >= int(fullUpgradeSince) {
 			upgradeFrom(t, r)
 		}
@@ -307,6 +307,9 @@ const fullUpgradeSince = metadata.Version6
 
 func upgradeFrom(t *testing.T, r released.Release) {
 	t.Run(r.String()+", leader first, one taken back", func(t *testing.T) {
+		if !r.Newest {
+			testtier.Soak(t)
+		}
 		testtier.Slow(t)
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, r), 6), testrand.New(t)
@@ -333,6 +336,9 @@ func upgradeFrom(t *testing.T, r released.Release) {
 		})
 	})
 	t.Run(r.String()+", leader last, and taken back", func(t *testing.T) {
+		if !r.Newest {
+			testtier.Soak(t)
+		}
 		t.Parallel()
 		u, rnd := startUpgrade(t, programsOf(t, r), 3), testrand.New(t)
 		u.under(rnd, func() {
@@ -352,9 +358,9 @@ func upgradeFrom(t *testing.T, r released.Release) {
 // through them all. They stop two versions below the current one, so the version also rises by more
 // than one.
 func besideEarlierReleases(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	var earlier []programs
-	for _, r := range runnableReleases(t) {
+	for _, r := range releases(t) {
 		if r.Version < int(today.knows)-1 {
 			earlier = append(earlier, programsOf(t, r))
 		}

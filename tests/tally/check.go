@@ -21,11 +21,15 @@ const (
 func check(out io.Writer, tier testtier.Tier, tests map[testID]testtier.Tier, results []result) error {
 	final := merge(results)
 	for id, declared := range tests {
-		if _, known := final[id]; !known && tier.Includes(declared) {
+		switch _, known := final[id]; {
+		case known:
+		case tier.Includes(declared):
 			final[id] = result{Outcome: deferred}
+		case declared == testtier.SoakTier:
+			final[id] = result{Outcome: inSoak}
 		}
 	}
-	// due reports whether a test must run in this tier. The tier of a subtest is not known, but the last includes all.
+	// due reports whether a test must run in this tier. A deferred subtest may be of the slow tier.
 	due := func(id testID) bool {
 		declared, exists := tests[id.topLevel()] // the results of an earlier commit may name others
 		if id.isSubtest() {
@@ -57,17 +61,45 @@ func check(out io.Writer, tier testtier.Tier, tests map[testID]testtier.Tier, re
 			topLevel[r.Outcome]++
 		}
 	}
-	fmt.Fprintf(out, "subtests: %d passed, %d failed, %d skipped\n", subtests[passed], subtests[failed], subtests[skipped])
-	fmt.Fprintf(out, "tests: %d passed, %d failed, %d skipped\n", topLevel[passed], topLevel[failed], topLevel[skipped])
+	if tier == testtier.SlowTier {
+		printSoak(out, final)
+	}
+	printTotals(out, tier, "subtests", subtests)
+	printTotals(out, tier, "tests", topLevel)
 	if failures := topLevel[failed] + subtests[failed]; missing > 0 || failures > 0 {
 		return fmt.Errorf("the %s tier has not passed: %d tests and subtests failed, and %d did not run", tier, failures, missing)
 	}
 	return nil
 }
 
+func printTotals(out io.Writer, tier testtier.Tier, what string, counts map[outcome]int) {
+	fmt.Fprintf(out, "%s: %d passed, %d failed, %d skipped", what, counts[passed], counts[failed], counts[skipped])
+	if tier == testtier.SlowTier {
+		fmt.Fprintf(out, ", %d in the soak", counts[inSoak])
+	}
+	fmt.Fprintln(out)
+}
+
+// printSoak lists the tests that are left to the soak, wholly or in part.
+func printSoak(out io.Writer, final map[testID]result) {
+	counts := map[testID]int{}
+	for id, r := range final {
+		if r.Outcome == inSoak {
+			counts[id.topLevel()]++
+		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(counts), testID.compare) {
+		if final[id].Outcome == inSoak {
+			fmt.Fprintf(out, "in the soak: %s\n", id)
+		} else {
+			fmt.Fprintf(out, "in the soak: %s: %d subtests\n", id, counts[id])
+		}
+	}
+}
+
 // merge keeps one result for each test. A failure counts even if the test passed elsewhere.
 func merge(results []result) map[testID]result {
-	weight := map[outcome]int{deferred: 1, skipped: 2, passed: 3, failed: 4}
+	weight := map[outcome]int{deferred: 1, inSoak: 2, skipped: 3, passed: 4, failed: 5}
 	final := map[testID]result{}
 	for _, r := range results {
 		if weight[r.Outcome] > weight[final[r.id()].Outcome] {

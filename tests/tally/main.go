@@ -3,6 +3,7 @@
 //	go test -json ... | tally read [-v] [-record FILE]
 //	tally check TIER FILE...
 //	tally pattern PACKAGE...
+//	tally failed FILE
 //
 // read prints the result of each package and the output of failed tests, and appends all results to a file. It fails if
 // a test fails, if no test ran, or if a test is skipped for a reason that tests/skips.txt does not list.
@@ -10,6 +11,8 @@
 // check compares such files with the tests in the source. It fails if a test of the tier has not passed.
 //
 // pattern prints a value for -run that selects the slow tests of packages.
+//
+// failed prints the package of each failed test in a file, and a value for -run that selects only that test.
 //
 // Run it in the root of the repository.
 package main
@@ -29,7 +32,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
-var errUsage = errors.New("usage: tally read [-v] [-record FILE] | check TIER FILE... | pattern PACKAGE")
+var errUsage = errors.New("usage: tally read [-v] [-record FILE] | check TIER FILE... | pattern PACKAGE... | failed FILE")
 
 func main() {
 	// An interrupted test prints what it was waiting for. That must be read to its end.
@@ -48,6 +51,8 @@ func run(root string, args []string, in io.Reader, out io.Writer) error {
 		return runCheck(root, args[1], args[2:], out)
 	case len(args) >= 2 && args[0] == "pattern":
 		return runPattern(root, args[1:], out)
+	case len(args) == 2 && args[0] == "failed":
+		return runFailed(args[1], out)
 	}
 	return errUsage
 }
@@ -110,5 +115,20 @@ func runPattern(root string, packages []string, out io.Writer) error {
 	}
 	slices.Sort(names)
 	fmt.Fprintf(out, "^(%s)$\n", strings.Join(names, "|"))
+	return nil
+}
+
+// runFailed leaves out a test that has a failed subtest.
+func runFailed(file string, out io.Writer) error {
+	results, err := readResults([]string{file})
+	if err != nil {
+		return err
+	}
+	failures := slices.DeleteFunc(results, func(r result) bool { return r.Outcome != failed })
+	for _, r := range failures {
+		if !slices.ContainsFunc(failures, func(sub result) bool { return sub.Dir == r.Dir && strings.HasPrefix(sub.Test, r.Test+"/") }) {
+			fmt.Fprintf(out, "./%s ^%s$\n", r.Dir, strings.ReplaceAll(regexp.QuoteMeta(r.Test), "/", "$/^"))
+		}
+	}
 	return nil
 }

@@ -181,6 +181,8 @@ func (r *reader) endTest(id testID, e event) {
 func (r *reader) judgeSkip(id testID, output string) {
 	reason := lastMessage(output, skipMessage.MatchString)
 	switch {
+	case strings.HasPrefix(reason, testtier.SoakSkipPrefix):
+		r.record(id, inSoak, 0, "")
 	case strings.HasPrefix(reason, testtier.SkipPrefix), strings.HasPrefix(reason, testrace.SkipPrefix):
 		r.record(id, deferred, 0, "")
 	case r.skips.allows(id, reason):

@@ -38,7 +38,9 @@ const (
 	failed outcome = "failed"
 	// skipped is a skip that is listed.
 	skipped outcome = "skipped"
-	// deferred is a test that is left to a later tier, or to a run without the race detector.
+	// inSoak is a test that is left to the soak.
+	inSoak outcome = "soak"
+	// deferred is a test that is left to another later tier, or to a run without the race detector.
 	deferred outcome = "deferred"
 )
 

@@ -4,49 +4,68 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
-// runner is a script like .ci/run. A section fails while the file bin/break-NAME exists.
-const runner = `#!/usr/bin/env bash
-set -euo pipefail
-source "$(dirname "$0")/../scripts/lib-sections"
-tier=TIER sections=(SECTIONS) section_limit=600
-tally() { echo "tally $1 $2 with $(($# - 2)) records"; }
-step() { echo "ran $1"; [ ! -e "bin/edit-$1" ] || echo changed >>file; [ ! -e "bin/break-$1" ]; }
+// fakes replace the sections of a real script. A section fails while the file bin/break-NAME exists, and waits for another to start
+// if bin/meet-NAME names that.
+const fakes = `
+tally() { if [ "$1" = failed ]; then echo './p ^TestA$/^1\+8$'; else echo "tally $1 $2 with $(($# - 2)) records"; fi; }
+go_test() { echo "go test with seed $TEST_SEED in tier $TEST_TIER: $*"; [ ! -e bin/break-test ]; }
+step() {
+	echo "ran $1"
+	echo "+$1" >>bin/events
+	[ ! -e "bin/meet-$1" ] || timeout 60 sh -c "until grep -q +$(<"bin/meet-$1") bin/events; do sleep 0.1; done"
+	[ ! -e "bin/edit-$1" ] || echo changed >>file
+	[ ! -e "bin/break-$1" ]
+}
 section_setup() { :; }
 section_lint() { step lint; }
+section_race() { step race; }
 section_one() { step one; }
 section_two() { step two; }
-run_sections "$@"
+section_search() { searched ./p ./q -seeds 3; }
 `
 
-// newCheckout returns a repository with the real libraries of the scripts, a gate of one section and a slow tier of two.
-func newCheckout(t *testing.T) sample {
+// table has a gate of one section, and a slow tier and a soak of two.
+const table = `
+gate lint alone 100 host 10 10
+slow one alone 100 host 10 10
+slow two alone 100 host 10 10
+soak one alone 100 host 1000 10
+soak two alone 100 host 1000 10
+`
+
+// newCheckout returns a repository with the real scripts, and the sections of a table.
+func newCheckout(t *testing.T, table string) sample {
 	t.Helper()
 	s := newSample(t, "", "")
 	s.write(".gitignore", "/bin\n")
 	s.write("bin/keep", "")
-	s.write(".ci/run", strings.NewReplacer("TIER", "gate", "SECTIONS", "lint").Replace(runner))
-	s.write("scripts/slow", strings.NewReplacer("TIER", "slow", "SECTIONS", "one two").Replace(runner))
-	for _, name := range []string{"scripts/lib", "scripts/lib-sections", "scripts/lib-results"} {
+	s.write("tests/sections.txt", table)
+	names := strings.Fields(`.ci/run scripts/slow scripts/soak
+		scripts/lib scripts/lib-results scripts/lib-schedule scripts/lib-sections scripts/lib-soak scripts/lib-tools`)
+	lastCommand := regexp.MustCompile(`(?m)^run_(sections|soak) "\$@"$`)
+	for _, name := range names {
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.write(name, string(text))
+		s.write(name, lastCommand.ReplaceAllStringFunc(string(text), func(command string) string { return fakes + command }))
 	}
-	s.expect(s.shell("chmod +x .ci/run scripts/slow && git init -q && commit"), true)
+	s.write("tests/pinned.txt", "# nothing yet\n")
+	s.expect(s.shell("chmod +x .ci/run scripts/slow scripts/soak && git init -q && commit"), true)
 	return s
 }
 
 func (s sample) shell(script string) verdict {
 	const commit = `commit() { echo more >>file; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm test; }; `
 	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", commit+script)
-	cmd.Dir, cmd.Env = s.root, []string{"PATH=" + os.Getenv("PATH"), "GOFLAGS=-trimpath"}
+	cmd.Dir, cmd.Env = s.root, []string{"PATH=" + os.Getenv("PATH"), "GOFLAGS=-trimpath", "OMP_NUM_THREADS=2"} // for nproc
 	out, err := cmd.CombinedOutput()
 	return verdict{string(out), err == nil}
 }
@@ -68,7 +87,7 @@ func (s sample) expectRan(v verdict, ok bool, want string, texts ...string) {
 
 func TestASlowRunContinuesOnItsCommit(t *testing.T) {
 	testtier.Gate(t)
-	s := newCheckout(t)
+	s := newCheckout(t, table)
 	s.expectRan(s.shell("scripts/slow --report"), false, "", "not run")
 	s.expectRan(s.shell("touch bin/break-one; scripts/slow"), false, "lint one two", "failed: one")
 	s.expectRan(s.shell("scripts/slow --report"), false, "", "FAILED")
@@ -81,7 +100,7 @@ func TestASlowRunContinuesOnItsCommit(t *testing.T) {
 
 func TestEarlierResultsCountOnlyIfTheirCommitIsNamed(t *testing.T) {
 	testtier.Gate(t)
-	s := newCheckout(t)
+	s := newCheckout(t, table)
 	s.expectRan(s.shell("scripts/slow && commit && scripts/slow two"), true, "lint one two two")
 	s.expect(s.shell("scripts/slow --report"), false, "not run")
 	old, current := s.shell("git rev-parse HEAD~").output[:8], s.shell("git rev-parse HEAD").output[:8]
@@ -94,9 +113,78 @@ func TestEarlierResultsCountOnlyIfTheirCommitIsNamed(t *testing.T) {
 
 func TestResultsOfAChangedCheckoutAreNotKept(t *testing.T) {
 	testtier.Gate(t)
-	s := newCheckout(t)
+	s := newCheckout(t, table)
 	s.expectRan(s.shell("echo edit >>file; scripts/slow"), true, "lint one two", "not kept")
 	s.expect(s.shell("scripts/slow --report"), false, "uncommitted changes")
 	s.expectRan(s.shell("git checkout -q file; touch bin/edit-two; scripts/slow"), false, "lint one two", "does not count")
 	s.expectRan(s.shell("git checkout -q file; rm bin/edit-two; scripts/slow"), true, "two")
+}
+
+func TestTheGateStartsNothingAfterAFailure(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, table+"gate race alone 100 host 10 10\n")
+	s.expectRan(s.shell("touch bin/break-lint; .ci/run"), false, "lint", "failed: lint")
+	s.expectRan(s.shell("rm bin/break-lint; .ci/run"), true, "lint race")
+}
+
+func TestSectionsOverlapOnlyAsTheTableAllows(t *testing.T) {
+	testtier.Gate(t)
+	for _, tc := range []struct {
+		one, two string
+		overlap  bool
+	}{
+		{"busy 100 own", "busy 100 own", true},
+		{"busy 200 own", "busy 100 own", false},
+		{"busy 200 own", "waits 100 own", true},
+		{"busy 200 docker", "computes 200 host", true},
+		{"waits 60 own", "waits 60 own", false},
+		{"waits 10 docker", "busy 10 docker", false},
+		{"alone 0 own", "waits 0 own", false},
+		{"waits 0 own", "alone 0 own", false},
+	} {
+		t.Run(tc.one+" and "+tc.two, func(t *testing.T) {
+			s := newCheckout(t, "slow one "+tc.one+" 10 10\nslow two "+tc.two+" 10 10\n")
+			if tc.overlap {
+				s.expect(s.shell("echo two >bin/meet-one; echo one >bin/meet-two; scripts/slow one two"), true)
+				return
+			}
+			v := s.shell("scripts/slow one two")
+			s.expect(v, true)
+			if ended, started := strings.Index(v.output, "--- one passed"), strings.Index(v.output, "--- two started"); started < ended {
+				t.Errorf("the sections overlapped:\n%s", v.output)
+			}
+		})
+	}
+}
+
+func TestAnOverrunIsReportedButPasses(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, table)
+	s.expect(s.shell("scripts/slow | grep OVERRUN"), false)
+	s.expect(s.shell("echo passed 10 500 >bin/results/$(git rev-parse HEAD)/slow/two.result; scripts/slow --report"), true,
+		"passed; OVERRUN: usually 10 s and 10 s")
+}
+
+func TestTheSoakContinuesWithNewSeeds(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, table)
+	first := s.shell("scripts/soak -for 1m")
+	s.expectRan(first, true, "one", "1 are left")
+	s.expectRan(s.shell("commit; touch bin/break-two; scripts/soak -for 1m"), false, "two", "scripts/soak two", "failed: two")
+	third := s.shell("scripts/soak -for 1m")
+	s.expectRan(third, true, "one")
+	if seed := regexp.MustCompile(`seed \d+;`); seed.FindString(first.output) == seed.FindString(third.output) {
+		t.Errorf("both rounds have the same seed:\n%s", third.output)
+	}
+	s.expectRan(s.shell("scripts/soak -for soon"), false, "", "not a time")
+}
+
+func TestAFailureOfTheSoakIsPinned(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, "soak search busy 100 host 10 10\nslow pinned busy 100 host 10 10\n")
+	s.expect(s.shell("scripts/slow pinned"), true)
+	s.expect(s.shell("touch bin/break-test; TEST_SEED=77 scripts/soak search"), false,
+		"Repeat this failure with: TEST_SEED=77 scripts/go test ./p -timeout 0 -seeds 3 -run ")
+	s.expect(s.shell("scripts/slow pinned"), false, "go test with seed 77 in tier soak", `./p -timeout 0 -seeds 3 -run ^TestA$/^1\+8$`+"\n")
+	s.expect(s.shell("rm bin/break-test; scripts/slow pinned"), true, "go test with seed 77")
 }

@@ -114,6 +114,8 @@ func declaredTier(f *ast.FuncDecl) testtier.Tier {
 		return testtier.GateTier
 	case "testtier.Slow":
 		return testtier.SlowTier
+	case "testtier.Soak":
+		return testtier.SoakTier
 	}
 	return testtier.QuickTier
 }

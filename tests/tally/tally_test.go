@@ -152,6 +152,37 @@ func TestEachTierNeedsAllItsTests(t *testing.T) {
 	s.expect(s.check("slow"), false, "not run: nested TestNested\n", "1 did not run")
 }
 
+func TestAReleaseRunListsWhatItLeavesToTheSoak(t *testing.T) {
+	testtier.Gate(t)
+	s := newSample(t, `
+		func TestWhole(t *testing.T) { testtier.Soak(t) }
+		func TestShapes(t *testing.T) {
+			t.Run("small", func(t *testing.T) { testtier.Slow(t) })
+			t.Run("large", func(t *testing.T) { testtier.Soak(t); testtier.Slow(t) })
+		}`, "")
+	s.expect(s.test("gate", "-skip", "Whole"), true)
+	s.expect(s.check("slow"), false, "not run: p TestShapes/small\n", "1 did not run")
+	s.expect(s.test("slow", "-skip", "Whole"), true)
+	s.expect(s.check("slow"), true, "in the soak: p TestWhole\n", "in the soak: p TestShapes: 1 subtests\n",
+		"\ntests: 2 passed, 0 failed, 0 skipped, 1 in the soak", "subtests: 1 passed, 0 failed, 0 skipped, 1 in the soak")
+}
+
+func TestTheCommandOfAFailureSelectsOnlyIt(t *testing.T) {
+	testtier.Gate(t)
+	s := newSample(t, `func TestA(t *testing.T) {
+		t.Run("1+8 (a)", func(t *testing.T) { t.Fail() })
+		t.Run("1+8 (a) too", func(t *testing.T) { t.Log("the other") })
+	}`, "")
+	s.expect(s.test("gate"), false)
+	selection := strings.Fields(s.tally(nil, "failed", filepath.Join(s.root, "record")).output)
+	if len(selection) != 2 || selection[0] != "./p" {
+		t.Fatalf("got %q", selection)
+	}
+	s.write("record", "")
+	s.expect(s.test("gate", "-run", selection[1]), false)
+	s.expect(s.check("gate"), false, "subtests: 0 passed, 1 failed")
+}
+
 func TestARemovedTestIsNotMissed(t *testing.T) {
 	testtier.Gate(t)
 	s := newSample(t, "func TestRemoved(t *testing.T) { testtier.Slow(t) }", "")

@@ -1,8 +1,8 @@
 // Package released builds the binaries of earlier releases from the Git history, for compatibility
 // tests.
 //
-// docs/design/formats.md lists the commit of each release. Builds are cached in bin/released under
-// the full commit hash.
+// docs/design/formats.md lists the commit of each release. Builds are kept in partstore/released in
+// Go's build cache, under the full commit hash, so that a new checkout finds them.
 package released
 
 import (
@@ -180,7 +180,11 @@ func (r Release) Source() (path string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("%w %s: %w", ErrNoHistory, r, err)
 	}
-	all := filepath.Join(r.root, "bin", "released")
+	cache, err := exec.Command("go", "env", "GOCACHE").Output()
+	if err != nil {
+		return "", fmt.Errorf("find Go's build cache: %w", err)
+	}
+	all := filepath.Join(strings.TrimSpace(string(cache)), "partstore", "released")
 	source := filepath.Join(all, strings.TrimSpace(string(hash)))
 	if _, err := os.Stat(source); err == nil {
 		return source, nil

@@ -1,8 +1,9 @@
-// Package testtier declares when a test runs. Each test has one of three tiers:
+// Package testtier declares when a test runs. Each test has one of four tiers:
 //
 //   - A quick test needs only Go and runs in "go test ./...". It declares nothing.
 //   - A gate test runs in CI. Its first statement is testtier.Gate(t).
-//   - A slow test runs in "make slow". Its first statement is testtier.Slow(t).
+//   - A slow test runs in "make slow", before each release. Its first statement is testtier.Slow(t).
+//   - A soak test runs in "make soak". Its first statement is testtier.Soak(t).
 //
 // A subtest can declare a later tier than its parent.
 //
@@ -18,7 +19,7 @@ import (
 	"testing"
 )
 
-// Tier is one of "quick", "gate" and "slow".
+// Tier is one of "quick", "gate", "slow" and "soak".
 type Tier string
 
 // The tiers.
@@ -26,12 +27,17 @@ const (
 	QuickTier Tier = "quick"
 	GateTier  Tier = "gate"
 	SlowTier  Tier = "slow"
+	SoakTier  Tier = "soak"
 )
 
-// SkipPrefix begins the message of a test that is skipped because its tier is not selected.
-const SkipPrefix = "tier: "
+const (
+	// SkipPrefix begins the message of a test that is skipped because its tier is not selected.
+	SkipPrefix = "tier: "
+	// SoakSkipPrefix begins that message for a soak test.
+	SoakSkipPrefix = SkipPrefix + "this is a soak test"
+)
 
-func (t Tier) rank() int { return slices.Index([]Tier{QuickTier, GateTier, SlowTier}, t) }
+func (t Tier) rank() int { return slices.Index([]Tier{QuickTier, GateTier, SlowTier, SoakTier}, t) }
 
 // Includes reports whether a run of tier t runs the tests of another tier.
 func (t Tier) Includes(other Tier) bool { return other.rank() <= t.rank() }
@@ -39,7 +45,7 @@ func (t Tier) Includes(other Tier) bool { return other.rank() <= t.rank() }
 // Parse returns the tier that has a name.
 func Parse(name string) (Tier, error) {
 	if Tier(name).rank() < 0 {
-		return "", fmt.Errorf("unknown tier %q: use quick, gate or slow", name)
+		return "", fmt.Errorf("unknown tier %q: use quick, gate, slow or soak", name)
 	}
 	return Tier(name), nil
 }
@@ -56,8 +62,14 @@ func Slow(t testing.TB) {
 	require(t, SlowTier)
 }
 
-// Full reports whether the slow tier is selected. A test of an earlier tier can then do more work.
-func Full() bool { return selected() == SlowTier }
+// Soak declares a test that is too expensive for a release run, such as one more shape of a case that is already covered.
+func Soak(t testing.TB) {
+	t.Helper()
+	require(t, SoakTier)
+}
+
+// Full reports whether the slow tests run. A test of an earlier tier can then do more work.
+func Full() bool { return selected().Includes(SlowTier) }
 
 // ExitIfQuick is for the TestMain of a package without quick tests. In a quick run, it lets the tests skip themselves
 // and exits, so that TestMain prepares nothing.
@@ -85,7 +97,7 @@ func selected() Tier {
 	}
 	for _, name := range []string{"test.run", "test.bench", "test.fuzz"} {
 		if flag.Lookup(name).Value.String() != "" {
-			return SlowTier
+			return SoakTier
 		}
 	}
 	return QuickTier

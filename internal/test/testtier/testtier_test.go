@@ -22,22 +22,24 @@ func TestTheSelectedTierRuns(t *testing.T) {
 	run := flag.Lookup("test.run").Value
 	defer run.Set(run.String())
 	for _, tc := range []struct {
-		tier, pattern string
-		gate, slow    bool
+		tier, pattern    string
+		gate, slow, soak bool
 	}{
-		{"", "", false, false},
-		{"", "PowerLoss", true, true},
-		{"quick", "PowerLoss", false, false},
-		{"gate", "", true, false},
-		{"gate", "PowerLoss", true, false},
-		{"slow", "", true, true},
+		{"", "", false, false, false},
+		{"", "PowerLoss", true, true, true},
+		{"quick", "PowerLoss", false, false, false},
+		{"gate", "", true, false, false},
+		{"gate", "PowerLoss", true, false, false},
+		{"slow", "", true, true, false},
+		{"soak", "", true, true, true},
 	} {
 		t.Setenv("TEST_TIER", tc.tier)
 		if err := run.Set(tc.pattern); err != nil {
 			t.Fatal(err)
 		}
-		if gate, slow := runs(t, Gate), runs(t, Slow); gate != tc.gate || slow != tc.slow || Full() != tc.slow {
-			t.Errorf("%+v: gate tests run: %t, slow tests run: %t, at full size: %t", tc, gate, slow, Full())
+		gate, slow, soak := runs(t, Gate), runs(t, Slow), runs(t, Soak)
+		if gate != tc.gate || slow != tc.slow || soak != tc.soak || Full() != tc.slow {
+			t.Errorf("%+v: gate tests run: %t, slow tests: %t, soak tests: %t, at full size: %t", tc, gate, slow, soak, Full())
 		}
 	}
 }

@@ -1,4 +1,4 @@
-name: slow
+name: weekly
 
 on:
   schedule:
@@ -9,6 +9,20 @@ permissions:
   contents: read
 
 jobs:
+  release-run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # the compatibility tests build earlier releases
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26.8" # that of the Dockerfile
+          cache-dependency-path: "**/go.sum"
+      - run: .github/as-root scripts/slow
+
   list:
     runs-on: ubuntu-24.04
     outputs:
@@ -20,11 +34,11 @@ jobs:
       - id: list
         shell: bash
         run: |
-          sections=$(scripts/slow --list | jq --compact-output --null-input --raw-input '[inputs]')
+          sections=$(scripts/soak --list | jq --compact-output --null-input --raw-input '[inputs]')
           echo "sections=$sections" >>"$GITHUB_OUTPUT"
 
-  # Each section is a job, because together they exceed the time limit of one.
-  section:
+  # One round of the soak. Each section is a job, because together they exceed the time limit of one.
+  soak:
     needs: list
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -40,8 +54,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version-file: go.mod
+          go-version: "1.26.8" # that of the Dockerfile
           cache-dependency-path: "**/go.sum"
-      - run: .github/as-root scripts/slow "$SECTION"
+      - run: .github/as-root scripts/soak "$SECTION"
         env:
           SECTION: ${{ matrix.section }}
