@@ -124,14 +124,7 @@ var inProcess = []scenario{
 	{"a backup goes to a mount without file modes", "BackupExposed!", exposedBackup},
 	{"a scheduled backup never starts", "BackupOverdue", overdueBackup},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
-	{"one node has its own region", "SettingsDiffer", func(x *trial) func() {
-		x.nodes(2, func(cfg *node.Config) {
-			if cfg.Name == "node1" {
-				cfg.S3Region = "eu-west-1"
-			}
-		})
-		return func() { x.partctl("config", "set", "s3_region=eu-west-1") }
-	}},
+	{"one node has its own region", "SettingsDiffer", ownRegion},
 }
 
 // nodes are a cluster in this process.
@@ -426,6 +419,18 @@ func otherSealingKey(x *trial) func() {
 	}
 	restart(true)
 	return func() { restart(false) }
+}
+
+func ownRegion(x *trial) func() {
+	var own atomic.Bool
+	c := x.nodes(2, func(cfg *node.Config) {
+		if own.Load() && cfg.Name == "node1" {
+			cfg.S3Region = "eu-west-1"
+		}
+	})
+	own.Store(true)
+	x.must(c.Stop(1), c.Start(1))
+	return func() { x.partctl("config", "set", "s3_region=eu-west-1") }
 }
 
 func expiringVaultToken(x *trial) func() {
