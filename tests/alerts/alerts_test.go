@@ -82,7 +82,7 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 // The rules are as they are shipped. Since some wait for longer than any test, an alert that
 // was pending for most of the time counts as one that fired.
 func TestNothingFiresAtRest(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	if *rest == 0 {
 		t.Skip("opt-in: run it with make alerts")
 	}
