@@ -100,7 +100,7 @@ generate:
 ci:
 	@.ci/run
 
-## slow: the release run, in two hours; continues an earlier run. SLOW="clusters guides" selects sections; also SLOW=--list, SLOW=--report
+## slow: the release run; continues an earlier run. SLOW="clusters guides" selects sections; also SLOW=--list, SLOW=--report
 slow:
 	@scripts/slow $(SLOW)
 
