@@ -26,6 +26,7 @@ import (
 // rclone's own tests of a remote, which run against every service it knows: of
 // the backend, of what is built on it, and of its file system.
 func TestRcloneSuites(t *testing.T) {
+	soakTier(t)
 	haveRclone(t)
 	dir := sources(t, rcloneModule, "github.com/rclone/rclone")
 	if err := os.WriteFile(filepath.Join(dir, "backend", "all", "all.go"), []byte(rclonesBackends), 0o600); err != nil {

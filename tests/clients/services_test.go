@@ -21,6 +21,7 @@ const servicesModule = "services"
 
 // Services that keep their data in an object store are set up as the manual says. They are expensive to build.
 func TestS3Services(t *testing.T) {
+	soakTier(t)
 	download := exec.CommandContext(t.Context(), "go", "mod", "download")
 	download.Dir = servicesModule
 	if out, err := download.CombinedOutput(); err != nil {

@@ -75,6 +75,7 @@ func releasedMinIOImage(t *testing.T) string {
 }
 
 func TestDockerIsEnough(t *testing.T) {
+	soakTier(t)
 	need(t, "docker", "info")
 	need(t, "apt-get", "--version")
 	name := "partstore-" + strings.TrimPrefix(version, "v0.0.0-")

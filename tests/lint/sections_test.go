@@ -32,7 +32,7 @@ func TestEverySuiteIsInASection(t *testing.T) {
 func TestTheSoakRunsEverySuiteWithSoakTests(t *testing.T) {
 	testtier.Gate(t)
 	script := textFiles(t, `^scripts/soak$`)["scripts/soak"]
-	declaration := regexp.MustCompile(`(?m)^\t+testtier\.Soak\(t\)$`)
+	declaration := regexp.MustCompile(`(?m)^\t+(testtier\.Soak|soakTier)\(t\)$`)
 	for name, text := range textFiles(t, `_test\.go$`) {
 		if declaration.MatchString(text) && !regexp.MustCompile(` \./`+path.Dir(name)+`[ ;\n]`).MatchString(script) {
 			t.Errorf("scripts/soak does not run the soak tests of %s", name)
