@@ -34,7 +34,8 @@ func TestTheSoakRunsEverySuiteWithSoakTests(t *testing.T) {
 	script := textFiles(t, `^scripts/soak$`)["scripts/soak"]
 	declaration := regexp.MustCompile(`(?m)^\t+(testtier\.Soak|soakTier)\(t\)$`)
 	for name, text := range textFiles(t, `_test\.go$`) {
-		if declaration.MatchString(text) && !regexp.MustCompile(` \./`+path.Dir(name)+`[ ;\n]`).MatchString(script) {
+		suite := path.Dir(name) // which a section names itself, or through the script of the same name
+		if declaration.MatchString(text) && !regexp.MustCompile(` (\./`+suite+`|scripts/`+path.Base(suite)+`)[ ;\n]`).MatchString(script) {
 			t.Errorf("scripts/soak does not run the soak tests of %s", name)
 		}
 	}
