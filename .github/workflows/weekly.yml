@@ -59,3 +59,10 @@ jobs:
       - run: .github/as-root scripts/soak "$SECTION"
         env:
           SECTION: ${{ matrix.section }}
+      - if: failure()
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: pinned-${{ matrix.section }}-${{ github.run_attempt }}
+          path: |
+            tests/pinned.txt
+            **/testdata/fuzz/
