@@ -237,7 +237,7 @@ func (r *reader) finish() error {
 	switch {
 	case r.counts[failed] > 0 || r.failedPackages > 0:
 		return fmt.Errorf("%d tests and subtests failed or were skipped, and %d packages failed", r.counts[failed], r.failedPackages)
-	case r.testedPackages == 0 || r.counts[passed] == 0:
+	case r.testedPackages == 0 || r.counts[passed]+r.counts[skipped] == 0:
 		return errors.New("no test ran")
 	}
 	return nil

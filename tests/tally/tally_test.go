@@ -110,6 +110,13 @@ func TestOnlyAListedSkipPasses(t *testing.T) {
 	}
 }
 
+// A section can consist of one test that another distribution cannot run.
+func TestARunOfOnlyListedSkipsPasses(t *testing.T) {
+	testtier.Gate(t)
+	s := newSample(t, `func TestA(t *testing.T) { t.Skip("SKIPPED: not on Debian") }`, "p TestA SKIPPED: not on Debian")
+	s.expect(s.test("gate", "-run=TestA"), true)
+}
+
 func TestTheListNeedsReasonsAndRealTests(t *testing.T) {
 	testtier.Gate(t)
 	s := newSample(t, "", "p TestRenamed SKIPPED: no root")
