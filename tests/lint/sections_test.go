@@ -29,14 +29,21 @@ func TestEverySuiteIsInASection(t *testing.T) {
 }
 
 // The report of a release run takes a soak test's word that the soak runs it.
-func TestTheSoakRunsEverySuiteWithSoakTests(t *testing.T) {
+func TestTheSoakRunsEverySoakTest(t *testing.T) {
 	testtier.Gate(t)
 	script := textFiles(t, `^scripts/soak$`)["scripts/soak"]
+	selected := regexp.MustCompile(`\w+`).FindAllString(regexp.MustCompile(`-skip "[^"]*"`).ReplaceAllString(script, ""), -1)
 	declaration := regexp.MustCompile(`(?m)^\t+(testtier\.Soak|soakTier)\(t\)$`)
 	for name, text := range textFiles(t, `_test\.go$`) {
 		suite := path.Dir(name) // which a section names itself, or through the script of the same name
 		if declaration.MatchString(text) && !regexp.MustCompile(` (\./`+suite+`|scripts/`+path.Base(suite)+`)[ ;\n]`).MatchString(script) {
 			t.Errorf("scripts/soak does not run the soak tests of %s", name)
+		}
+		for function := range strings.SplitSeq(text, "\nfunc ") {
+			test, _, _ := strings.Cut(function, "(")
+			if strings.HasPrefix(test, "Test") && declaration.MatchString(function) && !slices.Contains(selected, test) {
+				t.Errorf("no section of scripts/soak selects %s of %s with -run", test, name)
+			}
 		}
 	}
 }
