@@ -28,6 +28,12 @@ section_lint() { step lint; }
 section_race() { step race; }
 section_one() { step one; }
 section_two() { step two; }
+section_tidy() (
+	trap 'sleep 1; touch bin/tidied' EXIT
+	step tidy
+	[ -e bin/tidied ] || sleep 60
+)
+section_seeded() { step "seeded-$TEST_SEED" || pin_section seeded; }
 section_search() { searched ./p ./q -seeds 3; }
 `
 
@@ -64,7 +70,8 @@ func newCheckout(t *testing.T, table string) sample {
 
 func (s sample) shell(script string) verdict {
 	const commit = `commit() { echo more >>file; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm test; }; `
-	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", commit+script)
+	const await = `await() { timeout 60 bash -c "until $1; do sleep 0.1; done"; }; `
+	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", commit+await+script)
 	cmd.Dir, cmd.Env = s.root, []string{"PATH=" + os.Getenv("PATH"), "GOFLAGS=-trimpath", "OMP_NUM_THREADS=2"} // for nproc
 	out, err := cmd.CombinedOutput()
 	return verdict{string(out), err == nil}
@@ -93,7 +100,7 @@ func TestASlowRunContinuesOnItsCommit(t *testing.T) {
 	s.expectRan(s.shell("scripts/slow --report"), false, "", "FAILED")
 	s.expectRan(s.shell("rm bin/break-one; scripts/slow"), true, "one", "passed after 1 failed run", "tally check slow with 3 records")
 	s.expectRan(s.shell("scripts/slow"), true, "")
-	s.expectRan(s.shell("scripts/slow two"), true, "two")
+	s.expectRan(s.shell("scripts/slow two two"), true, "two")
 	s.expectRan(s.shell(".ci/run"), true, "lint", "tally check gate with 1 records")
 	s.expectRan(s.shell("commit; scripts/slow"), true, "lint one two")
 }
@@ -114,7 +121,7 @@ func TestEarlierResultsCountOnlyIfTheirCommitIsNamed(t *testing.T) {
 func TestResultsOfAChangedCheckoutAreNotKept(t *testing.T) {
 	testtier.Gate(t)
 	s := newCheckout(t, table)
-	s.expectRan(s.shell("echo edit >>file; scripts/slow"), true, "lint one two", "not kept")
+	s.expectRan(s.shell("echo edit >>file; scripts/slow"), true, "lint one two", "not kept", "belongs to no commit")
 	s.expect(s.shell("scripts/slow --report"), false, "uncommitted changes")
 	s.expectRan(s.shell("git checkout -q file; touch bin/edit-two; scripts/slow"), false, "lint one two", "does not count")
 	s.expectRan(s.shell("git checkout -q file; rm bin/edit-two; scripts/slow"), true, "two")
@@ -169,7 +176,7 @@ func TestTheSoakContinuesWithNewSeeds(t *testing.T) {
 	testtier.Gate(t)
 	s := newCheckout(t, table)
 	first := s.shell("scripts/soak -for 1m")
-	s.expectRan(first, true, "one", "1 are left")
+	s.expectRan(first, true, "one", "soak/one")
 	s.expectRan(s.shell("commit; touch bin/break-two; scripts/soak -for 1m"), false, "two", "scripts/soak two", "failed: two")
 	third := s.shell("scripts/soak -for 1m")
 	s.expectRan(third, true, "one")
@@ -177,6 +184,23 @@ func TestTheSoakContinuesWithNewSeeds(t *testing.T) {
 		t.Errorf("both rounds have the same seed:\n%s", third.output)
 	}
 	s.expectRan(s.shell("scripts/soak -for soon"), false, "", "not a time")
+}
+
+func TestTheSoakFillsItsTimeWithSectionsThatFit(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, "soak one alone 100 host 1 10\nsoak two alone 100 host 9000 10\n")
+	// The second run of the short section ends the soak.
+	v := s.shell("touch bin/events; scripts/soak -for 1h >bin/out & await '[ $(grep -c +one bin/events) -ge 2 ]'; kill $!; wait; cat bin/events")
+	if !strings.Contains(v.output, "+one\n+one\n") || strings.Contains(v.output, "+two") {
+		t.Errorf("the sections were:\n%s", v.output)
+	}
+}
+
+func TestAnInterruptedRunCleansUpAndContinues(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, table+"gate tidy alone 100 host 10 10\n")
+	s.expect(s.shell("touch bin/events; scripts/slow >bin/out & await 'grep -q +tidy bin/events'; kill $!; wait; [ -e bin/tidied ]"), true)
+	s.expectRan(s.shell("scripts/slow"), true, "tidy one two")
 }
 
 func TestAFailureOfTheSoakIsPinned(t *testing.T) {
@@ -187,4 +211,12 @@ func TestAFailureOfTheSoakIsPinned(t *testing.T) {
 		"Repeat this failure with: TEST_SEED=77 scripts/go test ./p -timeout 0 -seeds 3 -run ")
 	s.expect(s.shell("scripts/slow pinned"), false, "go test with seed 77 in tier soak", `./p -timeout 0 -seeds 3 -run ^TestA$/^1\+8$`+"\n")
 	s.expect(s.shell("rm bin/break-test; scripts/slow pinned"), true, "go test with seed 77")
+}
+
+func TestASeededSectionIsPinnedWhole(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, "soak seeded busy 100 host 10 10\nslow pinned busy 100 host 10 10\n")
+	s.expectRan(s.shell("touch bin/break-seeded-77; TEST_SEED=77 scripts/soak seeded"), false, "seeded-77")
+	s.expectRan(s.shell("scripts/slow pinned"), false, "seeded-77")
+	s.expectRan(s.shell("rm bin/break-seeded-77; scripts/slow pinned"), true, "seeded-77")
 }
