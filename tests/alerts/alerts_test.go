@@ -62,10 +62,12 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 	for place, list := range scenarios {
 		t.Run(place, func(t *testing.T) {
 			t.Parallel()
-			for _, s := range list {
+			for i, s := range list {
 				t.Run(s.name, func(t *testing.T) {
 					if place != "containers" { // those share one Compose project, and would starve each other
 						t.Parallel()
+					} else if i >= containersBeforeARelease {
+						testtier.Soak(t)
 					}
 					x := &trial{T: t, alerts: strings.Fields(s.fires), program: partctl, project: *project + "-hurt"}
 					cure := s.hurt(x)

@@ -15,6 +15,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
+// containersBeforeARelease is how many of inContainers a release run has. Each starts six containers, so the others are in the soak.
+const containersBeforeARelease = 3
+
 // inContainers are the faults that the compose cluster can have.
 var inContainers = []scenario{
 	{"one node is killed", "NodeUnreachable GroupDegraded", func(x *trial) func() {
