@@ -18,6 +18,9 @@ func TestTestsFollowTheRules(t *testing.T) {
 		if slices.Contains([]string{"internal/test/testbubble", "internal/test/testtier", "internal/test/testrace"}, s.dir) {
 			continue
 		}
+		if s.path == "tests/deploy/tier_test.go" { // does the work of testtier in a module that cannot import it
+			continue
+		}
 		for _, mistake := range testMistakes(s.file) {
 			t.Errorf("%s: %s", s.path, mistake)
 		}
