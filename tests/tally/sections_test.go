@@ -190,7 +190,8 @@ func TestTheSoakFillsItsTimeWithSectionsThatFit(t *testing.T) {
 	testtier.Gate(t)
 	s := newCheckout(t, "soak one alone 100 host 1 10\nsoak two alone 100 host 9000 10\n")
 	// The second run of the short section ends the soak.
-	v := s.shell("touch bin/events; scripts/soak -for 1h >bin/out & await '[ $(grep -c +one bin/events) -ge 2 ]'; kill $!; wait; cat bin/events")
+	v := s.shell(`touch bin/events; scripts/soak -for 1h >bin/out &
+		await '[ $(grep -c +one bin/events) -ge 2 ]'; kill $!; wait; cat bin/events`)
 	if !strings.Contains(v.output, "+one\n+one\n") || strings.Contains(v.output, "+two") {
 		t.Errorf("the sections were:\n%s", v.output)
 	}
