@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
@@ -235,20 +236,35 @@ func (r *Raft) ChangeMembers(ctx context.Context, c MembersChange) error {
 func (r *Raft) changeMembers(ctx context.Context, q membersRequest) error {
 	ctx, cancel := r.bound(ctx)
 	defer cancel()
-	for {
+	for retried := false; ; retried = true {
 		var err error
 		if r.raft.State() == raft.Leader {
 			err = r.decideMembers(ctx, q)
 		} else {
 			err = r.forwardMembers(q)
 		}
-		if err == nil || refusedMembers(err) != statusNotLeader {
+		refused := refusedMembers(err) != statusNotLeader
+		if refused && retried && q.verb != 0 {
+			return r.confirmRefusal(ctx, q.id, err)
+		}
+		if err == nil || refused {
 			return err
 		}
 		if err := r.pause(ctx, err); err != nil {
 			return err
 		}
 	}
+}
+
+// confirmRefusal settles a request whose retry was refused, because an earlier try may still reach the log. It
+// proposes a command that always fails, under the same request ID. The state machine keeps the result of whichever
+// comes first, so either the earlier try has succeeded, or it no longer can.
+func (r *Raft) confirmRefusal(ctx context.Context, id layout.RequestID, refusal error) error {
+	_, err := r.propose(ctx, &topology.SetDesiredRoles{Request: id, Version: math.MaxUint64})
+	if errors.Is(err, ErrMembersChanged) {
+		return refusal
+	}
+	return err
 }
 
 // membersRequest is a request to the leader to change the membership. It holds a MembersChange or, if verb is 0,
