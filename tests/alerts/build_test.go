@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/partstore/partstore/internal/load/faults"
@@ -82,6 +83,15 @@ func TestThePatchesApply(t *testing.T) {
 	overlay(t)
 }
 
+// building lets one scenario compile the patched packages, and the others take them from Go's cache.
+var building sync.Mutex
+
+func buildPatched(t *testing.T, program string) {
+	building.Lock()
+	defer building.Unlock()
+	run(t, nil, "go", "build", "-overlay", overlay(t), "-o", program, "./cmd/partd")
+}
+
 // testBuild is processes of the patched program, under load.
 type testBuild struct {
 	*testprocess.Cluster
@@ -91,7 +101,7 @@ type testBuild struct {
 func (x *trial) testBuild(n int) testBuild {
 	cfg := testprocess.Config{Partd: filepath.Join(x.TempDir(), "partd"), Dir: x.TempDir(), Nodes: n}
 	cfg.Own = func(i int) []string { return []string{"PLANTED=" + cfg.DataDir(i)} }
-	run(x.T, nil, "go", "build", "-overlay", overlay(x.T), "-o", cfg.Partd, "./cmd/partd")
+	buildPatched(x.T, cfg.Partd)
 	c := testprocess.StartWithDefaultProbe(x, cfg)
 	for i := 1; i <= n; i++ {
 		x.targets = append(x.targets, strings.TrimPrefix(c.AdminURL(i), "http://"))
