@@ -7,7 +7,7 @@
 # their images have the same settings and files as these.
 
 # Go, Bash and coreutils. docker-compose.yml repeats both defaults.
-ARG GO_IMAGE=golang:1.26.8-bookworm
+ARG GO_IMAGE=golang:1.27.5-bookworm
 # Debian, with APT sources that it can reach.
 ARG DEBIAN_IMAGE=debian:12.11-slim
 

@@ -4,7 +4,7 @@
 # See docs/guides/compose.md, and deploy/compose/DESIGN.md for the reasons behind this file.
 
 x-base-images: &base-images
-  GO_IMAGE: ${GO_IMAGE:-golang:1.26.8-bookworm}
+  GO_IMAGE: ${GO_IMAGE:-golang:1.27.5-bookworm}
   DEBIAN_IMAGE: ${DEBIAN_IMAGE:-debian:12.11-slim}
 
 x-node: &node

@@ -36,7 +36,7 @@ jobs:
     needs: tag
     runs-on: ubuntu-24.04
     # The MinIO image takes its tools from the APT sources of this system, which must be Debian.
-    container: golang:1.26.8-bookworm
+    container: golang:1.27.5-bookworm
     timeout-minutes: 60
     outputs:
       artifact: ${{ steps.upload.outputs.artifact-id }}

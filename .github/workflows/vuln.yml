@@ -12,7 +12,7 @@ jobs:
   vuln:
     runs-on: ubuntu-24.04
     # The Go that builds releases, because its standard library is checked too.
-    container: golang:1.26.8-bookworm
+    container: golang:1.27.5-bookworm
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26.8" # that of the Dockerfile
+          go-version: "1.27.5" # that of the Dockerfile
           cache-dependency-path: "**/go.sum"
       - run: .github/as-root scripts/slow
 
@@ -54,7 +54,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26.8" # that of the Dockerfile
+          go-version: "1.27.5" # that of the Dockerfile
           cache-dependency-path: "**/go.sum"
       - run: .github/as-root scripts/soak "$SECTION"
         env:

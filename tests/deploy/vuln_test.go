@@ -11,7 +11,7 @@ import (
 func TestVulnPassesOnlyAfterACleanCheck(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":                      "module example.com/small\n\ngo 1.26.0\n",
+		"go.mod":                      "module example.com/small\n\ngo 1.27.0\n",
 		"cmd/small/main.go":           `package main; import "errors"; func main() { println(errors.New("")) }`,
 		"clean/index/modules.json":    `[]`,
 		"clean/index/db.json":         `{}`,

@@ -26,7 +26,7 @@ func newSample(t *testing.T, tests, skips string) sample {
 		t.Fatal(err)
 	}
 	s := sample{t, t.TempDir()}
-	s.write("go.mod", "module "+strings.TrimSuffix(module, "/")+"\ngo 1.26\n")
+	s.write("go.mod", "module "+strings.TrimSuffix(module, "/")+"\ngo 1.27\n")
 	s.write("testtier/testtier.go", string(tiers))
 	s.write(skipListPath, skips)
 	s.write("p/p_test.go", `package p
