@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -203,7 +203,7 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 		{"header", end - 10, "label", ""}, // the move writes a new header from the index, which repairs this damage
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				mem, damaged, intact := sparseAndDamaged(t, tc.offset)
 				first := segmentFiles(t, mem)[0]
 				cfg, reported := compactionConfig(mem), make(chan layout.ChunkID, 10)
@@ -236,7 +236,7 @@ func TestADamagedChunkIsMovedAsItIs(t *testing.T) {
 // The power is cut during the move, and again while the drive opens.
 func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
 	testtier.Gate(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		base, damaged, intact := sparseAndDamaged(t, 5)
 		first := segmentFiles(t, base)[0]
 		check := func(cut string, left *vfs.Mem) {
@@ -269,7 +269,7 @@ func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
 // A read error may be temporary, so compaction leaves the chunk in place until it can be read. Other segments are
 // compacted in the meantime.
 func TestAnUnreadableChunkStaysInPlace(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		fsys := newFaulty()
 		d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
 		kept := thinOut(t, d, writeChunks(t, d, 0, 70, 30_000), oneIn(10))

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
@@ -58,7 +58,7 @@ func reopen(t *testing.T, d *chunkstore.Disk, cfg chunkstore.DiskConfig) *chunks
 	return openDisk(t, cfg)
 }
 
-// pass sleeps for d, which is virtual time inside testbubble.Run.
+// pass sleeps for d, which is virtual time inside synctest.Test.
 func pass(t *testing.T, d time.Duration) { _ = tick.Sleep(t.Context(), d) }
 
 // Background compaction must free the space of deleted chunks without a call of Settle, even though their segment
@@ -68,7 +68,7 @@ func TestSpaceComesBackWhereHolesFreeNothing(t *testing.T) {
 	testtier.Gate(t)
 	for name, restart := range map[string]bool{"running": false, "restarted": true} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				const size = 60_000
 				mem := vfs.NewMem()
 				cfg := chunkstore.DiskConfig{FS: newCowDrive(mem, 1<<30), Dir: storeDir, SegmentBytes: 16 * mib}
@@ -116,7 +116,7 @@ func fillDrive(t *testing.T, d *chunkstore.Disk, first, size int) (ids []layout.
 // half. A segment of the default size would also be too large to copy into the reserved space. Compaction must
 // adapt to both.
 func TestAFullDriveGetsSpaceBackFromFewDeletes(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = 100_000
 		drive := newCowDrive(vfs.NewMem(), 20*mib)
 		d := openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir, ReserveBytes: 2 * mib})
@@ -151,7 +151,7 @@ func TestADriveThatSomethingElseFilledCanDelete(t *testing.T) {
 }
 
 func TestCompactionDoesNotFillADriveWithSnapshots(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = 100_000
 		drive := newCowDrive(vfs.NewMem(), 1<<30)
 		d := openDisk(t, crashConfig(drive, layout.StoreID{}))
@@ -207,7 +207,7 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 // compacted, so that their files and tombstones can be removed.
 func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
 	testtier.Gate(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
 		cfg := crashConfig(mem, layout.StoreID{})
 		d := openDisk(t, cfg)
@@ -284,7 +284,7 @@ func TestSegmentsThatSaveLittleAreNotCopied(t *testing.T) {
 // idle drive fully, but only about 20% of the time while the client is active.
 func TestCompactionYieldsToClients(t *testing.T) {
 	busyShare := func(client bool) (share float64) {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var first, last atomic.Pointer[time.Time]
 			var reads atomic.Int64
 			drive := &vfs.Fault{FS: noHoles{vfs.NewMem()}, Before: func(op vfs.Op) error {

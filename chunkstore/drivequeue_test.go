@@ -6,11 +6,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -47,7 +47,7 @@ func (f coldFile) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 func TestOnlyUncachedReadsWaitForASaturatedDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		drive := &coldDrive{FS: &spinningDrive{FS: vfs.NewMem()}}
 		drive.cached.Store(true)
 		d := openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir})
@@ -86,7 +86,7 @@ func TestOnlyUncachedReadsWaitForASaturatedDrive(t *testing.T) {
 }
 
 func TestAWriterSeesTheProgressOfOthersOnAFastDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := openDisk(t, chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir})
 		waiting, err := d.Create(t.Context(), chunkstoretest.ID(1), nil)
 		if err != nil {

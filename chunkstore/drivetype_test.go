@@ -4,11 +4,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -28,7 +28,7 @@ func TestTheTypeOfADriveFollowsItsSyncsUnlessItIsSet(t *testing.T) {
 	for kind, want := range map[chunkstore.DriveType][3]bool{
 		chunkstore.DriveAuto: {true, false, true}, chunkstore.DriveSSD: {}, chunkstore.DriveHDD: {true, true, true},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var took atomic.Int64
 			drive := &spinningDrive{FS: timedSyncs(&took)}
 			d := openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir, Type: kind})
@@ -57,7 +57,7 @@ func TestTheTypeOfADriveFollowsItsSyncsUnlessItIsSet(t *testing.T) {
 // The simulated disk array takes 4 ms for a sync, and no time to write data. A commit of 4 MiB must not wait the
 // 17 ms that a single disk would need for that data.
 func TestCommitsToAnArrayDoNotWaitAsForOneDisk(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var took atomic.Int64
 		d, _ := openSpinning(t, timedSyncs(&took), &testBudget{})
 		never := func() bool { return false }

@@ -15,7 +15,6 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/vfs"
@@ -283,7 +282,7 @@ func TestAnIndexFileThatIsNewerThanTheDrive(t *testing.T) {
 // that write fails, the index file must not keep the next start from finding and deleting the old record.
 func TestTheIndexFileHidesNoRecordThatLacksItsTombstone(t *testing.T) {
 	for _, inProgress := range []bool{false, true} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			mem := indexedStore(t)
 			var failing atomic.Bool
 			fail := make(chan struct{})

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
 func TestTheQueueDepthFollowsTheDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var q queueDepth
 		for _, phase := range []struct {
 			takes time.Duration
@@ -55,7 +55,7 @@ func (f *pacedFile) WriteBuffers(buffers [][]byte, offset int64) error {
 }
 
 func TestALargeWriteIsSplitByTheRateOfTheDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &pacedFile{end: unitSize}
 		err := new(lane).writeRun(&run{segment: &segment{writer: f}, unit: 1, buffers: slices.Repeat([][]byte{make([]byte, pieceBytes)}, 24)})
 		if want := []int{17, 3, 3, 1}; err != nil || !slices.Equal(f.pieces, want) {

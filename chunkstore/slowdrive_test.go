@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -166,7 +166,7 @@ func TestConcurrentChunksAreContiguousAsFarAsMemoryAllows(t *testing.T) {
 
 func TestCollectedPiecesAreNotHeldForLong(t *testing.T) {
 	for short, limit := range map[bool]time.Duration{true: 200 * time.Millisecond, false: 6 * time.Second} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			budget := &testBudget{limit: 64 * mib}
 			d, _ := openSpinning(t, vfs.NewMem(), budget)
 			writers := writeInTurns(t, d, 3, 2*mib)
@@ -186,7 +186,7 @@ func TestCollectedPiecesAreNotHeldForLong(t *testing.T) {
 }
 
 func TestAFailedBackgroundWriteFailsTheCommit(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		d, _ := openSpinning(t, &vfs.Fault{FS: vfs.NewMem(), Before: func(op vfs.Op) error {
 			if full.Load() && op.Mutates() && strings.Contains(op.Name, "/segments/") {
@@ -207,7 +207,7 @@ func TestAFailedBackgroundWriteFailsTheCommit(t *testing.T) {
 }
 
 func TestCommitsShareASyncWhileTheDriveIsWriting(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, drive := openSpinning(t, vfs.NewMem(), &testBudget{limit: 64 * mib})
 		writers := writeInTurns(t, d, 5, 2*mib)
 		commitAndCompare(t, d, writers[:1], 2*mib)

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/chunkstore/chunkstoretest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -40,7 +40,7 @@ func TestSpilledChunksSurviveAPowerLoss(t *testing.T) {
 	rng := testrand.New(t)
 	sizes := []int{layout.BlockSize, layout.BlockSize + 1, mib / 2, mib/2 + 1, mib, mib + 200_000, 2*mib - 1}
 	for round := range 4 {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, budget := vfs.NewMem(), &testBudget{limit: int64(round/2) * 2 * mib}
 			d := openDisk(t, chunkstore.DiskConfig{
 				FS: directDrive{m}, Dir: storeDir, Budget: budget, SegmentBytes: mib, Type: []chunkstore.DriveType{chunkstore.DriveSSD, chunkstore.DriveHDD}[round%2],
@@ -63,7 +63,7 @@ func TestSpilledChunksSurviveAPowerLoss(t *testing.T) {
 }
 
 func TestASlowWriterSpillsOnlyWhenMemoryIsShort(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = 3 * layout.BlockSize
 		budget := &testBudget{limit: mib}
 		d, drive := openSpinning(t, directDrive{vfs.NewMem()}, budget)
@@ -111,7 +111,7 @@ func (f losingFile) WriteBuffers(buffers [][]byte, off int64) error {
 
 func TestALostSpillFailsTheCommit(t *testing.T) {
 	for reported, want := range map[error]error{syscall.ENOSPC: chunkstore.ErrFull, nil: chunkstore.ErrCorrupt} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			drive := &losingDrive{FS: directDrive{vfs.NewMem()}, err: reported}
 			d := openDisk(t, chunkstore.DiskConfig{FS: drive, Dir: storeDir, Budget: &testBudget{}})
 			drive.lose.Store(true)

@@ -2,9 +2,9 @@ package metadata
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -14,7 +14,7 @@ import (
 // A leader that is partitioned while it adds a member must not report success. The entry is not committed, so the
 // next leader may not have it.
 func TestAddMemberWaitsForTheCommit(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })
@@ -44,7 +44,7 @@ func TestAddMemberWaitsForTheCommit(t *testing.T) {
 
 // A membership change waits while another change holds the lock of changeServers.
 func TestServersAreChangedOneAfterTheOther(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })

@@ -3,15 +3,14 @@ package metadata
 import (
 	"errors"
 	"testing"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
+	"testing/synctest"
 )
 
 // Below Version7, CreateBucketWithPolicy needs two commands instead of one. The result must be the same in both
 // versions.
 func TestCreateBucketWithPolicyInEachVersion(t *testing.T) {
 	for _, version := range []Version{Version6, Version7} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1, 1)
 			trackMinVersions(w)
 			w.form(1)

@@ -2,13 +2,12 @@ package metadata
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestCommandsCountAsChangesButTicksDoNot(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		p := w.theLeader()
 		time.Sleep(time.Second)

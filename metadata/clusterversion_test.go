@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -105,7 +105,7 @@ func (w *world) allHave(v Version) {
 }
 
 func TestTheVersionWaitsForTheLastMember(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := trackMinVersions(w)
 		w.form(4)
@@ -148,7 +148,7 @@ func TestTheVersionWaitsForTheLastMember(t *testing.T) {
 // raises the cluster version. No later leader may add a node with the old release, because that node could not
 // apply the entry.
 func TestLeaderFailsAfterMinimumVersionsWereRaised(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := trackMinVersions(w)
 		w.form(3)
@@ -181,7 +181,7 @@ func TestLeaderFailsAfterMinimumVersionsWereRaised(t *testing.T) {
 // A node with the old release joins while the members are being asked to raise their minimum version. The cluster
 // version must not rise.
 func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := trackMinVersions(w)
 		w.form(3)
@@ -205,7 +205,7 @@ func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
 // A leader that is adding a member has asked that member only for the leader's current minimum version. The leader
 // therefore does not raise its own until the member has been added.
 func TestMinimumVersionDoesNotRiseWhileAddingAMember(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := trackMinVersions(w)
 		w.form(1)
@@ -231,7 +231,7 @@ func TestMinimumVersionDoesNotRiseWhileAddingAMember(t *testing.T) {
 // A command that needs a higher cluster version never reaches the log, whether it is proposed on the leader or
 // forwarded to it.
 func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.theLeader()
@@ -270,7 +270,7 @@ func TestTheVersionInVirtualTime(t *testing.T) {
 	rng, more := testrand.New(t), testrand.More(t)
 	for again := true; again; again = more() {
 		seed := rng.Uint64()
-		testbubble.Run(t, func(t *testing.T) { upgradeThrough(t, seed) })
+		synctest.Test(t, func(t *testing.T) { upgradeThrough(t, seed) })
 	}
 }
 

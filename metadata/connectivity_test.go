@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
@@ -135,7 +135,7 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 		"two nodes":                   {nodes: 2, blocked: [][2]int{{1, 0}}, out: []int{1}, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, wall, all := newWalledWorld(t, tc.nodes)
 				var ways []direction
 				for _, b := range tc.blocked {
@@ -178,7 +178,7 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 
 // A slow leader does not transfer leadership to a voter with fewer connections, which would only transfer it back.
 func TestASlowLeaderStaysIfOtherVotersAreWorseConnected(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, wall, all := newWalledWorld(t, 3)
 		for range 2 * latencySamples {
 			newUpload(t, all[0], "b", "k") // collect enough samples of the append latency

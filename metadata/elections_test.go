@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // newQuietWorld starts a simulated cluster with the production election timeout on a fast network.
@@ -27,7 +27,7 @@ func newQuietWorld(t *testing.T, nodes int) *world {
 // Machines that repeatedly stall for up to two seconds cause only a few elections. With a fixed timeout, every
 // stall of the leader would cause one.
 func TestElectionsFollowBusyMachines(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		w := newQuietWorld(t, 3)
 		before := w.leaders()[0].raft.CurrentTerm()
@@ -48,7 +48,7 @@ func TestElectionsFollowBusyMachines(t *testing.T) {
 // Without message delays, the timeout stays at its configured value, so a crashed leader pauses writes only
 // briefly.
 func TestADeadLeaderCostsLittleOnQuietMachines(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 5)
 		var pauses []time.Duration
 		for range 30 {
@@ -86,7 +86,7 @@ func TestTheLibraryGetsAShorterTimeout(t *testing.T) {
 // An idle leader sends heartbeats rarely enough to save CPU, but often enough that followers never count them as
 // delayed.
 func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(3 * time.Minute) // let the delays measured during startup expire
 		lead := w.theLeader()
@@ -115,7 +115,7 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 // The only voter becomes the leader without waiting for an election timeout, both after bootstrap and after a
 // restart.
 func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
 		w := newQuietWorld(t, 1)
 		for range 3 {
@@ -135,7 +135,7 @@ func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 // A leader steps down because it gets no responses, while the other voters still follow it. It starts an election
 // immediately instead of waiting for a timeout.
 func TestADeposedLeaderCampaignsAgainIfNotReplaced(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(10 * time.Second)
 		lead := w.leaders()[0]
@@ -172,7 +172,7 @@ func TestADeposedLeaderCampaignsAgainIfNotReplaced(t *testing.T) {
 
 func TestAdaptiveTimeout(t *testing.T) {
 	const least = 400 * time.Millisecond
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newAdaptiveTimeout(least)
 		sleep := func(d time.Duration) { // sleeps without counting as a stall
 			for end := time.Now().Add(d); time.Now().Before(end); p.beat() {
@@ -215,7 +215,7 @@ func TestAdaptiveTimeout(t *testing.T) {
 }
 
 func TestRepeatedStallsMakeANodeSlow(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newAdaptiveTimeout(400 * time.Millisecond)
 		for i, took := range []time.Duration{1000, 700, 900, 1200, 2000} {
 			time.Sleep(took * time.Millisecond)
@@ -234,7 +234,7 @@ func TestRepeatedStallsMakeANodeSlow(t *testing.T) {
 
 // A leader whose process stalls repeatedly transfers leadership to another node.
 func TestASlowNodeDoesNotLead(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 2 * latencySamples {
 			newUpload(t, w.running()[0], "b", "k") // collect enough samples of the append latency
@@ -286,7 +286,7 @@ func (c delayedConn) Write(b []byte) (int, error) {
 // candidate has requested any vote. It then steps down and sees no leader, as after a stall. It must not start an
 // election of its own.
 func TestATransferIsNotUndoneByTheOldLeader(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Pointer[process]
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 
@@ -36,7 +36,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 // would be lost with its drive, and its sequence number would be used again. After such a loss, the recovered
 // registry has paused its feed consumers.
 func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, voter, other := pair(t, 1)
 		raiseUnasked(t, voter.Raft, Version7)
 		w.within(time.Minute, "version", func() bool { return other.Knows(Version7) })

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/link"
@@ -43,7 +43,7 @@ func (f *slowFile) WriteAt(b []byte, at int64) (int, error) {
 // A heartbeat makes a node store a new term. During that slow write, the leader of the previous term sends
 // entries. The node must end up in the new term.
 func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.fs = slowVote{c.fs} }
 		n := w.add()
@@ -73,7 +73,7 @@ func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
 // A deposed leader can send entries that its successor wrote into its log, in a request of its own older term. A
 // node that has not heard from the new leader must not store them.
 func TestEntriesOfALaterTermAreNotStored(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		n := w.add()
 		leader, header := w.outsider(n)

@@ -5,19 +5,19 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 func TestIdleSingleNodeWritesOnlyItsDailyAudit(t *testing.T) {
 	testtier.Gate(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.DigestInterval, c.SpaceInterval = 10*time.Minute, time.Hour }
 		w.form(1)

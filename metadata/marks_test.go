@@ -4,12 +4,12 @@ import (
 	"errors"
 	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -58,7 +58,7 @@ func TestMarksAreKept(t *testing.T) {
 // A voter that restarts from a stale copy goes out of service before it takes part in Raft. It then rejoins as a
 // generation that was never used, and resyncs.
 func TestAStaleCopyIsNotAdmitted(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.solid, w.forked = true, true
 		w.calm = weather{delay: time.Millisecond}

@@ -4,11 +4,11 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -22,7 +22,7 @@ func (f fatFS) Unwrap() vfs.FS { return f.FS }
 
 // Snapshots can be created, sent and restored on a file system without hard links.
 func TestSnapshotsWithoutLinks(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.tune = func(c *Config) { c.fs = disk.LinkFS{FS: fatFS{c.fs}} }
 		w.form(3)

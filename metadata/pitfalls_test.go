@@ -13,12 +13,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/catalog"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -102,7 +102,7 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 // A follower normally learns of a commit with the leader's next entries, but an idle cluster has none. A read
 // after a write must cost only one extra message, not a timeout.
 func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		const delay = time.Millisecond
 		w.net.setWeather(weather{delay: delay})
@@ -135,7 +135,7 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 
 // The first write after an idle period may find that the leader's connections are broken.
 func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 10 {
 			time.Sleep(7 * time.Second)
@@ -154,7 +154,7 @@ func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 
 // A leader that can reach only non-voters must not serve reads, whatever term those non-voters report.
 func TestPitfallNonVotersConfirmNothing(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		opened := 0
 		w.tune = func(c *Config) {
@@ -221,7 +221,7 @@ func (p *Raft) voterIDs() (ids []layout.NodeID) {
 // that no goroutine keeps waiting for such a future.
 func TestPitfallShutdownLeavesNoCallerWaiting(t *testing.T) {
 	for seed := range uint64(3) {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed, 1)
 			w.net.setWeather(weather{delay: time.Millisecond})
 			w.form(3)
@@ -255,7 +255,7 @@ func TestPitfallShutdownLeavesNoCallerWaiting(t *testing.T) {
 // A forwarded command that was delayed since an earlier term must not take effect, because its sender has since
 // retried with another leader.
 func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]
@@ -285,7 +285,7 @@ func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 // A caller that arrives during a round gets the result of the next round. The current round may have begun before
 // a write that was acknowledged before the caller arrived.
 func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		var asked atomic.Int64
@@ -314,7 +314,7 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 // If the leader's monotonic clock goes backwards, registry time stops until the clock has caught up. It must not
 // wrap around.
 func TestAClockThatGoesBackStopsRegistryTime(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

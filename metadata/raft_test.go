@@ -11,9 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
@@ -258,7 +258,7 @@ func (l gatedLog) StoreLogs(logs []*raft.Log) error {
 // A new leader has every acknowledged entry in its log, but may not know that the last ones are committed. It must
 // serve no reads until it has applied its fence, the empty entry that it proposes after its election.
 func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) { // in real time, a busy machine causes elections, whose entries stop at the gates too
+	synctest.Test(t, func(t *testing.T) { // in real time, a busy machine causes elections, whose entries stop at the gates too
 		w, gates := newWorld(t, 1, 1), map[layout.NodeID]*gate{}
 		w.tune = func(cfg *Config) {
 			g, open := &gate{through: make(chan struct{})}, cfg.openLog

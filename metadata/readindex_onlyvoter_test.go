@@ -5,16 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // The only voter reads without contacting other servers. Once a second voter is in its log, committed or not, it
 // must confirm each read with that voter.
 func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		defer w.close()
 		w.form(2)
@@ -55,7 +55,7 @@ func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 // partitioned afterwards, it no longer serves reads.
 func TestReadsAreCurrentWhileVotersAreAdded(t *testing.T) {
 	for seed := range uint64(5) {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed+1, 1)
 			defer w.close()
 			w.form(2)

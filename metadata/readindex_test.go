@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // termCounter counts the term requests sent to each node.
@@ -27,7 +27,7 @@ func (c termCounter) Term(ctx context.Context, to layout.NodeID, request []byte)
 // To confirm a read, a leader asks only a majority of voters for their term. It asks the rest only if one of those
 // does not respond, and later reads avoid the unresponsive voter.
 func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		var mu sync.Mutex
 		asked := map[layout.NodeID]int{}

@@ -16,7 +16,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/link"
 )
 
@@ -46,7 +45,7 @@ func (w *faultyWorld) of(node layout.NodeID) *hardware {
 }
 
 func runFaultyWorld(t *testing.T, nodes int, test func(*testing.T, *faultyWorld)) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &faultyWorld{world: newWorld(t, 1, 1)}
 		versions := trackMinVersions(w.world)
 		w.tune = func(c *Config) {
@@ -295,8 +294,7 @@ func TestALeaderThatCannotApplyResigns(t *testing.T) {
 	runFaultyWorld(t, 3, func(_ *testing.T, w *faultyWorld) {
 		repaired := make(chan struct{})
 		defer close(repaired)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		note := w.lead.fsm.note
 		w.lead.fsm.note = func(index, term uint64) {
 			<-repaired
@@ -368,7 +366,7 @@ func TestALeaderThatResignedVotesAndLaterCampaigns(t *testing.T) {
 }
 
 func TestRepeatedResignationsBecomeRare(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var s resignation
 		var got []uint64
 		for second := range uint64(1000) {

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestOnlySlowRoundsOverlap(t *testing.T) {
@@ -23,7 +22,7 @@ func TestOnlySlowRoundsOverlap(t *testing.T) {
 		"frozen peer": {[]time.Duration{time.Minute}, maxRounds},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var workers, callers sync.WaitGroup
 				var mu sync.Mutex

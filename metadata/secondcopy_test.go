@@ -6,10 +6,10 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -67,7 +67,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 	rng := testrand.New(t)
 	for range 8 {
 		seed := rng.Uint64()
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			w, voter, other := pair(t, seed)
 			w.net.setWeather(weather{delay: time.Duration(1+rng.IntN(5)) * time.Millisecond})
@@ -131,7 +131,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 	for _, ending := range []string{"back", "removed", "given up"} {
 		t.Run(ending, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, voter, other := pair(t, 1)
 				ref := newUpload(t, voter, "b", "k")
 				w.crash(other, 0, 0, 0)
@@ -206,7 +206,7 @@ func TestWithAMirrorTheOtherNodeMayBeOffline(t *testing.T) {
 
 // A joining node has no registered drives yet, so writes do not wait for it.
 func TestWritesDoNotWaitForAJoiningNode(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(1)
 		lone := w.theLeader()

@@ -3,9 +3,9 @@ package metadata
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -41,7 +41,7 @@ func newSlowLogWorld(t *testing.T, nodes int) *world {
 
 func TestVotersWithSlowDrivesAppendAtTheSameTime(t *testing.T) {
 	for nodes, voters := range map[int]int{2: 1, 3: 3, 6: 5} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newSlowLogWorld(t, nodes)
 			leader := w.theLeader()
 			next := leader.raft.LastIndex() + 1
@@ -63,7 +63,7 @@ func TestVotersWithSlowDrivesAppendAtTheSameTime(t *testing.T) {
 }
 
 func TestALeaderThatCrashesBeforeItsOwnAppendRejoins(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newSlowLogWorld(t, 3)
 		leader := w.theLeader()
 		w.working.Go(func() { _ = leader.CreateBucket(t.Context(), Bucket{Name: "early"}) })

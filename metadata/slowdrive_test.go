@@ -4,9 +4,9 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -48,7 +48,7 @@ func writeConcurrently(t *testing.T, nodes []*process, writers, writes int, spre
 }
 
 func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const latency, writes = 20 * time.Millisecond, 40
 		w, d := slowWorld(t, 1)
 		log := w.theLeader().journal.Log
@@ -75,7 +75,7 @@ func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
 }
 
 func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, d := slowWorld(t, 3)
 		term := w.theLeader().raft.CurrentTerm()
 		d.takes.Store(int64(600 * time.Millisecond))
@@ -107,7 +107,7 @@ func TestLeadershipMovesBetweenBusyDrivesOnlyForALastingDifference(t *testing.T)
 const spinUp = 12 * time.Second
 
 func TestASingleNodeWaitsForItsDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, d := slowWorld(t, 1)
 		n := w.theLeader()
 		d.takes.Store(int64(spinUp))
@@ -122,7 +122,7 @@ func TestASingleNodeWaitsForItsDrive(t *testing.T) {
 }
 
 func TestASingleNodeWaitsForItsMirror(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, d, drive := newWorld(t, 1, 1), &slowDisk{}, newVirtualDisk(nil)
 		w.tune = func(cfg *Config) {
 			mirrorIn(cfg, "mirror")

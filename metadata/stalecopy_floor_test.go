@@ -3,9 +3,8 @@ package metadata
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // newWorldWithoutMarks starts a simulated cluster that never saves marks (see marks.go) periodically. It also
@@ -53,7 +52,7 @@ func TestARecentStaleCopyLosesNoWriteThatAnotherNodeHas(t *testing.T) {
 		"three of five, and one is gone": {nodes: 5, copied: []int{1, 2, 3}, gone: []int{0}, serves: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w, all := newWorldWithoutMarks(t, tc.nodes)
 				old := map[int]*virtualDisk{}
 				for _, i := range tc.copied {
@@ -104,7 +103,7 @@ func TestARecentStaleCopyLosesNoWriteThatAnotherNodeHas(t *testing.T) {
 // a silent loss.
 func TestAnEntryNotKnownToBeCommittedSurvivesAStaleLeader(t *testing.T) {
 	for _, nodes := range []int{2, 3, 3, 3, 3} { // repeated, because it is random which node starts an election first
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w, all := newWorldWithoutMarks(t, nodes)
 			lead, heal := all[0], func() {}
 			if nodes == 3 {
@@ -139,7 +138,7 @@ func TestAnEntryNotKnownToBeCommittedSurvivesAStaleLeader(t *testing.T) {
 // The only voter is elected without sending a message. It must still wait for the other node, which may know that
 // the voter is a stale copy. Close must work during that wait.
 func TestAnOnlyVoterStoresNoTermBeforeAdmission(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newQuietWorld(t, 2)
 		voter := w.theLeader()
 		term := voter.raft.CurrentTerm()

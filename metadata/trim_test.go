@@ -2,14 +2,13 @@ package metadata
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // A node that was offline receives all the entries that it missed, even if they do not fit into one message.
 func TestTrimmedEntriesFollow(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]

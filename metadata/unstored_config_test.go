@@ -14,14 +14,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
 // hashicorp/raft adopts a configuration even if it could not store it. If this test fails, the library has been
 // fixed, and journal.Log no longer needs to take the registry out of service in that case.
 func TestPitfallAnUnstoredConfigurationIsAdopted(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := fullLog{raft.NewInmemStore(), &atomic.Bool{}}
 		address, transport := raft.NewInmemTransport("a")
 		cfg := raft.DefaultConfig()
@@ -84,7 +83,7 @@ func TestAVoteThatWasNotStoredCountsNowhere(t *testing.T) {
 		{"full disk", func(_ *process, full *atomic.Bool) { full.Store(true) }, 1},
 	} {
 		t.Run(run.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, 1, 1)
 				heal := w.loseAVote(run.fill)
 				names := w.createOnAll()

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -83,7 +83,7 @@ type ledger struct {
 
 func simulateRollback(t *testing.T, seed uint64) *ledger {
 	l := &ledger{}
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := newWorld(t, seed, 1)
 		w.solid = true

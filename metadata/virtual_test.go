@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/test/history"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -89,7 +89,7 @@ func runSimulation(t *testing.T, seed uint64) (lasted time.Duration, hits map[st
 	hits = map[string]int{}
 	var operations []history.Operation
 	asked := 0
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, seed, []time.Duration{1, 10, 60, 60}[rng.IntN(4)])
 		w.calm = weather{delay: w.slowdown * time.Millisecond}

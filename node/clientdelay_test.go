@@ -7,9 +7,8 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestWhenAStartingNodeAdmitsClients(t *testing.T) {
@@ -30,7 +29,7 @@ func TestWhenAStartingNodeAdmitsClients(t *testing.T) {
 		"quarantined":        {steps: []step{{startWorking, 5}, {startHalted, 60}}, unready: true, want: []string{"end 5"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var got []string
 				began := time.Now()
 				second := func() int { return int(time.Since(began) / time.Second) }

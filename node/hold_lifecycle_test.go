@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
@@ -17,7 +17,7 @@ import (
 
 // After a restore, a hold suspends deletions, including those of lifecycle rules, until an operator releases it.
 func TestLifecycleBeginsNoPassUntilTheHoldIsReleased(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		release := time.Now().Add(72 * time.Hour)
 		ctx, cancel := context.WithDeadline(t.Context(), release.Add(time.Hour))
 		defer cancel()

@@ -6,15 +6,15 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/internal/storage/schedule"
 	"github.com/partstore/partstore/node/object"
 )
 
 func TestLifecycleRunsByTheCalendar(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		tasks := schedule.New(time.Now, nil)
 		task, leads := tasks.Add("lifecycle"), true
 		run := func(uptime time.Duration, fault error, wantMinutes ...int) {

@@ -3,15 +3,15 @@ package node
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 )
 
 func TestLoadExcusesASlowRegistryButNoFailedRead(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var check registryCheck
 		for i, step := range []struct {
 			result            error

@@ -9,8 +9,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -35,7 +35,7 @@ func TestServeRestartsAfterDiskFaults(t *testing.T) {
 		{"another process took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ran, opened := 0, 0
 				run := func(context.Context) error { ran++; return tc.runs[ran-1] }
 				err := serve(t.Context(), slog.New(slog.DiscardHandler), run, func(context.Context) (func(context.Context) error, error) {

@@ -3,13 +3,12 @@ package fanout
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestMapRunsConcurrentlyAndKeepsTheOrder(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		delays := []time.Duration{3 * time.Second, time.Second, 2 * time.Second}
 		start := time.Now()
 		finished := Map(delays, func(d time.Duration) time.Duration {

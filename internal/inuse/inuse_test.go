@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAReportWaitsForEarlierLookups(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var table Table
 		table.Claim(layout.UploadID{1}).Release()
 		failed, slow := table.Expect(), table.Expect()

@@ -7,13 +7,13 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/load/content"
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/load/report"
 	"github.com/partstore/partstore/internal/load/store"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 )
 
@@ -35,7 +35,7 @@ func (s stalling) PutObject(ctx context.Context, _, _ string, _ content.Content)
 
 // measure runs one client at 100 PUTs a second for ten seconds of virtual time.
 func measure(t *testing.T, from, to time.Duration, change func(*Config)) (r *report.Report) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m, _ := mix.Parse([]byte("mix: [{do: put, size: 1}]"))
 		cfg := Defaults()
 		cfg.Endpoints, cfg.AccessKeyID, cfg.SecretAccessKey = []string{"http://store.invalid"}, "ID", "secret"

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // output collects a log. It needs a lock, because a Handler also writes from a timer.
@@ -45,7 +44,7 @@ func logger(level slog.Level) (*slog.Logger, *output) {
 // TestAFailureIsLoggedWhenItBeginsAndEnds has a dead peer for an hour, as Raft tells
 // of one.
 func TestAFailureIsLoggedWhenItBeginsAndEnds(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, out := logger(slog.LevelInfo)
 		log = log.With("component", "raft")
 		fail := func(try int) {
@@ -124,7 +123,7 @@ func TestWhatDiffersIsLogged(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				log, out := logger(slog.LevelInfo)
 				tc.first(log)
 				tc.second(log)
@@ -143,7 +142,7 @@ func TestWhatDiffersIsLogged(t *testing.T) {
 
 // TestTextThatDiffersEachTimeIsBounded: nobody can fill the log with names.
 func TestTextThatDiffersEachTimeIsBounded(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, out := logger(slog.LevelInfo)
 		for i := range 10_000 {
 			log.Warn("ignore member", "peer", fmt.Sprint("x", i))
@@ -182,7 +181,7 @@ func TestMessagesToKeepAreNeverLeftOut(t *testing.T) {
 }
 
 func TestACallerIsTheSameFromEveryPort(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		log := slog.New(NewHandler(slog.NewTextHandler(&out, nil)))
 		for port := 40000; port < 40100; port++ {

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestRetryConflicts(t *testing.T) {
@@ -22,7 +21,7 @@ func TestRetryConflicts(t *testing.T) {
 		"deadline":      {time.Minute, time.Hour, nil, conflict, 30 * time.Second},
 		"canceled":      {time.Minute, time.Second, nil, context.DeadlineExceeded, time.Second},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
 			defer cancel()
 			began := time.Now()

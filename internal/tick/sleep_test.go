@@ -7,12 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestSleep(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		for _, step := range []struct {
@@ -33,7 +31,7 @@ func TestSleep(t *testing.T) {
 }
 
 func TestWhileLeadingFollowsLeadership(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var leads, running atomic.Bool
 		var starts atomic.Int32
 		go WhileLeading(t.Context(), time.Second, leads.Load, func(ctx context.Context) {
@@ -44,8 +42,7 @@ func TestWhileLeadingFollowsLeadership(t *testing.T) {
 		})
 		for i, want := range []bool{false, true, true, false, true} {
 			leads.Store(want)
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			if running.Load() != want {
 				t.Errorf("step %d: running = %t, want %t", i, !want, want)
 			}
@@ -57,7 +54,7 @@ func TestWhileLeadingFollowsLeadership(t *testing.T) {
 }
 
 func TestWhileLeadingRepeatsWorkThatReturns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		<-EndOf(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()

@@ -2,13 +2,12 @@ package tick
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestIntervalsEndTogether(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := <-EndOf(2 * time.Second)
 		long := EndOf(2 * time.Second)
 		time.Sleep(1300 * time.Millisecond)

@@ -4,16 +4,16 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/internal/tunable"
 )
 
 func TestAChangeShortensOrExtendsASleep(t *testing.T) {
 	for next, want := range map[time.Duration]time.Duration{time.Second: time.Minute, 2 * time.Hour: 2 * time.Hour} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, began := testsetting.New(time.Hour), time.Now()
 			time.AfterFunc(time.Minute, func() { s.Set(next) })
 			err := s.Value().Sleep(t.Context(), func(d time.Duration) time.Duration { return d })
@@ -25,7 +25,7 @@ func TestAChangeShortensOrExtendsASleep(t *testing.T) {
 }
 
 func TestFollowRestartsWorkOnlyForAnotherValue(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := testsetting.New(time.Hour)
 		time.AfterFunc(time.Second, func() { s.Set(2 * time.Hour) })
 		time.AfterFunc(2*time.Second, func() { s.Set(8 * time.Second) })

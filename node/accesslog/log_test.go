@@ -12,7 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/dialect"
 )
 
@@ -82,7 +81,7 @@ func TestAFullFileGivesWay(t *testing.T) {
 
 func TestWhatCameBeforeTheEndIsWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		l := New(Choice{Every: 1}, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)

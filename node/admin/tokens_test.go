@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -35,7 +35,7 @@ func TestABadLineOfTokensIsNamedAndNotQuoted(t *testing.T) {
 }
 
 func TestTokensFollowTheirFile(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const first, second = "the-first-of-two-tokens", "the-second-of-two-tokens"
 		file := filepath.Join(t.TempDir(), "tokens")
 		own := func() (string, string) { return "own", "/data/admin-token" }

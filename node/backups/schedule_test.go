@@ -9,10 +9,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -64,7 +64,7 @@ func wantFiles(t *testing.T, fsys vfs.FS, want ...string) {
 }
 
 func TestRestartsDoNotChangeTheSchedule(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := daily(vfs.NewMem(), 3)
 		for range 15 {
 			if state := runFor(t, cfg, 7*time.Hour); state.Old || time.Since(state.Made) > day {
@@ -76,7 +76,7 @@ func TestRestartsDoNotChangeTheSchedule(t *testing.T) {
 }
 
 func TestOnlyItsOwnBackupsAreDeleted(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := daily(vfs.NewMem(), 1)
 		node, cluster, clock := cfg, cfg, cfg
 		node.Node, cluster.Cluster, clock.Now = "rack", layout.NewClusterID(), func() time.Time { return time.Now().Add(1000 * day) }
@@ -103,7 +103,7 @@ func TestAFailureIsReportedAndCostsNoBackup(t *testing.T) {
 		metadata.ErrDamaged: writes("all cows", nil),
 		nil:                 writes("", metadata.ErrUnavailable), // reported only when it lasts
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			cfg := daily(vfs.NewMem(), 1)
 			good := runFor(t, cfg, 0)
 			cfg.Write = write
@@ -122,7 +122,7 @@ func TestAFailureIsReportedAndCostsNoBackup(t *testing.T) {
 func TestThereIsAWholeBackupAtEveryInstant(t *testing.T) {
 	rnd := testrand.New(t)
 	for failing, ops := 0, 1; failing <= ops; failing++ {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			mem := vfs.NewMem()
 			runFor(t, daily(mem, 1), 0)
 			time.Sleep(day)
@@ -161,7 +161,7 @@ type sized struct {
 func (s *sized) Space(string) (vfs.Space, error) { return s.space, nil }
 
 func TestBackupsOnASharedDriveAreLimited(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const size = int64(len(rows))
 		drive := &sized{vfs.NewMem(), vfs.Space{Capacity: 2 * sharedPart * size, Free: sharedPart * size}}
 		cfg := daily(drive, 14)
@@ -182,7 +182,7 @@ func TestBackupsOnASharedDriveAreLimited(t *testing.T) {
 }
 
 func TestBackupsAreMadeOnlyWhileNeeded(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg, from := daily(vfs.NewMem(), 3), time.Now().Add(2*day)
 		cfg.Needed = func() bool { return !time.Now().Before(from) }
 		if state := runFor(t, cfg, day); state.Old || state.File != "" {
@@ -195,7 +195,7 @@ func TestBackupsAreMadeOnlyWhileNeeded(t *testing.T) {
 }
 
 func TestAFullDriveLosesOnlyBackupsThatTheNextOneReplaces(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := daily(vfs.NewMem(), 4)
 		runFor(t, cfg, 3*day)
 		time.Sleep(day)
@@ -211,7 +211,7 @@ func TestAFullDriveLosesOnlyBackupsThatTheNextOneReplaces(t *testing.T) {
 }
 
 func TestABackupDirOnADriveOfTheNodeLeavesTheReserve(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := daily(&sized{vfs.NewMem(), vfs.Space{Capacity: 1 << 30, Free: 1 << 20}}, 3)
 		cfg.Check = func() (bool, error) { return true, nil }
 		if state := runFor(t, cfg, time.Minute); !errors.Is(state.Fault, errNoSpace) {

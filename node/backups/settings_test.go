@@ -2,16 +2,16 @@ package backups
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
 func TestStaleSettingsCostNoBackup(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		cfg := daily(vfs.NewMem(), 3)
 		runFor(t, cfg, 2*day+time.Hour)
 		keep, interval := testsetting.New(1), testsetting.New(day)

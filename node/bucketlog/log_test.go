@@ -15,7 +15,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
@@ -108,7 +107,7 @@ func TestLine(t *testing.T) {
 }
 
 func TestFilesAreWrittenByTimeAndSize(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newStore("photos")
 		go s.Run(t.Context())
 		nextHour := request("photos")
@@ -187,7 +186,7 @@ func TestWritesThatFail(t *testing.T) {
 		"different owner": {func(s *store) { s.buckets["logs"].Owner = "usr-2" }, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newStore("photos")
 				s.Add(request("photos"))
 				c.spoil(s)
@@ -196,8 +195,7 @@ func TestWritesThatFail(t *testing.T) {
 				s.mu.Lock()
 				s.fail = nil
 				s.mu.Unlock()
-				time.Sleep(time.Hour)
-				synctest.Wait()
+				synctest.Sleep(time.Hour)
 				if _, lines := s.written(); lines != c.written || s.Dropped() != int64(1-c.written) || s.total != 0 {
 					t.Errorf("%d written, %d dropped, %d bytes held", lines, s.Dropped(), s.total)
 				}

@@ -4,12 +4,12 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // lossyLoop is a transport that drops the first packets, as many as the field drop says, and delivers all later
@@ -39,7 +39,7 @@ func TestPingsAreRepeatedUntilAcknowledged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		loop := &lossyLoop{Transport: c.network, packets: make(chan *memberlist.Packet, 64)}
 		c.pings.Transport = loop
 		addr := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: c.port}

@@ -3,17 +3,17 @@ package control
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
 // The first of three nodes has a slot in every group, and goes offline. Exactly one slot moves, and nothing else
 // is decided within the grace period.
 func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores, f.unsettled = f.t.Members[:3], f.t.Stores[:3], true
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
@@ -34,7 +34,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 
 // If the only drive is missing, a new drive takes over its slots instead of the empty slots for second copies.
 func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores = f.t.Members[:1], f.t.Stores[:1]
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
@@ -53,7 +53,7 @@ func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 }
 
 func TestAFailedSearchForARescueIsNotRepeatedAtOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 12)
 		c := New(Config{SlotBytes: func(context.Context, metadata.Topology) (layout.SlotBytes, error) {
 			time.Sleep(time.Second)

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -188,7 +188,7 @@ func (f *fakeCluster) run(t *testing.T, d time.Duration) {
 }
 
 func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.silent[node(2)] = true
 		f.run(t, 9*time.Minute)
@@ -211,7 +211,7 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 // A missing drive is treated like a drive of an offline node. It is marked out after the grace period, its slots
 // may go to the node's other drive, and it is marked in when it returns.
 func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6) // no spare node
 		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(7), Node: node(2), Zone: f.t.Stores[1].Zone})
 		f.run(t, time.Minute) // the second drive of node 2 gets its share
@@ -244,7 +244,7 @@ func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 // A node that was replaced by a new node of the same name is only marked out, because it may still return with its
 // drive.
 func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.silent[node(2)] = true
 		f.add(10, f.t.Stores[1].Zone, f.t.Members[1].Name)
@@ -265,7 +265,7 @@ func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
 }
 
 func TestFlappingMovesNothing(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.flaps = true
 		f.run(t, 29*time.Minute)
@@ -276,7 +276,7 @@ func TestFlappingMovesNothing(t *testing.T) {
 }
 
 func TestAFencedDriveIsMarkedOutImmediately(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.fenced[store(3)] = true
 		f.add(10, f.t.Stores[1].Zone, "node10")
@@ -297,7 +297,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 		"no nodes for all slots are left": {1, 2, 3, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := newFakeCluster(t, 9)
 				for _, i := range silent {
 					f.silent[node(i)] = true
@@ -312,7 +312,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 }
 
 func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
 			t.Fatal(err)
@@ -328,7 +328,7 @@ func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
 // A cluster that starts on one drive gets a second copy on the next drive, and its groups are spread further with
 // each new node. The recorded fault tolerance rises accordingly, and is not lowered when a zone is lost.
 func TestAClusterGrowsFromOneDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fakeCluster{free: map[layout.StoreID]int64{}}
 		f.add(1, "a", "A")
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -42,7 +42,7 @@ func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string)
 // All moves with the same reason share one event, which says how many slots each drive gets. Another change of the
 // drive's state causes another event.
 func TestASeriesOfMovesIsOneEvent(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		decide := func(state metadata.DutyState) {
 			t.Helper()
@@ -74,7 +74,7 @@ func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 
 // A new leader records another event, with the number of slots that are left to move.
 func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		had := f.held(4)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
@@ -93,7 +93,7 @@ func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 
 // The groups of a previous scheme end once they are empty, even if moves are planned for them.
 func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 
 // A slot is not moved if the registry fails to record the event for the move.
 func TestNoMoveWithoutItsEvent(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.rejectsEvents = true
 		f.fenced[store(4)] = true

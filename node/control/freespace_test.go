@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -36,7 +36,7 @@ func (f *fakeCluster) eventsAbout(id layout.StoreID, kind string) (events []meta
 // The slots of a lost drive stay assigned to it while no other drive has enough free space. One event reports
 // this, and the slots move automatically once there is space.
 func TestSlotsWaitForFreeSpace(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.fill(2, 99)
@@ -61,7 +61,7 @@ func TestSlotsWaitForFreeSpace(t *testing.T) {
 // If there is free space for only a few slots, it goes to the groups that lost the most slots. No drive is given
 // more than fits.
 func TestScarceSpaceGoesToGroupsThatLostMost(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.unsettled = true
@@ -92,7 +92,7 @@ func TestScarceSpaceGoesToGroupsThatLostMost(t *testing.T) {
 // Lost slots may have to wait because all eligible drives are full. Rebalancing continues meanwhile, and frees
 // space on those drives.
 func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.add(10, f.t.Stores[0].Zone, "spacious")

@@ -2,9 +2,9 @@ package control
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -17,7 +17,7 @@ func TestMaintenanceDelaysMarkingOutUntilItExpires(t *testing.T) {
 		"missing": {func(f *fakeCluster) { f.missing[store(2)] = true }, metadata.DutyIn},
 		"fenced":  {func(f *fakeCluster) { f.fenced[store(2)] = true }, metadata.DutyOut},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(t, 9)
 			f.t.Members[1].MaintenanceUntil = time.Now().Add(25 * time.Minute)
 			tc.fail(f)
@@ -47,7 +47,7 @@ func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
 		"rebalancing": nil,
 		"drain":       {{Store: store(1), State: metadata.DutyDraining, Version: 1}},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			f := nodeInMaintenance(t)
 			f.t.Duties = duties
 			if f.run(t, 9*time.Minute); f.held(7) > 0 {
@@ -61,7 +61,7 @@ func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
 }
 
 func TestANodeInMaintenanceGetsTheSlotsOfADeadDrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := nodeInMaintenance(t)
 		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDead, Version: 1}}
 		if f.run(t, time.Minute); f.held(1) > 0 {
@@ -71,7 +71,7 @@ func TestANodeInMaintenanceGetsTheSlotsOfADeadDrive(t *testing.T) {
 }
 
 func TestANodeInMaintenanceMovesSlotsBetweenItsDrives(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 2)
 		f.t.Members[0].MaintenanceUntil = time.Now().Add(10 * time.Minute)
 		if f.run(t, time.Minute); f.held(3) == 0 {

@@ -2,10 +2,10 @@ package control
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -22,7 +22,7 @@ func mirrorWithNewDrive(t *testing.T, n int) *fakeCluster {
 }
 
 func TestTheOnlyDriveIsReplacedAndNotMirrored(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 1)
 		f.unsettled = true
 		f.replaces = map[layout.StoreID]layout.StoreID{store(2): store(1)}
@@ -36,7 +36,7 @@ func TestTheOnlyDriveIsReplacedAndNotMirrored(t *testing.T) {
 }
 
 func TestBalancingWaitsUntilTheDisksAreKnown(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 2)
 		f.disks = map[layout.StoreID]string{store(1): "A", store(3): "B"}
 		if f.run(t, awaitLimit/2); len(f.moves) > 0 {
@@ -50,7 +50,7 @@ func TestBalancingWaitsUntilTheDisksAreKnown(t *testing.T) {
 }
 
 func TestADriveOnAnUnknownDiskIsUsedInTheEnd(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 2)
 		f.disks = map[layout.StoreID]string{store(1): "A", store(2): "B"}
 		if f.run(t, awaitLimit+time.Minute); f.held(3) == 0 {

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -52,7 +52,7 @@ func TestGroupsAreSplitWhenTheClusterOutgrowsThem(t *testing.T) {
 		"without rebalancing": {0, false, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				f := newFakeCluster(t, 6)
 				for i := 7; i <= 30; i++ {
 					f.add(i, string(rune('a'+i%3)), "new")

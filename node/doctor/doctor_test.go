@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -70,7 +70,7 @@ func TestDrives(t *testing.T) {
 		"full":    {drive{free: 9}, 1, "room"},
 		"shared":  {drive{free: 50}, 2, "drives"},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			dirs, began := []string{t.TempDir(), t.TempDir()}, time.Now()

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -30,7 +30,7 @@ func TestOnlyFailedAndHungChunksTakeAWriteToItsFloor(t *testing.T) {
 		{"two fail at the start", faults(-1, broken, 0, 1), 0, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				e, m := newEngine(t, Config{Stall: time.Hour}), newMemory()
 				m.onWrite = tc.onWrite
 				body := randomBytes(testrand.New(t), 12*s.StripeSize())

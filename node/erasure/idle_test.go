@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 	"weak"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // watchedChunk is a slow drive that notes where each shard was, without keeping it alive.
@@ -26,7 +24,7 @@ func (*watchedChunk) Abort()        {}
 
 // A written batch no longer counts against the memory pool, so nothing may refer to it.
 func TestAWriteThatWaitsForItsClientKeepsNoWrittenShards(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := mustParse(t, "2+1")
 		chunks := make([]watchedChunk, s.Total())
 		create := func(_ context.Context, i int) (ShardWriter, error) { return &chunks[i], nil }
@@ -43,8 +41,7 @@ func TestAWriteThatWaitsForItsClientKeepsNoWrittenShards(t *testing.T) {
 		if _, err := client.Write(make([]byte, 20*s.StripeSize())); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		runtime.GC()
 		runtime.GC() // empties the engine's pools
 

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -29,7 +28,7 @@ func TestReadSurvivesBadStoresAtEveryStripe(t *testing.T) {
 		for n := range int64(2 * 7) {
 			block, inRuns := n/2-1, n%2 > 0
 			t.Run(fmt.Sprintf("%s from block %d, in runs %t", tc.name, block, inRuns), func(t *testing.T) {
-				testbubble.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					rng := testrand.New(t)
 					e := newEngine(t, Config{})
 					body := randomBytes(rng, 5*s.StripeSize()+77)
@@ -60,7 +59,7 @@ func TestReadWithTooManyBadStoresIsAnError(t *testing.T) {
 	}{{"failing", broken, errBroken}, {"frozen", frozen, ErrSlow}} {
 		for block := int64(-1); block < 6; block++ {
 			t.Run(fmt.Sprintf("%s from block %d", tc.name, block), func(t *testing.T) {
-				testbubble.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					e := newEngine(t, Config{})
 					body := randomBytes(testrand.New(t), 5*s.StripeSize()+77)
 					m := newMemory()
@@ -163,7 +162,7 @@ func testShardOfWrongLength(t *testing.T, inRuns bool) {
 
 // Each chunk is read ahead in runs of several blocks, but by no more than readRuns runs.
 func TestStreamsReadRuns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
 		const stripes = 5 * readRun
@@ -201,7 +200,7 @@ func TestStreamsReadRuns(t *testing.T) {
 }
 
 func TestContextEndsARead(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{Stall: time.Hour})
 		s := mustParse(t, "1+1")
 		body := make([]byte, 9*s.StripeSize())

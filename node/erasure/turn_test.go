@@ -6,11 +6,11 @@ import (
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -59,7 +59,7 @@ func writeReserved(t *testing.T, e *Engine, s layout.Scheme, body *pacedBody, dr
 }
 
 func TestSlowSendersHoldAStripeAndNoTurn(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const senders = 40
 		memory := shares.New(64 << 20)
 		e := newEngine(t, Config{Memory: memory})
@@ -81,7 +81,7 @@ func TestSlowSendersHoldAStripeAndNoTurn(t *testing.T) {
 // turns, and each takes longer than a client's timeout. The uploads must alternate, so that no client is stalled
 // for that long.
 func TestLongUploadsTakeTurns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{Hedge: time.Hour})
 		e.turns = shares.New(4 * minTurn)
 		var all sync.WaitGroup
@@ -102,7 +102,7 @@ func TestLongUploadsTakeTurns(t *testing.T) {
 }
 
 func TestADisconnectIsNotBlamedOnADrive(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		m := newMemory()
@@ -122,7 +122,7 @@ func TestADisconnectIsNotBlamedOnADrive(t *testing.T) {
 }
 
 func TestManyWritesToSlowDrivesHoldAStripeEach(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory := shares.New(1 << 30)
 		e := newEngine(t, Config{Memory: memory})
 		e.turns = shares.New(1 << 30)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -51,7 +50,7 @@ func TestWriteSurvivesOneBadStoreAtEveryStripe(t *testing.T) {
 	} {
 		for block := -1; block < 12; block++ {
 			t.Run(fmt.Sprintf("%s from block %d", tc.name, block), func(t *testing.T) {
-				testbubble.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					rng := testrand.New(t)
 					e := newEngine(t, Config{})
 					body := randomBytes(rng, 11*s.StripeSize()+5)
@@ -98,7 +97,7 @@ func TestWriteBelowQuorumFailsAndAborts(t *testing.T) {
 	} {
 		for _, block := range []int{-1, 0, 1, 5} {
 			t.Run(fmt.Sprintf("%s from block %d", tc.name, block), func(t *testing.T) {
-				testbubble.Run(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					e := newEngine(t, Config{})
 					body := randomBytes(testrand.New(t), 9*s.StripeSize())
 					m := newMemory()
@@ -206,7 +205,7 @@ func TestCommitReturnsAtQuorumWhenTheRestIsFrozen(t *testing.T) {
 		{"two failing", broken, []int{0, 1}, 0b111100, ErrWriteQuorum}, // Commit may fail early, and so report only some of the durable chunks
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				e := newEngine(t, Config{})
 				m := newMemory()
 				m.onCommit = func(ctx context.Context, i int) error {
@@ -226,7 +225,7 @@ func TestCommitReturnsAtQuorumWhenTheRestIsFrozen(t *testing.T) {
 }
 
 func TestContextEndsAWrite(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{Stall: time.Hour})
 		m := newMemory()
 		m.onWrite = faults(1, frozen, 0, 1, 2)
@@ -243,7 +242,7 @@ func TestContextEndsAWrite(t *testing.T) {
 // A write to a drive that hangs in the kernel ignores its context. It must not delay the upload, and the shard
 // that was passed to it must not be reused while it is blocked.
 func TestAHungDriveKeepsOnlyItsBuffer(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
 		rng := testrand.New(t)
@@ -302,7 +301,7 @@ func TestMemoryOfAWriteIsAFewBatches(t *testing.T) {
 // testMemoryOfAWrite uploads from a client that pauses after each stripe, while other clients hold others bytes of
 // the pool. It expects each batch to have the given number of stripes.
 func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory := shares.New(1 << 30)
 		memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(others)
 		all := memory.Free()
@@ -355,7 +354,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 
 // Blocks that queue up while a chunk's writer is busy must be written together with WriteRun.
 func TestChunksAreWrittenInRuns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		e := newEngine(t, Config{})
 		s := mustParse(t, "4+2")
 		m := newMemory()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
@@ -55,7 +54,7 @@ func test(t *testing.T, limits Limits, body func(f *fixture)) {
 
 func testAt(t *testing.T, version metadata.Version, limits Limits, body func(f *fixture)) {
 	t.Parallel()
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{
 			T: t, Registry: metadatatest.New(t, version),
 			blocking: map[string]bool{}, busy: map[[2]string]bool{}, source: map[string]int{}, replica: map[string]int{},
@@ -97,8 +96,7 @@ func (f *fixture) locked(do func()) {
 // pass lets simulated time pass. Afterwards the worker is idle, so its results can be read.
 func (f *fixture) pass(d time.Duration) {
 	f.locked(func() {}) // orders the test's reads before the calls that timers start
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // changeLeader makes the worker forget all that is not stored.

@@ -5,9 +5,8 @@ import (
 	"io"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // dripping is a reader that returns one byte every ten seconds.
@@ -22,7 +21,7 @@ func (t *dripping) Read(p []byte) (int, error) {
 }
 
 func TestADocumentHasATimeLimitAndAPayloadHasNone(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		body := func(bytes int) *Body { return NewBody(httptest.NewRequest("PUT", "/", &dripping{bytes}), 1000) }
 		if _, err := body(5).All(1000); err != nil {
 			t.Errorf("a document in 50 s: %v", err)

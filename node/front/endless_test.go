@@ -5,13 +5,12 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAStreamIsNoLoadAndEndsWithItsContext(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		defer client.Close()
 		c := &conn{Conn: server, stall: func() time.Duration { return time.Hour }}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 )
 
@@ -29,7 +29,7 @@ func (c *writeCounter) Write(p []byte) (int, error) {
 // All requests share one connection, so a byte that is left in the gather buffer would also corrupt the next
 // response.
 func TestGatheredResponsesArriveWhole(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		content := strings.Repeat("0123456", maxGathered)
 		client, theirs := net.Pipe()
 		defer client.Close()

@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/test/frugal"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 
 	"github.com/partstore/partstore/node/shares"
@@ -61,7 +61,7 @@ func TestStalledBodyTimesOut(t *testing.T) {
 		"in the midst of two": "PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				began, after := time.Now(), time.Duration(0)
 				client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 					_, err := io.Copy(io.Discard, r.Body)
@@ -91,7 +91,7 @@ func TestStalledBodyTimesOut(t *testing.T) {
 // A 400 would end the client's upload, whereas it retries after a closed connection.
 func TestStalledHeadGetsNoResponse(t *testing.T) {
 	const head = "PUT /key HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n"
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for sent := 1; sent < len(head); sent++ {
 			client, served := net.Pipe()
 			pipe := make(testpipe.Listener, 1)
@@ -109,7 +109,7 @@ func TestStalledHeadGetsNoResponse(t *testing.T) {
 
 // After each response, net/http ends a read with a deadline. That is not a stall of the next request.
 func TestAPipelinedHeadMayArriveInPieces(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		client := serveOne(t, func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
 		responses := bufio.NewReader(client)
 		for _, piece := range []string{"GET / HTTP/1.1\r\nHost: h\r\n\r\nGET / HT", "TP/1.1\r\nHost: h\r\n\r\n"} {
@@ -126,7 +126,7 @@ func TestAPipelinedHeadMayArriveInPieces(t *testing.T) {
 // A client may be arbitrarily slow as long as it makes progress. Once it has sent its body, it may stay silent for
 // as long as the handler runs.
 func TestSlowClientsAreWaitedFor(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			body, err := io.ReadAll(r.Body)
 			time.Sleep(time.Hour)
@@ -162,7 +162,7 @@ func (s slowReader) Read(p []byte) (int, error) {
 }
 
 func TestClientThatStopsReadingTimesOut(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ended := make(chan error, 1)
 		client := serveOne(t, func(w http.ResponseWriter, _ *http.Request) {
 			_, err := w.Write(make([]byte, 1<<20))
@@ -177,7 +177,7 @@ func TestClientThatStopsReadingTimesOut(t *testing.T) {
 
 // nginx counts a failed write against the node, and would stop using it for all clients.
 func TestAnUnparsableRequestIsNotReset(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, line := range []string{"a/b: c", "a: \x01", "Host: second", "Transfer-Encoding: chunked"} {
 			client := serveOne(t, func(http.ResponseWriter, *http.Request) { t.Errorf("%q was served", line) })
 			sent := make(chan error, 1)

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 )
 
@@ -23,7 +22,7 @@ func TestSlowClientDetection(t *testing.T) {
 		"a slow reader": {minSpeed / 4, true, true}, "a quick reader": {2 * minSpeed, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				const seconds = 20
 				ours, theirs := net.Pipe()
 				conns := make(testpipe.Listener, 1)
@@ -55,8 +54,7 @@ func TestSlowClientDetection(t *testing.T) {
 				}
 				ever := false
 				for range 10 * seconds {
-					time.Sleep(100 * time.Millisecond)
-					synctest.Wait()
+					synctest.Sleep(100 * time.Millisecond)
 					ever = ever || c.pace.slow()
 					if tc.answer {
 						io.ReadFull(ours, make([]byte, tc.speed/10))

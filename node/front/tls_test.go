@@ -11,9 +11,9 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testpipe"
 )
@@ -85,7 +85,7 @@ func (c *trickle) Write(p []byte) (n int, err error) {
 // This client needs far longer than the stall timeout to send or receive a single TLS record. It must not be
 // disconnected, because it makes progress.
 func TestSlowTLSClientsAreWaitedFor(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		raw, trust := serveOneByTLS(t, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			w.Write(body)
@@ -106,7 +106,7 @@ func TestStalledTLSClientsTimeOut(t *testing.T) {
 		"takes nothing": "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				began, ended := time.Now(), make(chan error, 1)
 				client := tls.Client(serveOneByTLS(t, func(w http.ResponseWriter, r *http.Request) {
 					_, err := io.ReadAll(r.Body)
@@ -126,7 +126,7 @@ func TestStalledTLSClientsTimeOut(t *testing.T) {
 
 func TestAnUnfinishedHandshakeTimesOut(t *testing.T) {
 	for _, sent := range []string{"", "\x16\x03\x01"} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			raw, _ := serveOneByTLS(t, nil)
 			io.WriteString(raw, sent)

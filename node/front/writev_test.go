@@ -8,15 +8,14 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // The client pauses in the middle of a WriteBuffers call for longer than the write deadline, so the write must
 // resume at the right byte. All requests share one connection.
 func TestBuffersArriveInOrder(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		body := bytes.Repeat([]byte("0123456"), 10_000)
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			a := NewAnswer(w, r)
@@ -54,7 +53,7 @@ func TestBuffersArriveInOrder(t *testing.T) {
 }
 
 func TestWriteBuffersFailsIfTheClientStopsReading(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		abandoned := make(chan bool, 1)
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
 			a := NewAnswer(w, r)

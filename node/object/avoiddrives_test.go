@@ -6,16 +6,16 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 )
 
 func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var broken atomic.Bool
 		var changes atomic.Int32
 		broken.Store(true)
@@ -56,7 +56,7 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 }
 
 func TestRecheckTestsADriveWhosePreviousTrialReturnsLate(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const late = 300 * time.Millisecond
 		recovery := time.Now().Add(trialInterval + trialTimeout + late/3)
 		a := NewAvoidance(func(ctx context.Context, _ layout.StoreID) error {
@@ -117,7 +117,7 @@ func TestTrials(t *testing.T) {
 
 // A trial of a local drive that hangs ignores its context.
 func TestAHungTrialDoesNotKeepASlowDriveAvoided(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		hung, slow := layout.NewStoreID(), layout.NewStoreID()
 		var blocked atomic.Int32
 		a := NewAvoidance(func(ctx context.Context, id layout.StoreID) error {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/object"
@@ -72,7 +72,7 @@ func TestOperationsOutlastContention(t *testing.T) {
 			if operation == "tags" && tc.condition != nil {
 				continue
 			}
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b, began := newACLBench(t, metadata.Known), time.Now()
 				later := func(err error) error {
 					if time.Since(began) < 5*time.Second {

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/erasure"
 )
 
@@ -33,7 +33,7 @@ func TestDrivesThatFillDuringAWriteAreReportedAsFull(t *testing.T) {
 }
 
 func TestALateTrialDoesNotHideThatADriveIsFull(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		late := func(context.Context, layout.StoreID) error { return context.DeadlineExceeded }
 		a, id := NewAvoidance(late, func() {}, slog.New(slog.DiscardHandler)), layout.NewStoreID()
 		a.Add(id, chunkstore.ErrFull)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -71,7 +71,7 @@ func TestIdleUploadsAreAbortedOneDayAfterTheLastActivity(t *testing.T) {
 		"a long part that failed":   func(r *oneUpload) { r.receiving = true; r.wait(3 * day); r.receiving = false },
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := &oneUpload{began: time.Now(), upload: metadata.Upload{Created: time.Now()}}
 				w := &IdleUploads{
 					Registry: r, MaxIdle: day, Receiving: func(context.Context, layout.UploadID) bool { return r.receiving },

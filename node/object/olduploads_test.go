@@ -4,10 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
@@ -24,7 +24,7 @@ func TestUploadsAreAbortedOnlyByTheCurrentLimit(t *testing.T) {
 			w.Run(ctx)
 		},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r, limit := &oneUpload{began: time.Now(), upload: metadata.Upload{Created: time.Now()}}, testsetting.New(time.Hour)
 			r.receive(0)
 			l := &Lifecycle{

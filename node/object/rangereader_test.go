@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -45,7 +44,7 @@ func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, s
 // Many stalled downloads hold only one block of memory each, except for the first few, which hold a batch of
 // blocks. A new client still gets read-ahead without waiting.
 func TestSlowClientsHoldABlock(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const all, clients = 32 << 20, 100
 		memory := shares.New(all)
 		b := newDriveBench(t)
@@ -69,8 +68,7 @@ func TestSlowClientsHoldABlock(t *testing.T) {
 				r.Close()
 			})
 		}
-		time.Sleep(2 * slowAfter)
-		synctest.Wait()
+		synctest.Sleep(2 * slowAfter)
 		if held := all - memory.Free(); held > all/4+clients*erasure.HeldByPiece {
 			t.Errorf("%d clients that take nothing hold %d bytes", clients, held)
 		}
@@ -100,7 +98,7 @@ func TestPausingClientGetsCorrectData(t *testing.T) {
 	rnd := testrand.New(t)
 	for name, key := range map[string]*CustomerKey{"plain": nil, "sealed": &testCustomerKey} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := newDriveBench(t)
 				memory := shares.New(32 << 20)
 				memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(17 << 20) // use over half of the memory, so that slow clients lose their read-ahead
@@ -164,7 +162,7 @@ func (p pausing) Write(b []byte) (int, error) {
 // Memory becomes scarce while a write of a batch of blocks is stalled. The blocks must stay intact, the download
 // must release all other memory, and the rest of the object must still arrive.
 func TestAStalledBatchStaysIntact(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const all, others = 32 << 20, 17 << 20
 		b, memory := newDriveBench(t), shares.New(all)
 		b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})
@@ -207,7 +205,7 @@ func (s *stalling) WriteBuffers(blocks [][]byte) (int, error) {
 // A copy holds memory both for reading and for writing. Many concurrent copies by one client must not deadlock
 // while they wait for each other's memory.
 func TestCopiesDoNotWaitForEachOther(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory := shares.New(8 << 20)
 		b := newDriveBench(t)
 		b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})

@@ -18,7 +18,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -246,7 +245,7 @@ func TestPicturesTakeAMinute(t *testing.T) {
 const pictureQueueTimeout = 10 * time.Second
 
 func TestAnyNumberOfPicturesIsProcessed(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newPictureLimiter(pictureQueueTimeout)
 		var pictures sync.WaitGroup
 		for range 200 {
@@ -265,7 +264,7 @@ func TestAnyNumberOfPicturesIsProcessed(t *testing.T) {
 }
 
 func TestPictureQueueTimeout(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newPictureLimiter(pictureQueueTimeout)
 		for range maxPictures {
 			if _, err := d.enter(t.Context()); err != nil {
@@ -286,7 +285,7 @@ func TestPictureQueueTimeout(t *testing.T) {
 
 // A client that does not take its pictures, and asks for ever more, costs others no turn.
 func TestPicturesAreShared(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := newPictureLimiter(pictureQueueTimeout)
 		client := func(host byte) context.Context {
 			return shares.With(t.Context(), shares.Client{Address: netip.AddrFrom4([4]byte{192, 0, 2, host})}, nil)

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
@@ -83,7 +82,7 @@ func bodies(size int) map[string]request {
 func TestUnfinishedBodiesAreCounted(t *testing.T) {
 	for name, r := range bodies(15 << 10) {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				const all, sent = 1 << 20, 10 << 10
 				s := newPiped(t, all)
 				text := r.with(func(r *request) { r.unsigned = false }).text()
@@ -112,7 +111,7 @@ func TestUnfinishedBodiesAreCounted(t *testing.T) {
 // Unfinished bodies keep their memory until another request needs it. Then just enough of their clients are told to
 // retry, and one line is logged.
 func TestUnfinishedBodiesGiveWay(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newPiped(t, 4<<20)
 		long := bodies(400 << 10)["a multi-delete"]
 		text := long.text()

@@ -8,9 +8,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func serve(t *testing.T, stall time.Duration, h http.HandlerFunc) *Client {
@@ -79,7 +78,7 @@ func TestStalledStore(t *testing.T) {
 }
 
 func TestPacerKeepsTheRate(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, start := newPacer(1000), time.Now()
 		for range 100 {
 			p.Spend(t.Context(), 50)

@@ -4,18 +4,18 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
 // Drives that are healed at the same time share the bandwidth limit. A later transfer does not wait for
 // reservations that have already ended.
 func TestPacerIsForAllStoresTogether(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, began, bandwidth := &Pacer{}, time.Now(), func() int64 { return 1000 }
 		ended := make(chan time.Duration, 3)
 		for range 3 {
@@ -46,7 +46,7 @@ func TestPacerIsForAllStoresTogether(t *testing.T) {
 
 func TestAHigherBandwidthAppliesToThoseThatWait(t *testing.T) {
 	for _, raised := range []int64{0, 1 << 30} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p, began := &Pacer{}, time.Now()
 			bandwidth := func() int64 {
 				if time.Since(began) < time.Minute {
@@ -71,7 +71,7 @@ func TestAHigherBandwidthAppliesToThoseThatWait(t *testing.T) {
 
 // A large chunk is written at a steady rate, not at full speed with a pause afterwards.
 func TestEachBlockIsPaced(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &healBench{}
 		h := NewHealer(HealerConfig{Records: b, View: emptyView, Bandwidth: 5 * layout.BlockSize})
 		w, err := chunkstore.NewMemory().Create(t.Context(), layout.ChunkID{}, nil)
@@ -101,7 +101,7 @@ func TestEachBlockIsPaced(t *testing.T) {
 func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 	r := testrand.New(t)
 	for how, former := range map[outcome]bool{copied: true, rebuilt: false} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for range 5 {
 				b.put(r, 1000)
@@ -135,7 +135,7 @@ func TestHealingObservesTheConcurrencyLimit(t *testing.T) {
 		{1, 1, 24 * time.Second}, // each node gets at least one
 		{6, 0, 3 * time.Second},  // the change is noticed after a second
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for i := range 12 {
 				b.lose(b.put(r, 1000), 3+i%2, false)
@@ -167,7 +167,7 @@ func TestHealingObservesTheConcurrencyLimit(t *testing.T) {
 
 // Time in which several chunks are rebuilt counts once.
 func TestTimeSpentCountsOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var s stopwatch
 		first := s.start()
 		time.Sleep(time.Second)

@@ -3,11 +3,11 @@ package repair
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -62,7 +62,7 @@ func TestWorkThatBeganEarlierDoesNotEndACheck(t *testing.T) {
 }
 
 func TestCheckBeginsWhenTheRegistryHasCaughtUp(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		records, view := &slowRecords{parts: 1000, start: time.Now()}, &layout.View{}
 		w := NewWalker(WalkerConfig{
 			Records: records, Garbage: records, View: func() *layout.View { return view }, Now: func() layout.RegistryTime { return 0 }, Interval: time.Hour,

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -103,7 +103,7 @@ func runCollector(t *testing.T, grace, scan, commit time.Duration) *timedQueue {
 
 // The queue stays short although the collector is busy for most of the time.
 func TestTheCollectorDoesNotRestWhileGarbageIsDue(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, time.Second, 2*time.Second, time.Second)
 		const rate = 50
 		for second := range 100 {
@@ -120,7 +120,7 @@ func TestTheCollectorDoesNotRestWhileGarbageIsDue(t *testing.T) {
 
 // The collector proposes one command at a time, and more only once it is behind.
 func TestTheCollectorCommitsInParallelOnlyToCatchUp(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 400*time.Millisecond)
 		for _, tc := range []struct{ entries, atOnce int }{{3 * commitParts, 1}, {batchParts + 2*commitParts, 2}} {
 			q.delete(tc.entries)
@@ -137,7 +137,7 @@ func TestTheCollectorCommitsInParallelOnlyToCatchUp(t *testing.T) {
 // One scan for references covers a whole grace period, and an idle collector does not scan. An entry that such an
 // early scan found to be referenced stays in the queue.
 func TestOneScanServesManySweeps(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, time.Minute, 0, 0)
 		for range 180 {
 			q.delete(1)
@@ -164,7 +164,7 @@ func TestOneScanServesManySweeps(t *testing.T) {
 
 // An entry that passed an earlier check is still not freed while the registry forbids freeing.
 func TestCheckedGarbageStaysWhileFreeingIsForbidden(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, time.Minute, 0, 0)
 		q.delete(1)
 		time.Sleep(30 * time.Second)
@@ -183,7 +183,7 @@ func TestCheckedGarbageStaysWhileFreeingIsForbidden(t *testing.T) {
 // Entries that wait for an offline drive are not read by every sweep. New garbage is freed on the other drives
 // meanwhile, and everything is freed as soon as the drive is back.
 func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 0)
 		const entries, sweeps = 200, 100
 		q.with(func() { q.offline[storeID(2)] = true })

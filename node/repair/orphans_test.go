@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -282,7 +282,7 @@ func TestANewStoreWaitsForTheInterval(t *testing.T) {
 
 func testANewStoreWaitsForTheInterval(t *testing.T, walks bool) {
 	for _, brings := range []bool{false, true} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newOrphanBench(t, walks)
 			b.cfg.Cluster, b.cfg.Interval = layout.ClusterID{1}, time.Hour
 			if brings {

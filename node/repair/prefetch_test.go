@@ -5,10 +5,10 @@ import (
 	"maps"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -30,7 +30,7 @@ func (s openedStore) Open(ctx context.Context, id layout.ChunkID, first, count i
 func TestExactlyTheChunksThatAreReadArePrefetched(t *testing.T) {
 	r := testrand.New(t)
 	for _, clients := range []Clients{{}, slowedClients} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			const parts = 2*MaxPrefetchChunks + 10
 			for range parts {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -21,7 +20,7 @@ func suspect(n int) Suspect {
 // A chunk is queued only once, however often it is reported. The queue has a fixed capacity, and a checked chunk
 // can be queued again only after a delay. Add never blocks, even if the queue is not being processed.
 func TestSuspectsAreQueuedOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewSuspects(3, time.Minute)
 		for range 3 {
 			for n := range 4 {

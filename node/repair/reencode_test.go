@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -160,7 +160,7 @@ func TestAReencodingPassEndsUnderSteadyUploads(t *testing.T) {
 // previous change.
 func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newSchemeBench(t, r, 1)
 		after, before := b.view, *b.view
 		before.Groups = slices.Clone(after.Groups)
@@ -182,7 +182,7 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 // Re-encoding waits for a drive that is much slower than the others, so that no part has to be written twice.
 func TestReencodingWaitsForASlowStore(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newSchemeBench(t, r, 10)
 		b.engine, b.stores[3].takes = erasure.New(erasure.Config{Hedge: time.Second}), 5*time.Second
 		if sum := b.reencodeAll(); sum.Parts != 10 {
@@ -195,7 +195,7 @@ func TestReencodingWaitsForASlowStore(t *testing.T) {
 // limit takes effect promptly.
 func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newSchemeBench(t, r, 20)
 		var firstChunks [6]int64
 		for _, p := range b.parts {

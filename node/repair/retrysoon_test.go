@@ -2,13 +2,12 @@ package repair
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestRetrySoonEndsTheBackOff(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const passTook = 3 * time.Second
 		h := &Healer{requests: passRequests{retry: make(chan struct{}, 1)}}
 		h.RetrySoon()

@@ -3,14 +3,13 @@ package repair
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestScrubRestsOnlyForClients(t *testing.T) {
 	for load, want := range map[float64]time.Duration{0: 0, 0.25: time.Second, 1: 4 * time.Second} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := NewScrub(ScrubConfig{Load: func(context.Context) float64 { return load }}, ScrubState{})
 			began := time.Now()
 			for range 100 {

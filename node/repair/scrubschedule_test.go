@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -34,7 +34,7 @@ func onHomeServer(t *testing.T, test func(*testing.T, *homeServer)) {
 	for range homeChunks {
 		b.put(r, 1)
 	}
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		test(t, &homeServer{Replacer: b.stores[0], bench: b, file: []byte("{}"), sort: slices.Reverse[[]layout.ChunkID]})
 	})
 }

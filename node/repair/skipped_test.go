@@ -5,10 +5,10 @@ import (
 	"maps"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -86,7 +86,7 @@ func TestSkippedChunksAreHealedSoon(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				b := newWalkBench(t, metadata.Version7)
 				b.fill(3)
 				arrange(b)
@@ -104,7 +104,7 @@ func TestSkippedChunksAreHealedSoon(t *testing.T) {
 }
 
 func TestNarrowPartsAreReencodedWhenTheDriveReturns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newWalkBench(t, metadata.Version7)
 		p := b.putUnder(b.r, layout.Scheme{Data: 2, Parity: 2}, layout.SmallPartSize+1)
 		first := int(p.Layout.Slots[0])
@@ -127,7 +127,7 @@ func TestNarrowPartsAreReencodedWhenTheDriveReturns(t *testing.T) {
 
 func TestAnImpairedDriveLeavesTheWindowToOthers(t *testing.T) {
 	for _, state := range []layout.StoreState{{}, {Alive: true, Pace: layout.PaceSlow}, {Alive: true, Pace: layout.PaceStalled}} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b, pacer := newRewriteBench(t), &Pacer{}
 			hung, sound := b.healer(0), b.healer(1)
 			getsTurn := func(h *Healer) bool {

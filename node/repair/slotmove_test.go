@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testsetting"
 	"github.com/partstore/partstore/metadata"
@@ -206,7 +206,7 @@ func TestLostPartDoesNotKeepItsSlotUnsettled(t *testing.T) {
 // degraded until then.
 func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newHealBench(t)
 		for range 5 {
 			b.put(r, 1000)
@@ -237,7 +237,7 @@ func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 
 func TestAPassStopsHealingASlotThatHasMovedAway(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newHealBench(t)
 		for range 20 {
 			b.put(r, 1000)
@@ -258,7 +258,7 @@ func TestAPassStopsHealingASlotThatHasMovedAway(t *testing.T) {
 func TestChunksInProgressStopWhenTheirSlotMovesAway(t *testing.T) {
 	r := testrand.New(t)
 	for _, copies := range []bool{true, false} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			p := b.put(r, 1000)
 			before := b.view.Groups
@@ -281,7 +281,7 @@ func TestChunksInProgressStopWhenTheirSlotMovesAway(t *testing.T) {
 // The part needs the chunk on the drive that takes the slot back, as with a cluster's only drive.
 func TestAPartIsNotLostBecauseItsSlotMovedBack(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newHealBench(t)
 		l := b.put(r, 1000).Layout
 		for slot := range uint8(2) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -30,7 +30,7 @@ func TestChunksAreReadInShortStepsBesideClients(t *testing.T) {
 		clients Clients
 		copied  int
 	}{{Clients{}, 0}, {slowedClients, 0}, {slowedClients, 2}} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			b.put(r, 4*2*stepBlocks*layout.BlockSize)
 			b.put(r, 4*stepBlocks*layout.BlockSize+100)

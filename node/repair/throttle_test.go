@@ -7,11 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
 )
@@ -79,7 +79,7 @@ func near(got, want float64) bool { return math.Abs(got-want) <= want/10 }
 
 func TestHealingKeepsAShareThatGrowsAsRedundancyFalls(t *testing.T) {
 	for u, want := range map[urgency]float64{reencoding: 0.03, moving: 0.1, urgencyOf(3): 0.25, urgencyOf(1): 0.5, urgencyOf(0): 1} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := startEndlessWork(t, 3, u, func(_ *endlessWork, c *HealerConfig) { c.Clients = always(slowedClients) })
 			if got := w.average(); !near(got, want) || w.pacer.Limit() != LimitClients {
 				t.Errorf("urgency %d: %.2f chunks at a time, want %.2f; limited by %q", u, got, want, w.pacer.Limit())
@@ -89,7 +89,7 @@ func TestHealingKeepsAShareThatGrowsAsRedundancyFalls(t *testing.T) {
 }
 
 func TestHealingFollowsClientLatency(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var clients atomic.Pointer[Clients]
 		clients.Store(&Clients{})
 		w := startEndlessWork(t, 2, degraded, func(_ *endlessWork, c *HealerConfig) {
@@ -119,7 +119,7 @@ func TestHealingFollowsClientLatency(t *testing.T) {
 }
 
 func TestHealingStaysNearWhatClientsTolerate(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const tolerated = 10
 		w := startEndlessWork(t, 4, degraded, func(w *endlessWork, c *HealerConfig) {
 			c.Clients = func(context.Context, bool) Clients {
@@ -138,7 +138,7 @@ func TestHealingStaysNearWhatClientsTolerate(t *testing.T) {
 }
 
 func TestMovesLeaveASmallWindowToHealing(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		healing := startEndlessWork(t, 1, critical, func(_ *endlessWork, c *HealerConfig) { c.Clients = always(slowedClients) })
 		time.Sleep(time.Second)
 		startEndlessWork(t, 11, moving, func(_ *endlessWork, c *HealerConfig) { c.Clients, c.Pacer = always(slowedClients), &healing.pacer })
@@ -158,7 +158,7 @@ func TestOperatorsOverrideTheWindow(t *testing.T) {
 		{metadata.RepairPolicy{Hurries: true, AtOnce: 3}, 3, LimitConcurrency},
 		{metadata.RepairPolicy{Paused: true}, 0, LimitPaused},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := startEndlessWork(t, 1, moving, func(w *endlessWork, c *HealerConfig) {
 				w.bench.policy, c.Clients = tc.policy, always(slowedClients)
 			})
@@ -179,7 +179,7 @@ func (b *countedBudget) Short() bool         { return false }
 func TestHealingMemoryIsBoundedWithManyDrives(t *testing.T) {
 	const each = 4*2*(256<<10) + 512<<10
 	for free, want := range map[int64]int64{1 << 30: 10, 4 * each: 5, 0: 1} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var budget countedBudget
 			budget.free.Store(free)
 			t.Cleanup(func() {
@@ -198,7 +198,7 @@ func TestHealingMemoryIsBoundedWithManyDrives(t *testing.T) {
 
 // Chunks of gigabytes must not go on at full speed after clients have arrived.
 func TestALargeChunkBacksOffBetweenBlocks(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var clients Clients
 		h := NewHealer(HealerConfig{Records: &healBench{}, View: emptyView, Clients: func(context.Context, bool) Clients { return clients }})
 		turn, err := h.takeTurn(t.Context(), reduced, somePart)
@@ -273,7 +273,7 @@ func TestAllBackgroundWorkYieldsToClients(t *testing.T) {
 			}
 		}},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newHealBench(t)
 			for range parts {
 				b.put(r, 1000)
@@ -289,7 +289,7 @@ func TestAllBackgroundWorkYieldsToClients(t *testing.T) {
 
 func TestReencodingYieldsToClients(t *testing.T) {
 	r := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		took := func(clients Clients) time.Duration {
 			b := newSchemeBench(t, r, 12)
 			for _, s := range b.stores {
@@ -320,7 +320,7 @@ func TestASlotThatIsBeingRebuiltAddsNoRedundancy(t *testing.T) {
 }
 
 func TestABandwidthLimitIsReported(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := NewHealer(HealerConfig{Records: &healBench{}, View: emptyView, Bandwidth: 1000})
 		if err := h.waitForBandwidth(t.Context(), time.Now(), 5000); err != nil || h.cfg.Pacer.Limit() != LimitBandwidth {
 			t.Errorf("limited by %q, %v", h.cfg.Pacer.Limit(), err)

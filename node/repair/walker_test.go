@@ -10,11 +10,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
@@ -443,7 +443,7 @@ func TestWalksArePacedByTheirWorkingTime(t *testing.T) {
 		1000:    {0, 10 * m, 20 * m, 25 * m, 25*m + 2*time.Second, 30 * m, 40 * m},
 		600_000: {0, 20 * m, 25 * m}, // 6 s of work
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			records := &slowRecords{parts: parts, start: time.Now()}
 			view := &layout.View{}
 			w := NewWalker(WalkerConfig{

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 
@@ -58,7 +57,7 @@ func TestAHostIsOneClientWithAllItsAddresses(t *testing.T) {
 }
 
 func TestTheClientThatHoldsLeastIsServedFirst(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(100)
 		hog := p.leaseOf(t, client("", 1))
 		if err := hog.Wait(t.Context(), 1000, Patience); err != nil { // takes the whole pool
@@ -113,7 +112,7 @@ func (l *line) Cut()       { l.cut++; l.Release() }
 // Slow clients are disconnected only while other requests are waiting. The pool starts with the client that holds
 // the most, cuts only as many connections as needed, and never cuts a client that holds less than the waiter.
 func TestSlowClientsAreCutOffForOthers(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(100)
 		hold := func(c Client, n int64, slow bool) *line {
 			l := &line{slow: slow}
@@ -148,7 +147,7 @@ func TestSlowClientsAreCutOffForOthers(t *testing.T) {
 }
 
 func TestWaitingEnds(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(10)
 		hog := p.leaseOf(t, client("", 1))
 		hog.Try(10)
@@ -176,7 +175,7 @@ func TestWaitingEnds(t *testing.T) {
 // waiting for an amount that it could have, and everything must be free at the end.
 func TestNothingIsLost(t *testing.T) {
 	rnd := testrand.New(t)
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const all = 1000
 		p := New(all)
 		for range 40 {
@@ -205,8 +204,7 @@ func TestNothingIsLost(t *testing.T) {
 			}()
 		}
 		for range 1000 {
-			time.Sleep(10 * time.Millisecond)
-			synctest.Wait()
+			synctest.Sleep(10 * time.Millisecond)
 			p.mu.Lock()
 			sum := p.free
 			for _, n := range p.users {

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestQueueWaitsAsLongAsItMoves(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const requests = 100
 		p := NewQueue(1, 2*time.Second)
 		var all sync.WaitGroup
@@ -34,7 +33,7 @@ func TestQueueWaitsAsLongAsItMoves(t *testing.T) {
 }
 
 func TestAStalledQueueTimesOut(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := NewQueue(1, time.Minute)
 		p.leaseOf(t, client("", 1)).Try(1)
 		for ctx, want := range map[context.Context]time.Duration{t.Context(): time.Minute, Patient(t.Context()): MaxQueued} {
@@ -53,7 +52,7 @@ func TestAStalledQueueTimesOut(t *testing.T) {
 // The requests must not deadlock.
 func TestRequestsThatNeedMoreDoNotBlockEachOther(t *testing.T) {
 	for _, clients := range []int{1, 10, 250} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := New(1000)
 			var all sync.WaitGroup
 			for i := range 250 {
@@ -77,7 +76,7 @@ func TestRequestsThatNeedMoreDoNotBlockEachOther(t *testing.T) {
 }
 
 func TestOwnSlowRequestsAreCutOffLate(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, slow := NewQueue(1, time.Minute), &line{slow: true}
 		slow.Lease = p.Lease(With(t.Context(), client("", 1), slow))
 		slow.Try(1)
@@ -89,7 +88,7 @@ func TestOwnSlowRequestsAreCutOffLate(t *testing.T) {
 }
 
 func TestAClosedQueueRefuses(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p, began := NewQueue(1, time.Minute), time.Now()
 		p.Lease(t.Context()).Try(1)
 		time.AfterFunc(time.Second, p.CloseQueue)

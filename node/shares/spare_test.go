@@ -3,12 +3,10 @@ package shares
 import (
 	"testing"
 	"testing/synctest"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestSpareMemoryLeavesEnoughForClients(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := New(96)
 		spare := p.Spare()
 		if !spare.Borrow(64) || spare.Borrow(1) || spare.Short() {

@@ -3,13 +3,12 @@ package shares
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestANewTimeoutAppliesToWaitingRequests(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := NewQueue(1, time.Minute)
 		held := p.Lease(t.Context())
 		held.Try(1)

@@ -9,9 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestFilters(t *testing.T) {
@@ -60,7 +59,7 @@ func TestQuantilesOfSeveralNodesAreRightToATenth(t *testing.T) {
 }
 
 func TestAnHourForgets(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var h Hour
 		h.Add(&Request{Status: 200, Reads: true, Answer: 0.01})
 		time.Sleep(59 * time.Minute)
@@ -100,7 +99,7 @@ func TestWhatAWatcherIsTooSlowForIsCounted(t *testing.T) {
 }
 
 func TestWatchesEnd(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var tap Tap
 		for i := range maxWatches {
 			tap.Take(Watch{ID: strconv.Itoa(i)})

@@ -6,7 +6,6 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -15,7 +14,7 @@ import (
 func TestTestsFollowTheRules(t *testing.T) {
 	testtier.Gate(t)
 	for _, s := range sources(t) {
-		if slices.Contains([]string{"internal/test/testbubble", "internal/test/testtier", "internal/test/testrace"}, s.dir) {
+		if slices.Contains([]string{"internal/test/testtier", "internal/test/testrace"}, s.dir) {
 			continue
 		}
 		if s.path == "tests/deploy/tier_test.go" { // does the work of testtier in a module that cannot import it
@@ -34,7 +33,6 @@ func TestMistakesInTestsAreRecognized(t *testing.T) {
 		`b.Skipf("%s", out)`:                1,
 		`c.T.SkipNow()`:                     1,
 		`t.Skip()`:                          1,
-		`synctest.Test(t, f)`:               1,
 		`t.Skipf("SKIPPED: mount: %v", e)`:  0,
 		`t.Skip("tier: slow")`:              1,
 		`testing.Short()`:                   1,
@@ -57,7 +55,7 @@ var (
 	skipReason = regexp.MustCompile("^[\"`](SKIPPED|opt-in|helper):")
 )
 
-// testMistakes finds skips without a reason, uses of -short, and bubbles that can crash the race detector.
+// testMistakes finds skips without a reason, and uses of -short.
 func testMistakes(code ast.Node) (mistakes []string) {
 	for n := range ast.Preorder(code) {
 		call, ok := n.(*ast.CallExpr)
@@ -65,8 +63,6 @@ func testMistakes(code ast.Node) (mistakes []string) {
 			continue
 		}
 		switch name := types.ExprString(call.Fun); {
-		case strings.HasSuffix(name, "synctest.Test"):
-			mistakes = append(mistakes, "use testbubble.Run instead of synctest.Test")
 		case name == "testing.Short":
 			mistakes = append(mistakes, "declare a tier with testtier instead of reading -short")
 		case skipCall.MatchString(name) && (len(call.Args) == 0 || !skipReason.MatchString(types.ExprString(call.Args[0]))):

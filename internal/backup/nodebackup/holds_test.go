@@ -2,13 +2,12 @@ package nodebackup
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAHoldLastsWhileItIsRenewed(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var h Holds
 		renewed, _ := h.Begin()
 		abandoned, _ := h.Begin()
@@ -28,7 +27,7 @@ func TestAHoldLastsWhileItIsRenewed(t *testing.T) {
 }
 
 func TestAbandonedHoldsDoNotBlockBackupsForever(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var h Holds
 		for i := range maxHolds + 1 {
 			if _, err := h.Begin(); (err != nil) != (i == maxHolds) {

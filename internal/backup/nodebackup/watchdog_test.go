@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
@@ -55,7 +55,7 @@ func TestOnlyABackupWithoutProgressIsEnded(t *testing.T) {
 		"a node that stays silent":     {step: snapshot(0, slow), pause: hung, want: errNoProgress},
 		"a snapshot on a hung drive":   {step: snapshot(hung, time.Hour), want: errNoProgress},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d := &Dir{watch: newWatchdog(slowDrive{delay: tc.drive})}
 			_, err := d.watch.run(t.Context(), limit, func(context.Context) (Created, error) {
 				for began := time.Now(); time.Since(began) < hung; time.Sleep(tc.pause) {
@@ -72,7 +72,7 @@ func TestOnlyABackupWithoutProgressIsEnded(t *testing.T) {
 }
 
 func TestAHungBackupCanBeInterrupted(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		_, err := newWatchdog(vfs.OS{}).run(ctx, time.Hour, func(context.Context) (Created, error) {
 			interrupt()

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // model simulates three nodes that heal for 20 s after a fault. Node 2 leads.
@@ -90,7 +89,7 @@ func TestRun(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				if marks, err := runOnModel(t, tc.plan); marks != tc.marks || !errors.Is(err, tc.err) {
 					t.Errorf("got %q, %v; want %q, %v", marks, err, tc.marks, tc.err)
 				}

@@ -5,14 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // metered returns the report of a run with one client. took gives the request latency at each second.
 func metered(t *testing.T, length time.Duration, took func(second int) time.Duration) (r *Report) {
-	testbubble.Run(t, func(*testing.T) {
+	synctest.Test(t, func(*testing.T) {
 		m := NewMeter()
 		for now := time.Now(); now.Sub(m.began) < length; now = time.Now() {
 			time.Sleep(took(int(now.Sub(m.began).Seconds())))

@@ -5,14 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // steady returns a run that uploads 6 MiB and downloads 2 MiB in every second.
 func steady(t *testing.T, seconds int) (r *Report) {
-	testbubble.Run(t, func(*testing.T) {
+	synctest.Test(t, func(*testing.T) {
 		m := NewMeter()
 		for range seconds {
 			now := time.Now()

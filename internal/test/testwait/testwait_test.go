@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestPollReturnsTheLastErrorAtItsTimeout(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		start, last := time.Now(), errors.New("not yet")
 		if err := Poll(time.Minute, func() error { return last }); !errors.Is(err, last) || time.Since(start) != time.Minute {
 			t.Errorf("%v after %s", err, time.Since(start))
@@ -24,7 +23,7 @@ func TestAtKeepsItsDeadline(t *testing.T) {
 		worksAfter time.Duration
 		hangs      bool // requests that are sent earlier
 	}{{time.Second, false}, {limit, false}, {limit + 1, false}, {limit, true}, {limit + 1, true}} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			err := At(t.Context(), start.Add(limit), func(ctx context.Context) error {
 				if time.Since(start) >= tc.worksAfter {

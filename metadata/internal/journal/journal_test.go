@@ -18,7 +18,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -472,7 +471,7 @@ func (s *slowRemoval) DeleteRange(first, last uint64) error {
 
 // An entry that is read while it is being removed is reported as not found, not as damaged.
 func TestAnEntryBeingRemovedIsNotDamaged(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir, owner := newDir(t)
 		want := fillDir(t, testrand.New(t), dir, owner)
 		o, err := openDir(dir, owner)

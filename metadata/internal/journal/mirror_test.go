@@ -3,15 +3,14 @@ package journal
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // A mirror whose drive hangs delays one write by the timeout. It is then detached, and does not delay later
 // writes.
 func TestAHangingMirrorIsDetached(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var lost []error
 		const mirrorTimeout = 5 * time.Second
 		m := &mirror{timeout: func(time.Duration) time.Duration { return mirrorTimeout }, lost: func(err error) { lost = append(lost, err) }}

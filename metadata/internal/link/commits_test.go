@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // follower is a fake transport to a member that accepts every append while it is online. It records the commit
@@ -29,7 +27,7 @@ func (f *follower) AppendEntries(id raft.ServerID, address raft.ServerAddress, a
 // A member is notified of a commit once, as soon as it has the entry. If it was offline, it is notified after the
 // first append that reaches it.
 func TestAMemberHearsOfACommitOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		f, leads := &follower{}, &atomic.Bool{}
 		leads.Store(true)

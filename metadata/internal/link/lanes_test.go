@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // lossyLane is a fake lane (a transport for heartbeats) that responds, fails immediately, or times out.
@@ -31,7 +29,7 @@ func (l *lossyLane) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft
 }
 
 func TestALateHeartbeatIsRepeatedOnOpenConnections(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var first, second, third lossyLane
 		var stuck atomic.Bool
 		cfg := testConfig()

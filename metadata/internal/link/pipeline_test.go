@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -66,7 +65,7 @@ func (e pipeLayer) Dial(node layout.NodeID, _ time.Duration) (net.Conn, error) {
 // reading responses. The leader then never sends that follower another entry, although its heartbeats continue.
 // Our pipeline must return an error instead.
 func TestAFailedPipelineDoesNotBlock(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		network := pipeNetwork{{1}: make(chan net.Conn), {2}: make(chan net.Conn)}
 		open := func(node layout.NodeID) *Transport {
 			cfg := testConfig()

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // remoteMember is a fake network transport to a member that is either online or offline.
@@ -34,7 +33,7 @@ func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args
 // A member that was offline for a long time receives entries as soon as a heartbeat reaches it. The transport
 // reports no failure to Raft during the outage, so Raft does not back off.
 func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const member, offline = raft.ServerID("member"), 10 * time.Minute
 		inner := &remoteMember{}
 		inner.offline.Store(true)
@@ -67,7 +66,7 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 // The transport stops retrying, and returns the error, once this server no longer replicates to the member as its
 // leader.
 func TestRetriesEndWithTheLeadership(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
 		inner := &remoteMember{}
 		inner.offline.Store(true)
@@ -88,7 +87,7 @@ func TestRetriesEndWithTheLeadership(t *testing.T) {
 // send that entry without waiting for its commit index to reach it, because it may need this voter to commit
 // anything. A real demotion must still be delayed.
 func TestASupersededDemotionIsNotDelayed(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		with := func(s raft.ServerSuffrage) raft.Configuration {
 			return raft.Configuration{Servers: []raft.Server{{ID: member, Address: "member", Suffrage: s}}}

@@ -3,11 +3,10 @@ package snapshot
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // fakeDB is a pebble.DBForCompaction. allowed is its limit on concurrent compactions, and left is the number of
@@ -30,7 +29,7 @@ func (w *fakeDB) Schedule(h pebble.CompactionGrantHandle) bool {
 
 // A waiting compaction starts when another compaction ends, or when the concurrency limit is raised.
 func TestCompactionsThatWaitBegin(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, db := &compactionGate{}, &fakeDB{begun: make(chan pebble.CompactionGrantHandle, 3)}
 		s.Register(1, db)
 		db.allowed.Store(1)
@@ -64,7 +63,7 @@ func TestCompactionsThatWaitBegin(t *testing.T) {
 }
 
 func TestNoCompactionBeginsBeforeTheDatabaseIsOpen(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, db := &compactionGate{}, &fakeDB{begun: make(chan pebble.CompactionGrantHandle, 1)}
 		s.Register(1, db)
 		db.allowed.Store(1)

@@ -7,13 +7,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestFailedBackgroundWorkIsRetriedSlowly(t *testing.T) {
@@ -40,7 +39,7 @@ func TestFailedBackgroundWorkIsRetriedSlowly(t *testing.T) {
 		"compaction without descriptors": {errorfs.OpOpen, syscall.EMFILE, manyFlushes},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				const outage, most = 10 * time.Second, 500
 				var failures atomic.Int64
 				end := time.Now().Add(outage)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -22,7 +23,6 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/released"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
@@ -478,7 +478,7 @@ func FuzzManifest(f *testing.F) {
 // A node cannot vote while it receives a snapshot, so it must detect a sender that stops in the middle of the
 // transfer.
 func TestAStalledSnapshotTransferTimesOut(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 		stalled := make(chan time.Duration, 1)
 		start := time.Now()

@@ -6,9 +6,9 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/node/front"
 )
@@ -39,7 +39,7 @@ func TestRequestsAreQuiet(t *testing.T) {
 
 // A request counts as work only while the client waits for the node, not while the node waits for the client.
 func TestSlowClientsLeaveANodeQuiet(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var q requests
 		client, conn := net.Pipe()
 		server := &http.Server{ConnContext: front.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // clocks simulates the clocks of a cluster. Element i is how far the clock of node i is ahead, or silent if that
@@ -54,7 +54,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c, peers := New(time.Now), Peers{tc.clocks.nodes, tc.clocks.ask}
 				c.compare(t.Context(), peers)
 				reading := time.Now().Add(tc.clocks[0])
@@ -72,7 +72,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 // A node must notice a jump of its own clock without a new comparison, even while the other nodes are unreachable.
 // After comparisonLifetime without a successful comparison, it no longer considers its clock wrong.
 func TestAClockJumpIsDetectedWithoutAComparison(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		all := clocks{0, 0, 0}
 		c, peers := New(time.Now), Peers{all.nodes, all.ask}
 		c.compare(t.Context(), peers)
@@ -98,7 +98,7 @@ func TestAClockJumpIsDetectedWithoutAComparison(t *testing.T) {
 func TestASlowResponseIsNotClockSkew(t *testing.T) {
 	const delay = 100 * time.Millisecond
 	for _, tc := range []struct{ skew, tolerance time.Duration }{{0, 0}, {time.Second, delay}, {-time.Second, delay}} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, peers := New(time.Now), Peers{
 				Nodes: func() []layout.NodeID { return []layout.NodeID{{1}} },
 				Ask: func(context.Context, layout.NodeID) (time.Time, error) {

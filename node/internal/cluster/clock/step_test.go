@@ -5,16 +5,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAStepIsComparedBeforeAnythingIsDated(t *testing.T) {
 	const days = 40 * 24 * time.Hour
 	for _, step := range []time.Duration{days, -days} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var own, others, comparisons atomic.Int64
 			read := func(ahead *atomic.Int64) time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 			c := New(func() time.Time { return read(&own) })

@@ -4,15 +4,15 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/dialect"
 )
 
 func TestClientsCannotPushOutOtherEvents(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		r := NewRecorder(layout.NodeID{}, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 120 {

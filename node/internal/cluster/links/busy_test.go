@@ -3,15 +3,15 @@ package links
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAStreamWaitsForABusyDriveWhileItsNodeResponds(t *testing.T) {
 	for responds, want := range map[bool]time.Duration{true: time.Minute, false: 5 * time.Second} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m := fakeMonitor()
 			m.ping = func(context.Context, layout.NodeID) bool { return responds }
 			s, socket := fakeStream(t, m)
@@ -27,7 +27,7 @@ func TestAStreamWaitsForABusyDriveWhileItsNodeResponds(t *testing.T) {
 }
 
 func TestABusyDriveDoesNotExcuseABrokenLink(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := fakeMonitor()
 		s, socket := fakeStream(t, m)
 		m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))

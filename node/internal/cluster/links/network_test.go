@@ -13,7 +13,6 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testlink"
 	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/node/erasure"
@@ -35,7 +34,7 @@ type network struct {
 func nodeID(i int) layout.NodeID { return layout.NodeID{1, byte(i)} }
 
 func simulate(t *testing.T, data, parity uint8, test func(*network)) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := &network{t: t, scheme: layout.Scheme{Data: data, Parity: parity}, engine: erasure.New(erasure.Config{})}
 		self := n.scheme.Total() - 1
 		n.links = make([]testlink.Link, self+1)

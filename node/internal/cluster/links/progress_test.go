@@ -2,9 +2,8 @@ package links
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestAStreamIsBlockedOnlyIfNoDataReachesItsPeer(t *testing.T) {
@@ -18,7 +17,7 @@ func TestAStreamIsBlockedOnlyIfNoDataReachesItsPeer(t *testing.T) {
 		{"the drive is spinning up", func(own, _ *fakeSocket) { own.acked.Store(minWindow) }, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m := fakeMonitor()
 				s, own := fakeStream(t, m)
 				_, other := fakeStream(t, m)

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 // fakeSocket has been given minWindow bytes.
@@ -39,7 +39,7 @@ func fakeStream(t *testing.T, m *Monitor) (*Stream, *fakeSocket) {
 }
 
 func TestAcknowledgedBytesPostponeTheTimeout(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, socket := fakeStream(t, fakeMonitor())
 		for i := range 6 {
 			time.AfterFunc(time.Duration(i)*4*time.Second, func() { socket.acked.Add(1000) })
@@ -63,7 +63,7 @@ func TestWindowAdmitsAnotherStream(t *testing.T) {
 		{"not read", func(socket *fakeSocket) { socket.full.Store(true) }, event},
 		{"stuck", func(*fakeSocket) {}, stuckAfter},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m := fakeMonitor()
 			first, socket := fakeStream(t, m)
 			second, _ := fakeStream(t, m)

@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/cluster"
@@ -202,7 +202,7 @@ func TestCheckForeignClusterRefusesAnotherClustersDirectory(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				self := layout.NewNodeID()
 				f := &formation{
 					self: self, log: slog.New(slog.DiscardHandler), gossip: &formNode{seen: tc.seen},

@@ -3,9 +3,9 @@ package membership
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -16,7 +16,7 @@ func (g fixedGossip) Members() []cluster.Member { return g }
 func (fixedGossip) Changed() <-chan struct{}    { return nil }
 
 func TestASurvivorOfTheOldClusterDoesNotStopARestoredNode(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		old := layout.NewRestrictedClusterID()
 		id := datadir.IdentityFromBackup(datadir.Identity{Cluster: old}, "node1")
 		for seen, want := range map[layout.ClusterID]error{old: nil, layout.NewRestrictedClusterID(): errForeignCluster} {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/node/admin"
@@ -116,7 +116,7 @@ func TestAJoiningNodeDoesNotBlockABootstrap(t *testing.T) {
 }
 
 func TestANodeWithoutSeedsBootstrapsAfterAShortDelay(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := reliableWorld(t)
 		n := w.add("node1", 1, "")
 		n.f.seeds = nil
@@ -135,7 +135,7 @@ func TestANodeWithoutSeedsBootstrapsAfterAShortDelay(t *testing.T) {
 // A new node must wait if it has the name of an offline node that holds needed data, because it may be that node
 // with its drive unmounted.
 func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := reliableWorld(t)
 		member := w.add("node1", 1, "")
 		w.steps(t, 3)
@@ -252,7 +252,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 }
 
 func TestAForeignClusterIsLogged(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		self := layout.NewNodeID()
 		stranger := cluster.Member{ID: layout.NewNodeID(), Name: "stranger", Cluster: layout.NewClusterID(), Formed: true}
@@ -270,7 +270,7 @@ func TestAForeignClusterIsLogged(t *testing.T) {
 
 func TestANamesakeWaitsForTheClustersGraceUnlessItHasItsOwn(t *testing.T) {
 	for _, own := range []bool{false, true} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := reliableWorld(t)
 			member := w.add("node1", 1, "")
 			w.steps(t, 3)

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -45,7 +45,7 @@ func TestPlaintextWaitsForThePeersThatAreUp(t *testing.T) {
 		{3, "rrs", silentTimeout}, {3, "rrrs", silentTimeout},
 		{3, "roo", never}, {3, "rss", never}, {3, "roorr", never}, {1, "or", never}, {0, "", never},
 	} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := pollOf(tc.voters, &tc.states)
 			if p.sufficient() {
 				t.Errorf("%+v: sufficient before the first question", tc)
@@ -65,7 +65,7 @@ func TestPlaintextWaitsForThePeersThatAreUp(t *testing.T) {
 }
 
 func TestAPeerThatComesBackIsAskedBeforeTheNextWrite(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		states := "roo"
 		p := pollOf(3, &states)
 		for _, step := range []struct {

@@ -5,9 +5,9 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/repair"
@@ -56,7 +56,7 @@ func TestRequestsAreLateComparedWithTheTimeBeforeHealing(t *testing.T) {
 }
 
 func TestALongDownloadIsMeasuredWhileItRuns(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Meter
 		client, conn := net.Pipe()
 		server := &http.Server{ConnContext: front.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -6,10 +6,10 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/test/testpipe"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
@@ -24,7 +24,7 @@ func checkLoad(t *testing.T, m *Meter, when string, want float64) {
 }
 
 func TestLoadIsTheShareOfTimeSpentOnRequests(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Meter
 		checkLoad(t, &m, "before the first request", 0)
 		for _, busy := range []time.Duration{2 * time.Millisecond, 100 * time.Millisecond} {
@@ -47,7 +47,7 @@ func TestLoadIsTheShareOfTimeSpentOnRequests(t *testing.T) {
 }
 
 func TestWaitingForASlowClientIsNotLoad(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Meter
 		client, conn := net.Pipe()
 		server := &http.Server{ConnContext: front.ConnContext, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -74,7 +74,7 @@ func TestWaitingForASlowClientIsNotLoad(t *testing.T) {
 }
 
 func TestEstimatesIncludeTheLoad(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := NewMonitor(Config{Own: new(Meter), View: func() *layout.View { return &layout.View{} }, LinkSpeed: func() float64 { return 0 }})
 		estimate := func(highPriority bool) int64 {
 			return n.Seconds(t.Context(), metadata.RepairPolicy{Hurries: highPriority}, 300*126e6, 3, 3)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -84,7 +84,7 @@ func TestOnlyFaultyDrivesAreSlowOrHung(t *testing.T) {
 		"hung while reading":        {modelDrive{perCall: disk, pause: time.Hour, readers: 1, others: disk}, verdicts{stalled: true, hung: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				if got := tc.drive.watch(t); got != tc.want {
 					t.Errorf("got %+v, want %+v", got, tc.want)
 				}

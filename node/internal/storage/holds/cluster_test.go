@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/peer"
@@ -23,7 +23,7 @@ type trio struct {
 }
 
 func withTrio(t *testing.T, test func(*trio)) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &trio{T: t}
 		var servers []metadata.Server
 		for i := range c.nodes {

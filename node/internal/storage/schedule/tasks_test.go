@@ -5,9 +5,8 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/partstore/partstore/internal/test/testbubble"
 )
 
 func TestFirstPause(t *testing.T) {
@@ -34,7 +33,7 @@ func TestFirstPause(t *testing.T) {
 }
 
 func TestOnlyStuckTasksAndShutdownWrite(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		saves := make(chan map[string]State, 1000)
 		tasks := New(time.Now, nil)
 		task := tasks.Add("scan")

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/peer"
@@ -124,7 +123,7 @@ func (c *testCluster) readIn(d time.Duration) (sum int64) {
 }
 
 func TestOneLimitForAllNodes(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 6, 1<<20)
 		ctx, pause := context.WithCancel(t.Context())
 		var copies sync.WaitGroup
@@ -154,7 +153,7 @@ func TestOneLimitForAllNodes(t *testing.T) {
 }
 
 func TestTheShareOfAnOlderNodeGoesToAllOthers(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 4, 1<<20)
 		c.nodes[1].onPoll = func(Poll) error { return peer.ErrUnknownService }
 		var copies sync.WaitGroup
@@ -203,7 +202,7 @@ func TestFaultsOfACarrier(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testbubble.Run(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newTestCluster(t, 2, 1<<30)
 				leader, carrier := c.nodes[0], c.nodes[1]
 				f.inject(c, carrier)

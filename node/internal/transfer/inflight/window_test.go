@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -52,7 +52,7 @@ func (l *link) load(t *testing.T, w *Window, length time.Duration) (rate, runnin
 }
 
 func TestTheWindowFollowsTheRoundTrip(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		memory := shares.New(128 << 20)
 		w, l := New(memory), &link{service: 2 * time.Millisecond}
 		for _, roundTrip := range []time.Duration{0, 50 * time.Millisecond, 400 * time.Millisecond, 0} {
@@ -71,7 +71,7 @@ func TestTheWindowFollowsTheRoundTrip(t *testing.T) {
 
 func TestTheWindowStaysWithinHalfOfTheMemory(t *testing.T) {
 	for extra, memory := range map[float64]*shares.Pool{0: nil, 21: shares.New(40 * TransferMemory)} {
-		testbubble.Run(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			l := &link{roundTrip: 100 * time.Millisecond}
 			if _, running := l.load(t, New(memory), time.Minute); running > Min+extra+1 || running < Min+extra/2 {
 				t.Errorf("%.0f transfers at a time, want up to %.0f", running, Min+extra)
@@ -81,7 +81,7 @@ func TestTheWindowStaysWithinHalfOfTheMemory(t *testing.T) {
 }
 
 func TestAnOverloadedStoreGetsFewerTransfers(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, l := New(shares.New(128<<20)), &link{roundTrip: 100 * time.Millisecond}
 		l.load(t, w, 3*time.Second)
 		_, before := l.load(t, w, time.Second)
@@ -93,7 +93,7 @@ func TestAnOverloadedStoreGetsFewerTransfers(t *testing.T) {
 }
 
 func TestPartsRunTogetherAndDoNotHoldUpOtherObjects(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := New(nil)
 		defer w.Try()()
 		began, calls := time.Now(), make([]int, 4*Min)

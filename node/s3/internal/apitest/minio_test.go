@@ -5,15 +5,15 @@ import (
 	"errors"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/internal/test/testbubble"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/s3"
 )
 
 func TestMinIOPaths(t *testing.T) {
-	testbubble.Run(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		notReady, checks, lacks := errors.New("starting"), 0, true
 		paths := &s3.MinIOPaths{
 			Domains:     front.NewDomains([]string{"s3.test"}),
