@@ -15,8 +15,8 @@ type Key struct{ Mount, Name string }
 // The result of String is at most 255 bytes long, and parses to the same key.
 func ParseKey(s string) (Key, error) {
 	k := Key{Mount: "transit", Name: s}
-	if i := strings.LastIndexByte(s, '/'); i >= 0 {
-		k = Key{Mount: s[:i], Name: s[i+1:]}
+	if mount, name, ok := strings.CutLast(s, "/"); ok {
+		k = Key{Mount: mount, Name: name}
 	}
 	if err := k.validate(); err != nil {
 		return Key{}, err

@@ -41,11 +41,8 @@ func cutVersion(header string) (name string, id metadata.VersionID) {
 }
 
 func splitVersion(header string) (name string, id metadata.VersionID) {
-	const separator = "?version_id="
-	if i := strings.LastIndex(header, separator); i >= 0 {
-		return header[:i], metadata.VersionID(header[i+len(separator):])
-	}
-	return header, ""
+	name, version, _ := strings.CutLast(header, "?version_id=")
+	return name, metadata.VersionID(version)
 }
 
 // sources is sourceNames, but also knows the version IDs that a bucket has from another store.

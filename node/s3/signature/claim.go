@@ -104,17 +104,12 @@ func newClaim(credential, signed, signature string, to service) (c claim, proble
 // parseCredential reads from the right, because an access key ID may hold slashes.
 func parseCredential(s string, to service) (claim, bool) {
 	rest, ok := strings.CutSuffix(s, "/"+string(to)+"/aws4_request")
-	i := strings.LastIndexByte(rest, '/')
-	if !ok || i < 0 {
+	rest, region, _ := strings.CutLast(rest, "/")
+	accessKeyID, date, found := strings.CutLast(rest, "/")
+	if !ok || !found || accessKeyID == "" || len(region) > maxRegion {
 		return claim{}, false
 	}
-	region := rest[i+1:]
-	rest = rest[:i]
-	i = strings.LastIndexByte(rest, '/')
-	if i <= 0 || len(region) > maxRegion {
-		return claim{}, false
-	}
-	return claim{accessKeyID: rest[:i], date: rest[i+1:], region: region, service: to}, true
+	return claim{accessKeyID: accessKeyID, date: date, region: region, service: to}, true
 }
 
 // parseNames reads the names of the signed headers, and sorts them. A name with a
