@@ -104,7 +104,7 @@ func (p *process) performVersioned(ctx context.Context, in history.Input, part P
 }
 
 func (p *process) listVersions(ctx context.Context, bucket string) (out history.Output, err error) {
-	page, err := p.ObjectVersions(ctx, bucket, VersionQuery{ListQuery: ListQuery{Limit: 1000}})
+	page, err := p.ObjectVersions(ctx, bucket, VersionQuery{Limit: 1000})
 	for _, v := range page.Versions {
 		out.Versions = append(out.Versions, history.Version{Key: v.Key, ID: string(v.VersionID), ETag: v.ETag})
 	}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -181,10 +182,8 @@ func (r *Raft) receive(b []byte, kinds ...messageKind) (request, error) {
 	if q.cluster != r.cfg.Cluster || q.to != r.self {
 		return q, fmt.Errorf("%w: message for server %s of cluster %s", ErrInvalid, q.to, q.cluster)
 	}
-	for _, k := range kinds {
-		if q.kind == k {
-			return q, nil
-		}
+	if slices.Contains(kinds, q.kind) {
+		return q, nil
 	}
 	return q, fmt.Errorf("%w: message kind %d here", ErrInvalid, q.kind)
 }

@@ -34,7 +34,7 @@ func withMirror(t *testing.T, limits Limits, body func(m *mirror)) {
 }
 
 func (m *mirror) sourceHas() map[string]string {
-	page, err := m.ObjectVersions(m.Context(), bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: 1000}})
+	page, err := m.ObjectVersions(m.Context(), bucket, metadata.VersionQuery{Limit: 1000})
 	if err != nil && m.Context().Err() == nil {
 		m.Error(err)
 	}

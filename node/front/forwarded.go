@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -44,8 +45,8 @@ func (p Proxies) walk(remote string, forwarded []string) (from netip.Addr, passe
 		return from, 0, len(forwarded) > 0
 	}
 	chain := strings.Split(strings.Join(forwarded, ","), ",")
-	for i := len(chain) - 1; i >= 0; i-- {
-		switch hop := strings.TrimSpace(chain[i]); {
+	for _, hop := range slices.Backward(chain) {
+		switch hop = strings.TrimSpace(hop); {
 		case hop == "":
 		case !p.trusts(from):
 			return from, passed, true

@@ -108,7 +108,7 @@ func (s *Service) DeleteBucket(ctx context.Context, d DeleteBucket) error {
 		if !d.AbortUploads || !errors.Is(refusal, metadata.ErrBucketNotEmpty) {
 			return refusal
 		}
-		contents, err := s.ListVersions(ctx, d.Name, metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: 1}})
+		contents, err := s.ListVersions(ctx, d.Name, metadata.VersionQuery{Limit: 1})
 		if err != nil || len(contents.Versions) > 0 {
 			return cmp.Or(err, refusal)
 		}

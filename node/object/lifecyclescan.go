@@ -132,7 +132,7 @@ func (s *bucketScan) check(ctx context.Context) error {
 // out of date by then.
 func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err error) {
 	g := s.objects[0]
-	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: g.prefix, Marker: s.after, Limit: lifecyclePage}}
+	q := metadata.VersionQuery{Prefix: g.prefix, Marker: s.after, Limit: lifecyclePage}
 	for ; ; pages-- {
 		page, err := s.list(ctx, q)
 		if err != nil {

@@ -140,7 +140,7 @@ func (s *agingStore) play(steps string) {
 }
 
 func (s *agingStore) versions(bucket string) []metadata.ListedVersion {
-	page, err := s.Registry.ObjectVersions(s.t.Context(), bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: math.MaxInt}})
+	page, err := s.Registry.ObjectVersions(s.t.Context(), bucket, metadata.VersionQuery{Limit: math.MaxInt})
 	s.must(err)
 	return page.Versions
 }

@@ -32,7 +32,7 @@ func (b aclBench) newVersion() metadata.VersionID {
 
 func (b aclBench) versions() []metadata.ListedVersion {
 	b.Helper()
-	page, err := b.service.ListVersions(b.Context(), "bucket", metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: 1000}})
+	page, err := b.service.ListVersions(b.Context(), "bucket", metadata.VersionQuery{Limit: 1000})
 	b.must(err)
 	return page.Versions
 }

@@ -178,8 +178,7 @@ func (w *remoteWriter) refusal(broken error) error {
 	}
 	for {
 		if err := w.awaitResponse(headAgreed); err != nil {
-			var fromPeer *peerError
-			if errors.As(err, &fromPeer) {
+			if _, ok := errors.AsType[*peerError](err); ok {
 				return err
 			}
 			return broken

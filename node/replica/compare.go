@@ -30,7 +30,7 @@ func (s *Session) Compare(ctx context.Context, dest *remote.Client, c metadata.C
 	var page metadata.VersionPage
 	b, err := s.sender.sourceBucket(ctx, c)
 	if err == nil && b.Name != "" {
-		page, err = s.sender.Objects.ListVersions(ctx, c.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: c.Scan.After, Limit: pageSize}})
+		page, err = s.sender.Objects.ListVersions(ctx, c.Bucket, metadata.VersionQuery{Marker: c.Scan.After, Limit: pageSize})
 	}
 	if err != nil {
 		return nil, "", false, err

@@ -200,7 +200,7 @@ func (x *exchange) list(ctx context.Context) error {
 	if x.key != "" { // the request was authorized for that key only
 		return object.Refuse(object.ErrInvalid, "A listing of all keys cannot name a key")
 	}
-	page, err := x.Objects.ListVersions(ctx, x.Bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Marker: x.Query["after"], Limit: pageSize}})
+	page, err := x.Objects.ListVersions(ctx, x.Bucket, metadata.VersionQuery{Marker: x.Query["after"], Limit: pageSize})
 	if err != nil {
 		return err
 	}

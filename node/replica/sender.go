@@ -187,7 +187,7 @@ func classify(err error) error {
 // eachVersion visits the versions of one key, newest first, down to a change number.
 func eachVersion(ctx context.Context, objects *object.Service, bucket, key string, oldest uint64, visit func(*metadata.ListedVersion) error) error {
 	// The prefix also selects longer keys, and most keys have few versions: the first page is small.
-	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 8}}
+	q := metadata.VersionQuery{Prefix: key, Limit: 8}
 	for {
 		page, err := objects.ListVersions(ctx, bucket, q)
 		for i := 0; i < len(page.Versions) && page.Versions[i].Key == key && err == nil; i++ {
@@ -205,7 +205,7 @@ func eachVersion(ctx context.Context, objects *object.Service, bucket, key strin
 
 // currentVersion returns the current version or delete marker of a key, if it has one.
 func currentVersion(ctx context.Context, objects *object.Service, bucket, key string) (_ metadata.Object, found bool, err error) {
-	page, err := objects.ListVersions(ctx, bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 1}})
+	page, err := objects.ListVersions(ctx, bucket, metadata.VersionQuery{Prefix: key, Limit: 1})
 	if err != nil || len(page.Versions) == 0 || page.Versions[0].Key != key {
 		return metadata.Object{}, false, err
 	}

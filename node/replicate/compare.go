@@ -80,7 +80,7 @@ func (l link) merge(ctx context.Context, theirs remote.Page) (keys []string, aft
 	if err != nil {
 		return nil, "", false, err
 	}
-	ours, from, err := l.list(ctx, metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: prefix, Marker: start, Limit: pageSize}})
+	ours, from, err := l.list(ctx, metadata.VersionQuery{Prefix: prefix, Marker: start, Limit: pageSize})
 	if err != nil {
 		return nil, "", false, err
 	}

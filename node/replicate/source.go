@@ -93,7 +93,7 @@ func (p *plan) goal(from source, key string, versions []metadata.ListedVersion) 
 
 // wanted reads the goal of one key.
 func (l link) wanted(ctx context.Context, key string) (goal, error) {
-	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: key, Limit: 1}}
+	q := metadata.VersionQuery{Prefix: key, Limit: 1}
 	for {
 		page, from, err := l.list(ctx, q)
 		if err != nil {

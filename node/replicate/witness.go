@@ -87,7 +87,7 @@ func (l link) lostSample(ctx context.Context) (bool, error) {
 	if l.consumer.Scan.Running {
 		return false, nil
 	}
-	page, from, err := l.list(ctx, metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: l.plan.prefix(), Limit: sampleSize}})
+	page, from, err := l.list(ctx, metadata.VersionQuery{Prefix: l.plan.prefix(), Limit: sampleSize})
 	for versions := page.Versions; len(versions) > 0 && err == nil; {
 		var own []metadata.ListedVersion
 		own, versions = cutKey(versions, versions[0].Key)

@@ -40,7 +40,7 @@ func unitPaths(node *admin.BackupNode, keys ...string) (paths []string) {
 					continue
 				}
 			}
-			for _, word := range strings.Fields(value) {
+			for word := range strings.FieldsSeq(value) {
 				if key == "Environment" { // other variables may name anything, and the node itself reports the files of its settings
 					_, word, _ = strings.Cut(strings.Trim(word, `"'`), "SSL_CERT_FILE=")
 				}

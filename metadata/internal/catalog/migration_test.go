@@ -193,7 +193,7 @@ func TestImportedVersionsKeepTheirIDsAndOrder(t *testing.T) {
 	w.consistent()
 
 	for len(ids) > 2 { // the listing must skip nothing, even after its marker was deleted
-		q := objects.VersionQuery{ListQuery: objects.ListQuery{Marker: "k", Limit: 10}, VersionMarker: ids[len(ids)-2]}
+		q := objects.VersionQuery{Marker: "k", Limit: 10, VersionMarker: ids[len(ids)-2]}
 		for deleted := range 2 {
 			page, err := w.ObjectVersions(ctx, "m", q)
 			w.ok(err)
@@ -211,7 +211,7 @@ func TestImportedVersionsKeepTheirIDsAndOrder(t *testing.T) {
 	w.ok(w.CreateBucket(ctx, versionedBucket))
 	_, err = w.ObjectVersion(ctx, "v", "k", "unknown")
 	w.is(err, txn.ErrInvalidVersionID)
-	_, err = w.ObjectVersions(ctx, "v", objects.VersionQuery{ListQuery: objects.ListQuery{Marker: "k", Limit: 1}, VersionMarker: "unknown"})
+	_, err = w.ObjectVersions(ctx, "v", objects.VersionQuery{Marker: "k", Limit: 1, VersionMarker: "unknown"})
 	w.is(err, txn.ErrInvalidVersionID)
 }
 
@@ -233,7 +233,7 @@ func TestIndexResumesWithinAPage(t *testing.T) {
 	_, err = w.IndexStubs(t.Context(), stale, page, objects.ListPosition{}, true)
 	w.is(err, txn.ErrMigrationChanged)
 	w.index(true, page...)
-	got, err := w.ObjectVersions(t.Context(), "m", objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 1000}})
+	got, err := w.ObjectVersions(t.Context(), "m", objects.VersionQuery{Limit: 1000})
 	w.ok(err)
 	if !slices.EqualFunc(got.Versions, page, func(v objects.ListedVersion, s objects.SourceVersion) bool {
 		return v.Key == s.Key && v.VersionID == s.VersionID

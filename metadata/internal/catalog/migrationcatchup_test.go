@@ -124,7 +124,7 @@ func TestLateVersionsTakeTheirPlaces(t *testing.T) {
 			want = slices.Insert(want, 0, w.put("m", "k", 1).VersionID)
 		}
 	}
-	page, err := w.ObjectVersions(ctx, "m", objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 1000}})
+	page, err := w.ObjectVersions(ctx, "m", objects.VersionQuery{Limit: 1000})
 	w.ok(err)
 	if !slices.EqualFunc(page.Versions, want, func(v objects.ListedVersion, id objects.VersionID) bool { return v.VersionID == id }) {
 		t.Errorf("%d versions of %d, or in another order", len(page.Versions), len(want))

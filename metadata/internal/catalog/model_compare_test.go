@@ -137,7 +137,7 @@ func (m *model) compareBucket(t *testing.T, b *bench, name string) {
 		}
 		return
 	}
-	page, err := c.ObjectVersions(t.Context(), name, objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 100_000}})
+	page, err := c.ObjectVersions(t.Context(), name, objects.VersionQuery{Limit: 100_000})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -200,7 +200,7 @@ func TestListAndDeleteSkipsNothing(t *testing.T) {
 		l, r := newListBench(newBench(t), objects.Unversioned), rand.New(rand.NewPCG(seed, 1))
 		all, everything := l.randomHistory(r), seed%2 == 0
 		seen, repeats := map[[2]string]bool{}, 0
-		l.pages(objects.VersionQuery{ListQuery: objects.ListQuery{Limit: 1 + r.IntN(4)}}, func(page objects.VersionPage) {
+		l.pages(objects.VersionQuery{Limit: 1 + r.IntN(4)}, func(page objects.VersionPage) {
 			for _, v := range page.Versions {
 				if id := [2]string{v.Key, string(v.Version())}; seen[id] {
 					repeats++
@@ -229,7 +229,7 @@ func TestVersionListingRefusals(t *testing.T) {
 	}{
 		{"none", objects.VersionQuery{}, txn.ErrBucketNotFound},
 		{"b", objects.VersionQuery{VersionMarker: objects.NullVersion}, txn.ErrInvalidVersionID},
-		{"b", objects.VersionQuery{ListQuery: objects.ListQuery{Marker: "k"}, VersionMarker: "1"}, txn.ErrInvalidVersionID},
+		{"b", objects.VersionQuery{Marker: "k", VersionMarker: "1"}, txn.ErrInvalidVersionID},
 		{"a", objects.VersionQuery{}, nil},
 	} {
 		if page, err := l.catalog.ObjectVersions(t.Context(), tc.bucket, tc.q); !errors.Is(err, tc.want) || len(page.Versions) > 0 || page.NextKey != "" {
@@ -268,7 +268,7 @@ func TestVersionPageReadsOnlyItsOwnRows(t *testing.T) {
 		write(l, 2000)
 		l.write("b", "z")
 		l.flush()
-		all, err := objects.ListVersions(l.DB, "b", objects.VersionQuery{ListQuery: objects.ListQuery{Limit: math.MaxInt}})
+		all, err := objects.ListVersions(l.DB, "b", objects.VersionQuery{Limit: math.MaxInt})
 		l.check(err)
 		middle := all.Versions[1500]
 		for _, q := range []objects.VersionQuery{{}, {ListQuery: objects.ListQuery{Marker: middle.Key}, VersionMarker: middle.VersionID}, {ListQuery: objects.ListQuery{Delimiter: "/"}}} {

@@ -63,7 +63,7 @@ func (k *Keys) markReplicas(ctx context.Context, r ReplicaRegistry) error {
 // markReplica marks the first version whose key is lost as damaged. That makes the source compare the whole bucket.
 func (k *Keys) markReplica(ctx context.Context, r ReplicaRegistry, bucket string) error {
 	intact := map[sse.VersionID]bool{}
-	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: replicaPageSize}}
+	q := metadata.VersionQuery{Limit: replicaPageSize}
 	for {
 		page, err := r.ObjectVersions(ctx, bucket, q)
 		if err != nil {

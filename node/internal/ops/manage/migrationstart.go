@@ -111,7 +111,7 @@ func (o *Operator) planMigration(ctx context.Context, start admin.MigrationStart
 
 // requireEmpty keeps the source's policy and lifecycle rules away from objects that are already here.
 func (o *Operator) requireEmpty(ctx context.Context, bucket string) error {
-	versions, err := o.Registry.ObjectVersions(ctx, bucket, metadata.VersionQuery{ListQuery: metadata.ListQuery{Limit: 1}})
+	versions, err := o.Registry.ObjectVersions(ctx, bucket, metadata.VersionQuery{Limit: 1})
 	if err != nil {
 		return err
 	}

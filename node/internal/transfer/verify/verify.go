@@ -139,7 +139,7 @@ func (c *comparison) compareBucket(ctx context.Context) error {
 // pages yields the entries of the bucket in key order.
 func (c *comparison) pages(ctx context.Context) iter.Seq2[[]*pair, error] {
 	return func(yield func([]*pair, error) bool) {
-		q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: c.Request.Prefix, Limit: pageSize}}
+		q := metadata.VersionQuery{Prefix: c.Request.Prefix, Limit: pageSize}
 		for {
 			listed, err := c.listHere(ctx, q)
 			page := make([]*pair, len(listed.Versions))
