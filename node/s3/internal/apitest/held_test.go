@@ -155,7 +155,7 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 	onOneNodeAndThree(t, func(t *testing.T, l *permissionLab) {
 		count := 0
 		for rows := range batches() {
-			var all []*heldRequest
+			var all, forms []*heldRequest
 			for _, row := range rows {
 				if row.outsideBucket() || !strings.HasPrefix(row.request.target, "/mybucket") || row.op == "PostObject" && row.publishes() {
 					continue
@@ -175,10 +175,17 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 				other.reset(row)
 				other.makeReplicaFor(row)
 				h.lab, l.resets = *other, other.resets
-				all = append(all, h)
+				if row.op == "PostObject" {
+					forms = append(forms, h)
+				} else {
+					all = append(all, h)
+				}
 			}
-			count += len(all)
+			count += len(all) + len(forms)
 			finishAll(t, all, http.StatusConflict)
+			if len(forms) > 0 { // the node checks a form again after its fields, which can be while no bucket exists
+				finishAll(t, forms, http.StatusConflict, http.StatusNotFound)
+			}
 		}
 		wantHeld(t, count)
 	})
