@@ -119,6 +119,7 @@ func TestStalledTLSClientsTimeOut(t *testing.T) {
 				if err := <-ended; err == nil || time.Since(began) > time.Minute+paceStep {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}
+				synctest.Sleep(time.Second) // net/http lingers before it closes a connection with an unread body
 			})
 		})
 	}

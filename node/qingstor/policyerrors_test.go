@@ -16,7 +16,7 @@ func TestPolicyErrorsNameThePositionOrField(t *testing.T) {
 		{`"user"`, "\n user"}:                            "line 2, column 2",
 		{`"user"`, `"condition":{"ip_range":{}},"user"`}: `Statement 1: unknown field "ip_range"`,
 		{`"user"`, `"effect":"deny","user"`}:             `"effect" appears twice`,
-		{`"allow"`, `true`}:                              "statement.effect",
+		{`"allow"`, `true`}:                              "statement.0.effect",
 		{`get_object`, `get_objekt`}:                     `Statement 1: unknown action "get_objekt"`,
 		{`bucket/*`, `other/*`}:                          `Statement 1: invalid resource "other/*"`,
 	} {
