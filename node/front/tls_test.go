@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,12 +32,19 @@ func serveOneByTLS(t *testing.T, h http.HandlerFunc) (net.Conn, *tls.Config) {
 }
 
 func serveUntilEnd(t testing.TB, ln net.Listener, h http.HandlerFunc) {
-	s := &http.Server{Handler: h}
-	done := make(chan error)
-	go func() { done <- s.Serve(ln) }()
+	var running sync.WaitGroup // net/http lingers on a connection whose request body failed
+	s := &http.Server{Handler: h, ConnState: func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			running.Add(1)
+		case http.StateClosed, http.StateHijacked:
+			running.Done()
+		}
+	}}
+	running.Go(func() { s.Serve(ln) })
 	t.Cleanup(func() {
 		s.Close()
-		<-done
+		running.Wait()
 	})
 }
 
@@ -119,7 +127,6 @@ func TestStalledTLSClientsTimeOut(t *testing.T) {
 				if err := <-ended; err == nil || time.Since(began) > time.Minute+paceStep {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}
-				synctest.Sleep(time.Second) // net/http lingers before it closes a connection with an unread body
 			})
 		})
 	}
