@@ -6,8 +6,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -38,13 +38,28 @@ var mayUse = map[string]string{
 	"VerifyLeader": "elections.go", // only to wait for Raft's main loop and to learn that this node does not lead
 }
 
+// productFiles parses the files of this package, without its tests.
+func productFiles(t *testing.T, set *token.FileSet) map[string]*ast.File {
+	t.Helper()
+	names, err := filepath.Glob("*.go")
+	if len(names) == 0 {
+		t.Fatalf("no source files: %v", err)
+	}
+	files := map[string]*ast.File{}
+	for _, name := range names {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		if files[name], err = parser.ParseFile(set, name, nil, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return files
+}
+
 func TestPitfallsAreNotUsed(t *testing.T) {
 	set := token.NewFileSet()
-	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, file := range packages["metadata"].Files {
+	for name, file := range productFiles(t, set) {
 		ast.Inspect(file, func(n ast.Node) bool {
 			if s, ok := n.(*ast.SelectorExpr); ok && mayUse[s.Sel.Name] != name {
 				if x, ok := s.X.(*ast.SelectorExpr); ok && x.Sel.Name == "raft" && pitfalls[s.Sel.Name] != "" {
@@ -67,12 +82,8 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 		"proposeBatch": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // advanceTime and becomeReady propose empty batches
 	}
 	set := token.NewFileSet()
-	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
 	found := map[string][]string{}
-	for _, file := range packages["metadata"].Files {
+	for _, file := range productFiles(t, set) {
 		for _, d := range file.Decls {
 			f, ok := d.(*ast.FuncDecl)
 			if !ok {

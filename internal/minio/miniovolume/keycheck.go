@@ -35,7 +35,10 @@ func (v *Volume) tryKeyOnObjects() (refusal error) {
 			continue
 		}
 		examined := 0
-		for object := range v.Walk(bucket.Name, "", "") {
+		for object, err := range v.Walk(bucket.Name, "", "") {
+			if err != nil {
+				break // the caller's own walk reports it
+			}
 			for _, version := range object.Versions {
 				if version.stored.objectKey != nil {
 					return nil
