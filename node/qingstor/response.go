@@ -3,6 +3,8 @@ package qingstor
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"net/http"
 	"time"
 
@@ -24,12 +26,11 @@ func (c *call) empty(status int) error { return dialect.Empty(c.w, status, nil) 
 
 // json responds with v. Clients compare the content type exactly, and do not read a body without Content-Length.
 func (c *call) json(status int, v any) error {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	var b bytes.Buffer // MarshalWrite fills it directly; a json.Encoder would first grow a buffer of its own
+	if err := jsonv2.MarshalWrite(&b, v, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false)); err != nil {
 		return err
 	}
+	b.WriteByte('\n')
 	if status == http.StatusOK {
 		if err := dialect.HoldResponse(c.r, c.body, b.Cap()); err != nil {
 			return err
