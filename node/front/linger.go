@@ -1,6 +1,7 @@
 package front
 
 import (
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -49,23 +50,35 @@ func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	if a, ok := w.(*Answer); ok {
 		a.delivered = !a.Abandoned() // the response has been sent, so logs must not report a later disconnect as a cancelled request
 	}
-	first := lingerTime
-	if expects && b.read == 0 {
-		first = expectTime
+	if c, ok := b.r.Context().Value(framedKey{}).(*framedConn); ok && expects && b.read == 0 {
+		// net/http closes a body that it has not asked for, although the client may be sending it.
+		b.discard(rc, encodedBody{c}, expectTime)
+		_ = rc.SetReadDeadline(time.Now()) // so that net/http does not wait for those bytes; it closes the connection in any case
+		return
 	}
-	b.discard(rc, first)
+	b.discard(rc, b.r.Body, lingerTime)
+}
+
+// encodedBody reads what is left of the current request's body directly from the connection.
+type encodedBody struct{ conn *framedConn }
+
+func (e encodedBody) Read(p []byte) (int, error) {
+	if !e.conn.framing.inBody() {
+		return 0, io.EOF
+	}
+	return e.conn.Read(p)
 }
 
 // discard reads and drops the rest of the body, within the limits at the top of this file. The argument `first` is
 // how long it waits for the first bytes.
-func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
+func (b *Body) discard(rc *http.ResponseController, rest io.Reader, first time.Duration) {
 	limit := int64(lingerBytes)
 	if b.authenticated {
 		limit = userLingerBytes
 	}
 	began, buf := time.Now(), make([]byte, 16<<10)
 	for read, allowed := int64(0), first; read < limit && rc.SetReadDeadline(began.Add(allowed)) == nil; {
-		n, err := b.r.Body.Read(buf)
+		n, err := rest.Read(buf)
 		if err != nil {
 			return
 		}
