@@ -111,10 +111,11 @@ func (s *Servers) prepareClientServer() {
 			defer s.requests.running.Done()
 			listener.ServeHTTP(w, r)
 		}),
-		ReadHeaderTimeout: readHeaderTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(s.cfg.Logger.Handler(), slog.LevelDebug),
+		ReadHeaderTimeout:   readHeaderTimeout,
+		IdleTimeout:         idleTimeout,
+		MaxHeaderBytes:      maxHeaderBytes,
+		MaxHeaderValueCount: maxHeaderBytes, // package front limits the lines, to more than net/http's default
+		ErrorLog:            slog.NewLogLogger(s.cfg.Logger.Handler(), slog.LevelDebug),
 	}
 
 }
