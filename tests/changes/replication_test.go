@@ -402,16 +402,23 @@ func loopsFailVisibly(_ *testing.T, s, other site, name string) {
 	source.awaitAgreement("without the loop", d)
 }
 
-// gofakes3 takes PUT ?tagging for a PUT of the object.
+// A store that does not know ?tagging takes such a request for one about the object.
 func storesWithoutTaggingGetNewUploads(t *testing.T, s, _ site, name string) {
 	source, d := s.newSource(name), s.addIndependent(name)
+	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		query := r.URL.Query()
+		query.Del("tagging")
+		r.URL.RawQuery = query.Encode()
+		store.ServeHTTP(w, r)
+	}, d)
 	source.replicate(ruleTo(name))
 	source.ok("PUT", "key", "", "bytes", "X-Amz-Tagging", "a=1")
 	source.awaitStatus("key", "COMPLETED")
 	source.ok("PUT", "key", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>2</Value></Tag></TagSet></Tagging>")
 	source.awaitStatus("key", "COMPLETED")
-	if got := d.ok("GET", "key", "", ""); got.Body != "bytes" || got.Header.Get("X-Amz-Tagging") != "a=2" {
-		t.Errorf("the copy is %q with %v", got.Body, got.Header)
+	inject(nil, d)
+	if body, tags := d.ok("GET", "key", "", "").Body, d.ok("GET", "key", "tagging", "").Body; body != "bytes" || !strings.Contains(tags, ">2<") {
+		t.Errorf("the copy is %q with the tags %s", body, tags)
 	}
 }
 
