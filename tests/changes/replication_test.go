@@ -417,7 +417,8 @@ func storesWithoutTaggingGetNewUploads(t *testing.T, s, _ site, name string) {
 	source.ok("PUT", "key", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>2</Value></Tag></TagSet></Tagging>")
 	source.awaitStatus("key", "COMPLETED")
 	inject(nil, d)
-	if body, tags := d.ok("GET", "key", "", "").Body, d.ok("GET", "key", "tagging", "").Body; body != "bytes" || !strings.Contains(tags, ">2<") {
+	body, tags := d.ok("GET", "key", "", "").Body, d.ok("GET", "key", "tagging", "").Body
+	if body != "bytes" || !strings.Contains(tags, ">2<") {
 		t.Errorf("the copy is %q with the tags %s", body, tags)
 	}
 }
