@@ -417,8 +417,8 @@ func storesWithoutTaggingGetNewUploads(t *testing.T, s, _ site, name string) {
 	source.ok("PUT", "key", "tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>2</Value></Tag></TagSet></Tagging>")
 	source.awaitStatus("key", "COMPLETED")
 	inject(nil, d)
-	body, tags := d.ok("GET", "key", "", "").Body, d.ok("GET", "key", "tagging", "").Body
-	if body != "bytes" || !strings.Contains(tags, ">2<") {
+	body, tags := d.ok("GET", "key", "", "").Body, strings.Join(strings.Fields(d.ok("GET", "key", "tagging", "").Body), "")
+	if body != "bytes" || !strings.Contains(tags, "<TagSet><Tag><Key>a</Key><Value>2</Value></Tag></TagSet>") {
 		t.Errorf("the copy is %q with the tags %s", body, tags)
 	}
 }
