@@ -191,7 +191,6 @@ func tooFewDrives(x *trial) func() {
 	dir := x.TempDir()
 	testnodes.PrintLogsOnFailure(x, dir)
 	c := testcluster.Launch(x, dir, 2, x.scheme(3), func(cfg *node.Config) { cfg.AdminToken = x.token })
-	x.Cleanup(func() { x.must(c.Close()) })
 	x.targets = []string{c.Addrs(1).Admin, c.Addrs(2).Admin}
 	x.scrape(x.token)
 	return func() {

@@ -154,6 +154,5 @@ func TestANodeThatWaitsForItsClusterSaysSo(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
 	c := testcluster.Launch(t, t.TempDir(), 1, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) { cfg.BootstrapExpect = 3 })
-	defer c.Close()
 	c.Await("it answers 503", func() error { return answersInBothAPIs(c, 1, http.StatusServiceUnavailable, "The node is starting") })
 }

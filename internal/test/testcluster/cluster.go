@@ -75,18 +75,24 @@ func Start(t testing.TB, n int, scheme layout.Scheme, configure ...func(*node.Co
 	dir := t.TempDir()
 	testnodes.PrintLogsOnFailure(t, dir)
 	c := Launch(t, dir, n, scheme, configure...)
+	c.WaitBootstrapped()
+	return c
+}
+
+// Launch is like Start, but does not wait. The nodes keep their data and logs in dir.
+func Launch(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
+	t.Helper()
+	c := LaunchShared(t, dir, n, scheme, configure...)
 	t.Cleanup(func() {
 		if err := c.Close(); err != nil {
 			t.Errorf("close cluster: %v", err)
 		}
 	})
-	c.WaitBootstrapped()
 	return c
 }
 
-// Launch is like Start, but does not wait, and the caller must close the cluster. The nodes keep
-// their data and logs in dir.
-func Launch(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
+// LaunchShared is like Launch, but the nodes outlive the test. The caller must close the cluster.
+func LaunchShared(t testing.TB, dir string, n int, scheme layout.Scheme, configure ...func(*node.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{Nodes: n, Secret: rand.Text()}
 	c.http = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, DialContext: c.dialClientPort}}

@@ -47,7 +47,7 @@ func sharedCluster(t testing.TB) *testcluster.Cluster {
 		if cluster.dir, err = os.MkdirTemp("", "s3-test-"); err != nil { //nolint:usetesting // it outlives the first test
 			t.Fatal(err)
 		}
-		cluster.Cluster = testcluster.Launch(t, cluster.dir, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) {
+		cluster.Cluster = testcluster.LaunchShared(t, cluster.dir, 3, layout.Scheme{Data: 2, Parity: 1}, func(cfg *node.Config) {
 			cfg.BaseDomains, cfg.TrustedProxies = []string{"s3.test"}, []string{"127.0.0.0/8"}
 		})
 		cluster.WaitBootstrapped()
