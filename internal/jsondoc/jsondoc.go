@@ -4,6 +4,7 @@ package jsondoc
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,6 +25,12 @@ func Syntax(document []byte) string {
 	before := document[:max(syntax.Offset-1, 0)]
 	line, column := bytes.Count(before, []byte("\n"))+1, len(before)-bytes.LastIndexByte(before, '\n')
 	return fmt.Sprintf("line %d, column %d: %v", line, column, syntax)
+}
+
+// IsUnicode reports whether every string of a valid document is Unicode text. encoding/json silently turns invalid UTF-8,
+// and half of a surrogate pair, into U+FFFD, so that a name would mean another one.
+func IsUnicode(document []byte) bool {
+	return jsontext.Value(document).IsValid(jsontext.AllowDuplicateNames(true))
 }
 
 // Field says which field an error of encoding/json is about, without the names of Go types.

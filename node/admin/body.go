@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/strictjson"
 )
 
@@ -24,7 +24,7 @@ func decodeBody(r io.Reader, v any) error {
 	var body bytes.Buffer
 	err := strictjson.Decode(io.TeeReader(r, &body), v)
 	if err == nil {
-		if !utf8.Valid(body.Bytes()) { // encoding/json would replace such bytes
+		if !jsondoc.IsUnicode(body.Bytes()) {
 			return errors.New("the request body is not valid UTF-8")
 		}
 		return strictjson.Walk(body.Bytes(), reflect.TypeOf(v).Elem(), checkDropped)

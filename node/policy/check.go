@@ -15,6 +15,9 @@ func CheckNew(text []byte, bucket string) error {
 	if err := Check(text, bucket); err != nil {
 		return err
 	}
+	if !jsondoc.IsUnicode(text) {
+		return errNotUnicode
+	}
 	version, statements, err := decode(text, false)
 	if err != nil {
 		return err
@@ -27,6 +30,8 @@ func CheckNew(text []byte, bucket string) error {
 	}
 	return nil
 }
+
+var errNotUnicode = malformed("This policy is not valid UTF-8 text; save it as UTF-8")
 
 // checkActions refuses an action that applies to none of the resources of its statement.
 func (p *parser) checkActions(written statement, bucket string) error {

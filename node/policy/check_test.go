@@ -61,3 +61,43 @@ func TestActionsMustApplyToAResource(t *testing.T) {
 		}
 	}
 }
+
+func TestANewPolicyMustBeUnicode(t *testing.T) {
+	for folder, valid := range map[string]bool{"büro": true, `b\u00fcro`: true, `\ud83d\ude00`: true, "b\xfcro": false, `b\ud800`: false} {
+		rest := `"Effect":"Deny","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/` + folder + `/*"}]}`
+		ofBucket, ofUser := []byte(`{"Statement":[{"Principal":"*",`+rest), []byte(`{"Statement":[{`+rest)
+		if err := policy.CheckNew(ofBucket, "b"); (err == nil) != valid {
+			t.Errorf("bucket policy with %q: %v", folder, err)
+		}
+		if _, err := policy.ParseNewIdentity(ofUser); (err == nil) != valid {
+			t.Errorf("identity policy with %q: %v", folder, err)
+		}
+		_, bucketErr := policy.Decode(policy.Encode(ofBucket))
+		_, userErr := policy.ParseIdentity(ofUser)
+		if err := errors.Join(bucketErr, userErr); err != nil {
+			t.Errorf("stored policy with %q: %v", folder, err)
+		}
+	}
+}
+
+func TestANewDenyTestsAKeyOncePerOperator(t *testing.T) {
+	for condition, valid := range map[string]bool{
+		`"StringEquals":{"aws:Referer":["a","b"]}`:                                   true,
+		`"StringLike":{"aws:Referer":"a*"},"StringNotEquals":{"aws:Referer":"ab"}`:   true,
+		`"StringEquals":{"s3:ExistingObjectTag/a":"1","s3:ExistingObjectTag/A":"2"}`: true,
+		`"StringEquals":{"aws:Referer":"a","aws:Referer":"b"}`:                       false,
+		`"StringEquals":{"aws:Referer":"a"},"StringEquals":{"aws:referer":"b"}`:      false,
+	} {
+		rest := `"Effect":"Deny","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/*","Condition":{` + condition + `}}]}`
+		ofBucket := []byte(`{"Statement":[{"Principal":"*",` + rest)
+		if err := policy.CheckNew(ofBucket, "b"); (err == nil) != valid {
+			t.Errorf("bucket policy with %s: %v", condition, err)
+		}
+		if _, err := policy.ParseNewIdentity([]byte(`{"Statement":[{` + rest)); (err == nil) != valid {
+			t.Errorf("identity policy with %s: %v", condition, err)
+		}
+		if _, err := policy.Decode(policy.Encode(ofBucket)); err != nil {
+			t.Errorf("stored policy with %s: %v", condition, err)
+		}
+	}
+}

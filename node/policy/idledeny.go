@@ -3,6 +3,8 @@ package policy
 import (
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/jsondoc"
 )
 
 // This file refuses a Deny that would look like a protection, but that no request is checked against. Only new
@@ -13,6 +15,9 @@ func ParseNewIdentity(doc []byte) (Policy, error) {
 	p, err := ParseIdentity(doc)
 	if err != nil {
 		return nil, err
+	}
+	if !jsondoc.IsUnicode(doc) {
+		return nil, errNotUnicode
 	}
 	_, statements, err := decode(doc, true)
 	for i, written := range statements {
@@ -43,6 +48,20 @@ func (s statement) checkEnforced() error {
 	}
 	if slices.ContainsFunc(s.Condition, func(c conditionEntry) bool { return strings.EqualFold(c.key, "aws:TokenIssueTime") }) {
 		return malformed("A Deny cannot test aws:TokenIssueTime, which has no value here. To end sessions, disable their key or user")
+	}
+	return s.Condition.checkRepeats()
+}
+
+// checkRepeats refuses a key that one operator tests twice. Both tests would have to pass, where the writer means either.
+func (c conditionEntries) checkRepeats() error {
+	seen := map[[2]string]bool{}
+	for _, entry := range c {
+		name, tag, _ := strings.Cut(entry.key, "/") // letter case matters in a tag
+		tested := [2]string{entry.operator, strings.ToLower(name) + "/" + tag}
+		if seen[tested] {
+			return malformed("A Deny cannot test %.100q twice with %.100s. Give all values in one list", entry.key, entry.operator)
+		}
+		seen[tested] = true
 	}
 	return nil
 }

@@ -52,10 +52,16 @@ func (c *call) document(limit int64) ([]byte, error) {
 func parseJSON(text []byte, v any) error {
 	err := json.Unmarshal(text, v)
 	if wrongType := new(json.UnmarshalTypeError); errors.As(err, &wrongType) {
+		if wrongType.Field == "" {
+			return object.Refuse(errInvalidRequest, "The request body has a JSON %s where another type is expected", wrongType.Value)
+		}
 		return object.Refuse(errInvalidRequest, "The member %q has the wrong type", wrongType.Field)
 	}
 	if err != nil {
 		return object.Refuse(errInvalidJSON, "The request body is not valid JSON: %s", jsondoc.Syntax(text))
+	}
+	if !jsondoc.IsUnicode(text) {
+		return object.Refuse(errInvalidJSON, "The request body is not valid UTF-8 text")
 	}
 	return nil
 }

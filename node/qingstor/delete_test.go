@@ -84,6 +84,8 @@ func TestDeleteMultipleRefuses(t *testing.T) {
 		{"malformed digest", good.with(func(r *request) { r.header = []string{"Content-MD5: x"} }), "bad_digest"},
 		{"no JSON", deleteMany(`hello`), "invalid_json"},
 		{"nothing", deleteMany(``), "invalid_json"},
+		{"invalid UTF-8", deleteMany(`{"objects":[{"key":"hello"},{"key":"k` + "\xff" + `"}]}`), "invalid_json"},
+		{"half a surrogate pair", deleteMany(`{"objects":[{"key":"hello"},{"key":"k\ud800"}]}`), "invalid_json"},
 		{"no objects", deleteMany(`{}`), "invalid_request"},
 		{"null", deleteMany(`{"objects":null}`), "invalid_request"},
 		{"empty", deleteMany(`{"objects":[]}`), "invalid_request"},
