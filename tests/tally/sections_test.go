@@ -127,6 +127,14 @@ func TestResultsOfAChangedCheckoutAreNotKept(t *testing.T) {
 	s.expectRan(s.shell("git checkout -q file; rm bin/edit-two; scripts/slow"), true, "two")
 }
 
+func TestTheReportHidesNoRetry(t *testing.T) {
+	testtier.Gate(t)
+	s := newCheckout(t, table)
+	s.expectRan(s.shell("touch bin/{break,edit}-two; scripts/slow"), false, "lint one two", "UNFINISHED")
+	retry := s.shell("git checkout -q file; rm bin/*-two; TEST_SEED=7 scripts/slow")
+	s.expectRan(retry, true, "two", "passed after 1 unfinished run(s); seed 7")
+}
+
 func TestTheGateStartsNothingAfterAFailure(t *testing.T) {
 	testtier.Gate(t)
 	s := newCheckout(t, table+"gate race alone 100 host 10 10\n")
