@@ -88,3 +88,21 @@ func TestNoBuildTagSelectsTests(t *testing.T) {
 	testtier.Gate(t)
 	forbid(t, textFiles(t, `_test\.go$`), `(?m)^//go:build .*\b(system|integration|slow|gate|e2e|ignore)\b`, "declare a tier with testtier")
 }
+
+// A function without a line in the table would never run, and other sections may hide that by running the same tests.
+func TestTheTableHasEverySection(t *testing.T) {
+	testtier.Gate(t)
+	files := textFiles(t, `^(\.ci/run|scripts/(slow|soak)|tests/sections\.txt)$`)
+	names := func(pattern, text string) (found []string) {
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			found = append(found, strings.ReplaceAll(match[1], "_", "-"))
+		}
+		return slices.Sorted(slices.Values(found))
+	}
+	for tier, script := range map[string]string{"gate": ".ci/run", "slow": "scripts/slow", "soak": "scripts/soak"} {
+		functions := slices.DeleteFunc(names(`(?m)^section_(\w+)\(\)`, files[script]), func(name string) bool { return name == "setup" })
+		if lines := names(`(?m)^`+tier+` +(\S+)`, files["tests/sections.txt"]); !slices.Equal(functions, lines) {
+			t.Errorf("%s has the sections %q, but tests/sections.txt has %q", script, functions, lines)
+		}
+	}
+}
