@@ -79,7 +79,7 @@ func TestBuildingOneNodeReplacesItsImage(t *testing.T) {
 }
 
 func TestAnOlderClusterKeepsItsDataAndCanLoseNode1(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	loseNode1 := manual.Read(t, "guides/compose.md#lose-a-nodes-drive").Commands()[0].Script
 	for _, release := range []struct{ name, commit, prepare string }{
 		{"0.4", "69d3fa33", "scripts/make-env"},

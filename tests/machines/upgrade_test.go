@@ -26,7 +26,19 @@ var manualStep = regexp.MustCompile(`partctl node ok-to-stop node(\d) && .*`)
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	testtier.Slow(t)
 	t.Parallel()
-	c := install(t, *oldPackage).bootstrap()
+	c := install(t, *lastPackage).bootstrap()
+
+	c.procedure("upgrade", func() {
+		c.installEverywhere(*newPackage)
+		t.Log(c.machines[0].follow(upgradeGuide, 2, 3, 4))
+	}, c.machines...)
+}
+
+// Nodes of 0.6 cannot restart themselves.
+func TestUpgradeWithRestartsByHand(t *testing.T) {
+	testtier.Soak(t)
+	t.Parallel()
+	c := install(t, *olderPackage).bootstrap()
 	first := c.machines[0]
 
 	c.procedure("upgrade", func() {
