@@ -20,7 +20,7 @@ const module = "github.com/partstore/partstore"
 
 // Whoever has Go gets the programs of any commit by the module's path, and they serve.
 func TestProgramsAreInstalledByPath(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	m := exclusiveMachines(t, 1)[0] // before all else: it says whether there can be one
 	commit, clone := cloned(t)
 	m.bin = t.TempDir()
