@@ -65,7 +65,7 @@ func releases(t *testing.T) []released.Release {
 var allBinaries = flag.Bool("all", false, "build and run the binaries of every release")
 
 // namedByTests lists the releases that slow tests need for one migration or feature, by cluster version.
-var namedByTests = []metadata.Version{metadata.Version6, metadata.Version8, metadata.Version10, metadata.Version11}
+var namedByTests = []metadata.Version{metadata.Version6, metadata.Version8, metadata.Version11}
 
 // runsBinaries reports whether the tests build and run the binaries of a release. Its stored data
 // and names are checked either way.

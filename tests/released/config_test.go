@@ -11,7 +11,7 @@ import (
 )
 
 func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	own := map[int][]string{2: {"PARTSTORE_S3_REGION=own"}}
 	c := start(t, testprocess.Config{

@@ -49,7 +49,7 @@ func TestARestoredClusterEncryptsLikeTheOldNodes(t *testing.T) {
 }
 
 func TestEncryptionOutlastsItsSettingBeforeTheClusterHasTheValue(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	var own []string
 	old := programsOf(t, releases(t)[metadata.Version10-1])

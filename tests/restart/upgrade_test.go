@@ -36,7 +36,7 @@ func TestUpgradeToANewerBuild(t *testing.T) {
 }
 
 func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	release, err := released.LastBefore(int(metadata.Version11))
 	must(t, err)
