@@ -61,6 +61,9 @@ func TestFaultsFireAndCuresCure(t *testing.T) {
 	partctl := testbin.Path(t, "partctl")
 	for place, list := range scenarios {
 		t.Run(place, func(t *testing.T) {
+			if place == "build" { // it compiles partd again
+				testtier.Soak(t)
+			}
 			t.Parallel()
 			for i, s := range list {
 				t.Run(s.name, func(t *testing.T) {

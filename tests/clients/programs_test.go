@@ -154,6 +154,7 @@ func TestS3Programs(t *testing.T) {
 func (p program) require(t *testing.T) {
 	t.Helper()
 	if p.build != nil {
+		soakTier(t)
 		t.Setenv("PATH", filepath.Dir(p.build(t))+":"+os.Getenv("PATH"))
 	} else if out, err := exec.Command(p.needs[0], p.needs[1:]...).CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: %s is not here: %v %s", p.name, err, out)

@@ -36,6 +36,7 @@ type rclone struct {
 }
 
 func TestRclone(t *testing.T) {
+	soakTier(t)
 	program := buildRclone(t)
 	seed := *seedFlag
 	if seed == 0 {

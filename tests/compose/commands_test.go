@@ -28,7 +28,7 @@ func (c clusterCopy) storeObject() (check func()) {
 }
 
 func TestContainersCanBeCreatedAndStartedLater(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	c := newClusterCopy(t)
 	c.run("PROMETHEUS_IMAGE=" + c.name() + " GRAFANA_IMAGE=" + c.name() + " docker compose --profile monitoring up --no-start")
 	c.run("docker compose --profile monitoring rm --force prometheus grafana")
@@ -51,7 +51,7 @@ func TestNoContainerExitsDuringTheFirstStart(t *testing.T) {
 }
 
 func TestMonitoringStartsAfterItsSecretsExist(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	c := newClusterCopy(t)
 	// In place of Prometheus, partd prints the file that is mounted for it.
 	c.run(`cat >docker-compose.override.yml <<END
@@ -66,7 +66,7 @@ END`)
 }
 
 func TestBuildingOneNodeReplacesItsImage(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	c := newClusterCopy(t)
 	c.run(`scripts/make-env; printf 'FROM partstore:local\nLABEL rebuilt=yes\n' >Dockerfile`)
 	for _, node := range []string{"node1", "node5"} {
@@ -126,7 +126,7 @@ func TestLostSecretsAreNotReplaced(t *testing.T) {
 }
 
 func TestThreeNodesAreRefusedForAClusterOfSix(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	c := newClusterCopy(t)
 	for _, before := range []string{startCluster, "docker compose down"} {
 		c.run(before)
@@ -138,7 +138,7 @@ func TestThreeNodesAreRefusedForAClusterOfSix(t *testing.T) {
 }
 
 func TestPartloadWritesItsFilesForTheOwnerOfTheClone(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	c := newClusterCopy(t)
 	c.run(`[ "$UID" != 0 ] || chown 1234:1234 .; chmod 700 .`)
 	c.run(startCluster)

@@ -28,6 +28,7 @@ func TestAReleaseNumberBelongsToOneCommit(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
+	soakTier(t)
 	if _, err := try("bash", "-c", `source "$0"/scripts/lib; is_debian`, root); err != nil {
 		t.Skip("SKIPPED: a release is built on Debian")
 	}
@@ -83,7 +84,6 @@ func TestRelease(t *testing.T) {
 		t.Log(run(t, append(isolated, "bash", "testdata/store-on-arm64", dir+"/partstore_"+number+"_arm64.tar.gz", t.TempDir())...))
 	})
 	t.Run("another checkout gives the same bytes", func(t *testing.T) {
-		soakTier(t)
 		need(t, "git", "diff", "--quiet", "HEAD")
 		clone := filepath.Join(t.TempDir(), "another checkout")
 		run(t, "sh", "-c", `umask 077 && git clone "$0" "$1" && TZ=XST-9 LC_ALL=C.UTF-8 GOAMD64=v3 make -C "$1" release`, root, clone)

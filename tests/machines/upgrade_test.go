@@ -59,7 +59,7 @@ func TestUpgradeWithRestartsByHand(t *testing.T) {
 }
 
 func TestRollingUpgradeBehindTheProxy(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	c := install(t, *newPackage).bootstrap()
 	first := c.machines[0]

@@ -15,7 +15,7 @@ import (
 
 // A cluster from before admin_local_access is restricted like any other, on the old nodes and on one that joins later.
 func TestClustersOfReleasesRestrictLocalAdminAccess(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	all := releases(t)
 	access := ""

@@ -2,8 +2,7 @@
 // earlier releases.
 //
 // In the gate, it checks the stored data and names of every release, and one rolling upgrade from the
-// last release, which is the only one that it builds. Slow tests also build the releases in namedByTests, and the soak
-// all of them.
+// last release, which is the only one that it builds. The soak builds all of them.
 package released
 
 import (
@@ -64,8 +63,8 @@ func releases(t *testing.T) []released.Release {
 
 var allBinaries = flag.Bool("all", false, "build and run the binaries of every release")
 
-// namedByTests lists the releases that slow tests need for one migration or feature, by cluster version.
-var namedByTests = []metadata.Version{metadata.Version6, metadata.Version8, metadata.Version11}
+// namedByTests lists the releases that soak tests need for one migration or feature, by cluster version.
+var namedByTests = []metadata.Version{metadata.Version6, metadata.Version8, metadata.Version10, metadata.Version11}
 
 // runsBinaries reports whether the tests build and run the binaries of a release. Its stored data
 // and names are checked either way.
@@ -109,11 +108,12 @@ func TestReleasesBuild(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if testtier.Full() {
+	t.Run("older releases", func(t *testing.T) {
+		testtier.Soak(t)
 		for _, version := range namedByTests {
 			programsOf(t, releases(t)[version-1])
 		}
-	}
+	})
 }
 
 // cluster is a few processes, each of one build or another.

@@ -20,7 +20,7 @@ import (
 // A cluster of the last release without an index builds it while clients write and leaders are
 // killed. The result equals a recount on every node, and so does that of "registry reindex".
 func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	old := programsOf(t, releases(t)[5]) // 5c8c48c
 	t.Parallel()
 	u, rnd := startUpgrade(t, old, 3), testrand.New(t)

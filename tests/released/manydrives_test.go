@@ -51,7 +51,7 @@ func (c *cluster) putSmall(key string, want layout.Scheme) {
 // Beside nodes of version 6, an upgraded node uses 12 of its drives and stores 64 KiB as copies.
 // At version 7 it erasure codes them, and after a restart it uses all drives.
 func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	const drives = 14
 	var dirs []string

@@ -209,7 +209,7 @@ var minioRows = map[string]func(*volume){
 }
 
 func TestMinIOConventionsLockNobodyOut(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	release := releases(t)[metadata.Version8-1]
 	t.Parallel()
 	original := volume{t: t, dir: filepath.Join(t.TempDir(), "data")}

@@ -176,7 +176,7 @@ func (c *cluster) probePolicies(buckets []policyBucket, callers map[string]testn
 // The release stores random policies and answers requests under them. Today's build then
 // answers the same requests from the same directory.
 func TestStoredPoliciesNeverAllowMore(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release with the old policy format
 	rnd := testrand.New(t)

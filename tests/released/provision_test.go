@@ -15,7 +15,7 @@ import (
 // A node with a provisioning document becomes ready beside a node of a release, and applies the
 // document once that node is upgraded too.
 func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	const secret = "secret-of-the-application"
 	var env []string

@@ -15,7 +15,7 @@ import (
 // A node of release 0.4 loses its data directory. Today's release rejoins with its disk, although
 // only one other node has been upgraded.
 func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	disks := t.TempDir()
 	disk := func(i int) string { return filepath.Join(disks, fmt.Sprint(i)) }

@@ -133,7 +133,7 @@ func (u *upgrade) refusesVersioning(upgraded int) {
 // Releases stored SUSPENDED, through the QingStor API only, as a document without effect. After the
 // upgrade, a delete in such a bucket must still leave nothing behind.
 func TestStoredVersioningDocumentMakesNoBucketVersioned(t *testing.T) {
-	testtier.Slow(t)
+	testtier.Soak(t)
 	t.Parallel()
 	old := programsOf(t, releases(t)[5]) // 5c8c48c, the last release without versioning
 	c := start(t, testprocess.Config{Partd: old.partd, Dir: t.TempDir(), Nodes: 1})
