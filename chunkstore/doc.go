@@ -1,8 +1,6 @@
 // Package chunkstore stores chunks behind the Store interface: on a drive (Disk), in memory
 // (Memory) or, through package node/peer, on another node.
 //
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
-//
 // Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss. If Commit was
 // never called, the chunk is gone when the store is reopened. A crash during Commit can leave a chunk that is
 // complete but not synced. A writable store syncs such chunks when it opens, so a chunk that a read or a listing

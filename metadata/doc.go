@@ -17,6 +17,4 @@
 //
 // The package does not depend on chunk storage or HTTP. DESIGN.md gives the reasons for the design, and lists the
 // design notes of the internal packages.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package metadata

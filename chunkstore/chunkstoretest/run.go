@@ -1,7 +1,5 @@
 // Package chunkstoretest tests the contract of chunkstore.Store. Every implementation must pass
 // Run: on a drive, in memory and on another node.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package chunkstoretest
 
 import (

@@ -1,6 +1,4 @@
 // Package metadatatest runs the registry's real state machine in memory, without Raft.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package metadatatest
 
 import (

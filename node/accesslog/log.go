@@ -1,7 +1,5 @@
 // Package accesslog writes one line for each client request, or for a selection. It never delays a
 // request: if the disk is too slow, lines are dropped and counted.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package accesslog
 
 import (

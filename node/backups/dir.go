@@ -8,8 +8,6 @@
 //     restored cluster keeps the backups from before the restore.
 //
 // The last two apply to the schedule's own directory. Schedule.CopyTo describes the copies on other drives.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package backups
 
 import (

@@ -3,8 +3,6 @@
 // Delivery is best effort. Each node collects its own requests in a bounded buffer, and drops and
 // counts what does not fit or cannot be written. Writing a log is not a request, so a bucket can
 // log to itself without a loop.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package bucketlog
 
 import (

@@ -2,8 +2,6 @@
 // gossips an announcement, a Member value with its ID, addresses and drives. A node learns within about two
 // seconds when another node joins, leaves or stops responding. This information is only a hint for choosing which
 // node to try first. It never determines the Raft voters, the recorded placement of data, or the data itself.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package cluster
 
 import (

@@ -1,8 +1,6 @@
 // Package console serves the web console: its static files, sign-in, and an API that passes requests
 // to the S3 and admin handlers in process. The console has no permissions of its own. It uses bearer
 // tokens and neither cookies nor CORS, so other sites cannot send requests as the user.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package console
 
 import (

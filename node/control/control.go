@@ -15,8 +15,6 @@
 // A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks until the
 // slot's new drive has them. The controller may therefore lose leadership at any time. The controllers of an old
 // and a new leader may even run at once, because the registry refuses a decision that is based on outdated state.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package control
 
 import (

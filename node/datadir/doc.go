@@ -15,6 +15,4 @@
 //   - A copy of the registry that the node has discarded, or that a restore has replaced, is never opened again as
 //     the node's registry.
 //   - A node does not start while its move into a restored cluster is incomplete.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package datadir

@@ -1,8 +1,6 @@
 // Package dialect has the request handling that the S3 and QingStor APIs share. It runs checks in
 // order, turns an error or panic into a response or a connection reset, and reports each request to
 // observers.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package dialect
 
 import (

@@ -1,8 +1,6 @@
 // Package doctor checks what a node depends on: drives, resource limits, network, clock and
 // certificate. Each check reports its result, and a failed check also reports the fix. Checks
 // change nothing, and return when their context ends even if a drive or the network hangs.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package doctor
 
 import (

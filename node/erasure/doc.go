@@ -31,6 +31,4 @@
 //
 // The package does no I/O: callers pass functions that create and open chunks. It does not verify checksums
 // either, so the ShardReader that a caller supplies must do that.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package erasure

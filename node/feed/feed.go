@@ -1,8 +1,6 @@
 // Package feed runs the consumers of the buckets' change feeds on the registry leader: it delivers
 // notifications, drives replication and keeps the feeds within their limits. All lasting state is
 // in the registry, so a new leader continues from the stored cursors and may repeat a delivery.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package feed
 
 import (

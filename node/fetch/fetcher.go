@@ -1,7 +1,5 @@
 // Package fetch downloads objects from web servers that the operator has allowed: when a QingStor
 // client asks for it, and when a bucket with a mirror lacks an object.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package fetch
 
 import (

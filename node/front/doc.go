@@ -10,6 +10,4 @@
 //   - Only trusted proxies can state a client address that differs from the address of the connection.
 //   - All of the above also hold with TLS.
 //   - When the TLS certificate is reloaded, the new certificate is used only if it is valid.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package front

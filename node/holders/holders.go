@@ -1,7 +1,5 @@
 // Package holders locates the drives that hold a chunk. Reads, healing and garbage collection all
 // use it, so they look in the same places.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package holders
 
 import (

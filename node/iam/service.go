@@ -1,8 +1,6 @@
 // Package iam manages users, groups, named policies and access keys, and finds the secret and the
 // permissions of the key that signed a request. Its state is in the registry, except for the root
 // key in the node's settings.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package iam
 
 import (

@@ -6,8 +6,6 @@
 // No single listing is trusted to be complete: the bucket is compared with a second one before it
 // opens, and with a third before the migration finishes. Once it is open, only an operator's command
 // removes or replaces a version.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package migrate
 
 import (

@@ -1,6 +1,4 @@
 // Package notify turns the entries of a bucket's change feed into event notifications. It has the
 // rules that the S3 and QingStor APIs share, the payloads of Amazon, MinIO and QingStor, and the
 // streams of the listen API. Package feed decides when an entry is delivered, and package target how.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package notify

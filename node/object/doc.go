@@ -20,6 +20,4 @@
 // The S3 and QingStor packages convert requests into calls of a Service, and convert its results and errors back.
 // Those packages never write to the registry or look up objects in it themselves. Vocabulary lists the errors that
 // they must translate. Package node/front manages the client connections of both APIs.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package object

@@ -17,6 +17,4 @@
 // The package does not decide which node to contact or which nodes are alive. It resends a request if a reused
 // connection turns out to be dead, and leaves other retries to the caller. Encryption is optional. DESIGN.md
 // describes the messages.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package peer

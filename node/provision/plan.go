@@ -2,8 +2,6 @@
 // the registry. Service then writes each item, together with its revision, in one command.
 //
 // It never deletes an item, enables a disabled one or changes an owner.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package provision
 
 import (

@@ -1,8 +1,6 @@
 // Package remote is a small client for one bucket of another S3 store. It contacts only the
 // configured endpoint: it follows no redirects and takes no proxy or credentials from the
 // environment. Keys and bodies reach the wire unchanged, and no request waits for ever.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package remote
 
 import (

@@ -16,6 +16,4 @@
 // chunk.
 //
 // DESIGN.md explains how a node finds the chunks on each of its drives that need work.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package repair

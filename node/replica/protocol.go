@@ -7,8 +7,6 @@
 // Before it sends a change, the sender announces a checkpoint that covers it. The replica refuses a
 // source that lacks its last checkpoint, and counts its writes so that the source notices a loss.
 // DESIGN.md describes the requests.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package replica
 
 import (

@@ -4,8 +4,6 @@
 // A feed entry only says which key to look at. The Syncer reads the key's present state and makes
 // the destination match it, so repeating a call is harmless. A destination that is a Partstore
 // replica is left to package replica.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package replicate
 
 import (

@@ -1,7 +1,5 @@
 // Package rollback carries out point-in-time restores of buckets. All state is in the registry, so
 // a new leader continues where the previous one stopped.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package rollback
 
 import (

@@ -16,6 +16,4 @@
 //
 // routes.go lists the operations and errors.go the errors. docs/reference/s3.md says what is
 // supported. The package keeps no state between requests except cached signing keys.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package s3

@@ -1,7 +1,5 @@
 // Package sealing encrypts the secrets that the registry stores. Its rows, logs, snapshots and
 // backups do not reveal them without a key-encryption key from the nodes' settings.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package sealing
 
 import (

@@ -1,7 +1,5 @@
 // Package shares divides a node's resources, such as memory, among its clients, so that one client
 // cannot exhaust them.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package shares
 
 import (

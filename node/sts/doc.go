@@ -4,6 +4,4 @@
 // Sessions are not stored. The session token is the encrypted session, so any node with the
 // cluster's key-encryption keys can read it. Each request compares it with the current user and
 // parent key, which is how sessions are revoked.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package sts

@@ -1,7 +1,5 @@
 // Package support collects the local contents of a support bundle: recent log records and machine
 // information. It also hashes the names that users chose.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package support
 
 import (

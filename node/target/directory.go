@@ -4,8 +4,6 @@
 //
 // Bucket owners can only name a target. A node contacts no address other than those in the target's
 // URL: it follows no redirect, uses no proxy, and refuses brokers that a server merely advertises.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package target
 
 import (

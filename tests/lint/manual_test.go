@@ -98,46 +98,6 @@ func TestLinksIntoTheManual(t *testing.T) {
 
 const olderReleasesPage = "docs/reference/older-releases.md"
 
-// movedLinks returns the new place of each old path in the table of olderReleasesPage.
-func movedLinks(t *testing.T) map[string]string {
-	t.Helper()
-	moved := map[string]string{}
-	for row := range strings.Lines(textFiles(t, olderReleasesPage)[olderReleasesPage]) {
-		link := markdownLink.FindStringSubmatch(row)
-		if link == nil || !strings.HasPrefix(row, "| `docs/") {
-			continue
-		}
-		for _, old := range manualPath.FindAllString(row, -1) {
-			moved[old] = linkTarget(olderReleasesPage, link)
-		}
-	}
-	return moved
-}
-
-// Users keep the alert rules and programs of earlier releases. Each link of those either still
-// works, or has its new place in the table of olderReleasesPage. There, "#CODE" stands for every
-// anchor that the new page has too.
-func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
-	testtier.Gate(t)
-	links, err := os.ReadFile("testdata/released-links.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	moved := movedLinks(t)
-	for link := range strings.FieldsSeq(string(links)) {
-		page, anchor, _ := strings.Cut(link, "#")
-		target := link
-		if to, ok := moved[link]; ok {
-			target = to
-		} else if to, ok := moved[page+"#CODE"]; ok {
-			target = to + "#" + anchor
-		}
-		if !exists(t, target) {
-			t.Errorf("an earlier release links to %s, but %s does not exist; list its new place in %s", link, target, olderReleasesPage)
-		}
-	}
-}
-
 func TestTheIndexListsEveryPage(t *testing.T) {
 	testtier.Gate(t)
 	index := textFiles(t, `^docs/README\.md$`)["docs/README.md"]

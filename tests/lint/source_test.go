@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -63,18 +62,3 @@ func sources(t *testing.T) []source {
 // otherModule is a module of its own, so that users of this one do not inherit
 // the client libraries it tests with.
 const otherModule = "tests/clients"
-
-// readList returns the lines of a file, except empty ones and comments, which start with #.
-func readList(t *testing.T, path string) (entries []string) {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-			entries = append(entries, line)
-		}
-	}
-	return entries
-}

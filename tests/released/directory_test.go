@@ -122,7 +122,7 @@ func openDirectories(t *testing.T, r released.Release) {
 		c.obeysOldPartctl(r, want.Partctl)
 	}
 	s.versionsOldObjects()
-	c.serveRoutes(readNames(t, r).Routes)
+	c.serveRoutes(readNames(t).Routes)
 	if want.Alone != nil {
 		openAlone(t, filepath.Join(dir, "alone"), want.Alone)
 	}

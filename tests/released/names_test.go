@@ -77,42 +77,16 @@ func routesOf(t *testing.T, source string) (all []string) {
 	return slices.Compact(all)
 }
 
-var operation = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `([^`]+)`.* \\| (yes|supported|partial|unsupported) \\|(.*)")
-
 // operationsOf returns the operations that have a handler, according to the sources below a
 // directory. Tests in the packages of both APIs check these files against the routes.
 func operationsOf(t *testing.T, source string) (all []string) {
 	t.Helper()
 	for _, api := range []string{"qingstor", "s3"} {
 		b, err := os.ReadFile(filepath.Join(source, "node", api, "testdata", "routes.txt"))
-		if errors.Is(err, os.ErrNotExist) {
-			return documentedOperationsOf(t, source)
-		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, strings.Split(strings.TrimSpace(string(b)), "\n")...)
-	}
-	return all
-}
-
-// documentedOperationsOf is operationsOf for the releases that list their routes in the docs.
-func documentedOperationsOf(t *testing.T, source string) (all []string) {
-	t.Helper()
-	pages := []string{"reference/qingstor.md", "reference/s3.md"}
-	if _, err := os.Stat(filepath.Join(source, "docs", pages[0])); err != nil {
-		pages = []string{"compatibility.md"} // releases up to cluster version 6
-	}
-	for _, page := range pages {
-		b, err := os.ReadFile(filepath.Join(source, "docs", page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range operation.FindAllStringSubmatch(string(b), -1) {
-			if !strings.Contains(m[4], "Returns 501.") {
-				all = append(all, m[1]+": "+m[2])
-			}
-		}
 	}
 	return all
 }
@@ -140,24 +114,6 @@ func help(t *testing.T, program, command string) (text string, flags []string) {
 		flags = append(flags, m[1])
 	}
 	return string(out), flags
-}
-
-// currentHelp caches the result of understood for each command, because releases share most commands.
-type currentHelp map[string]commandHelp
-
-type commandHelp struct {
-	flags []string
-	known bool
-}
-
-func (h currentHelp) of(t *testing.T, command string) commandHelp {
-	t.Helper()
-	is, cached := h[command]
-	if !cached {
-		is.flags, is.known = understood(t, command)
-		h[command] = is
-	}
-	return is
 }
 
 // understood returns the flags of a command, which may have another name by now, and
@@ -212,13 +168,12 @@ var vaultLogins = [][]string{
 	{"vault_kubernetes_role", "vault_kubernetes_token_file"},
 }
 
-func namesFile(r released.Release) string {
-	return filepath.Join("testdata", fmt.Sprintf("names-%d.json", r.Version))
-}
+// namesFile lists the names of the last release.
+const namesFile = "testdata/names-11.json"
 
-func readNames(t *testing.T, r released.Release) (n names) {
+func readNames(t *testing.T) (n names) {
 	t.Helper()
-	b, err := os.ReadFile(namesFile(r))
+	b, err := os.ReadFile(namesFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,48 +183,47 @@ func readNames(t *testing.T, r released.Release) (n names) {
 	return n
 }
 
-// What a release is called with is still understood: every command and flag, every
+// What the last release is called with is still understood: every command and flag, every
 // setting, in the environment, and every operation of a client.
-func TestNamesOfReleasesStay(t *testing.T) {
+func TestNamesOfTheLastReleaseStay(t *testing.T) {
 	testtier.Gate(t)
 	if *update == 0 { // otherwise it must finish first, because the directory tests read its file
 		t.Parallel()
 	}
-	current := currentHelp{}
-	for _, r := range releases(t) {
-		t.Run(r.String(), func(t *testing.T) {
-			path := namesFile(r)
-			if *update == r.Version {
-				var b bytes.Buffer
-				e := json.NewEncoder(&b)
-				e.SetEscapeHTML(false)
-				e.SetIndent("", "\t")
-				if err := errors.Join(e.Encode(namesOf(t, r)), os.WriteFile(path, b.Bytes(), 0o600)); err != nil {
-					t.Fatal(err)
-				}
+	all := releases(t)
+	last := all[len(all)-1]
+	if want := fmt.Sprintf("testdata/names-%d.json", last.Version); namesFile != want {
+		t.Fatalf("namesFile is %s, want %s", namesFile, want)
+	}
+	if *update == last.Version {
+		var b bytes.Buffer
+		e := json.NewEncoder(&b)
+		e.SetEscapeHTML(false)
+		e.SetIndent("", "\t")
+		if err := errors.Join(e.Encode(namesOf(t, last)), os.WriteFile(namesFile, b.Bytes(), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	was := readNames(t)
+	operations := operationsOf(t, filepath.Join("..", ".."))
+	for _, o := range was.Operations {
+		if !slices.Contains(operations, o) {
+			t.Errorf("%s is gone", o)
+		}
+	}
+	for command, flags := range was.Commands {
+		now, known := understood(t, command)
+		if !known {
+			t.Errorf("%s is gone", command)
+		}
+		for _, flag := range flags {
+			if !slices.Contains(now, flag) {
+				t.Errorf("%s %s is gone", command, flag)
 			}
-			was := readNames(t, r)
-			operations := operationsOf(t, filepath.Join("..", ".."))
-			for _, o := range was.Operations {
-				if !slices.Contains(operations, o) {
-					t.Errorf("%s is gone", o)
-				}
-			}
-			for command, flags := range was.Commands {
-				is := current.of(t, command)
-				if !is.known {
-					t.Errorf("%s is gone", command)
-				}
-				for _, flag := range flags {
-					if !slices.Contains(is.flags, flag) {
-						t.Errorf("%s %s is gone", command, flag)
-					}
-				}
-			}
-			for _, login := range vaultLogins {
-				acceptSettings(t, was.Settings, login)
-			}
-		})
+		}
+	}
+	for _, login := range vaultLogins {
+		acceptSettings(t, was.Settings, login)
 	}
 }
 

@@ -1,8 +1,6 @@
 // Package console serves the status page. Its three static files are public and contain no cluster
 // data: the script fetches the overview from the admin API with a bearer token. It uses no cookies,
 // so other sites cannot send requests as the viewer.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package console
 
 import (

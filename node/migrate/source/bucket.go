@@ -1,7 +1,5 @@
 // Package source reads the bucket that a migration copies from. It cannot write there: its client is
 // private, and every request of its own passes through Bucket.read, which sends only GET and HEAD.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package source
 
 import (

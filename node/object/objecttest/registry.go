@@ -1,6 +1,4 @@
 // Package objecttest provides an object service without a cluster, for tests of the client APIs.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package objecttest
 
 import (

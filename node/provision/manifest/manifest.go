@@ -2,8 +2,6 @@
 // environment variables that it refers to. Package provision validates the values.
 //
 // An error names the line and the field. It quotes no text that could be a secret in the wrong place.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package manifest
 
 import (

@@ -11,6 +11,4 @@
 // The package does not depend on objects, permissions or HTTP. The operations and their parameters
 // follow the "image_process" pages of the public QingStor documentation. Where those are unclear,
 // the function that decides has a comment.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package picture

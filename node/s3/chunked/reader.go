@@ -4,8 +4,6 @@
 //
 // The encoding is nested inside HTTP's own framing, and any data after its end is an error. A
 // Reader streams the payload and holds a few KiB.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package chunked
 
 import (

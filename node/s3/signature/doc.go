@@ -13,6 +13,4 @@
 //
 // The package does not depend on users or permissions. The caller provides a function that returns
 // the secret of an access key. A Signer creates the signatures that a Verifier checks.
-//
-// This package is importable only for compatibility. See docs/reference/go-api.md for the packages to use.
 package signature
