@@ -150,7 +150,7 @@ func (n *Node) observe(a *dialect.Access) {
 	n.accessLog.Add(a)
 	n.bucketLog.Add((*traffic.Request)(a))
 	if a.Sets && a.Code == "" {
-		n.events.AuditSetting(a)
+		n.events.AuditSetting((*traffic.Request)(a))
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/partstore/partstore/node/internal/grants"
 	"github.com/partstore/partstore/node/internal/keys/keycheck"
 	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/internal/minio/minioadmin"
 	"github.com/partstore/partstore/node/internal/minio/takeover"
 	"github.com/partstore/partstore/node/internal/ops/backupsend"
 	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
@@ -253,17 +254,20 @@ func (c *core) createManagement() {
 		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
 		Locate: c.background.Locate,
 	}
-	c.upgrade = upgrade.NewRaiser(upgrade.Config{Registry: c.registry, Member: c.member, Status: c.status, View: c.view, Gossip: c.gossip, Logger: c.log})
+	c.upgrade = upgrade.NewRaiser(upgrade.Config{
+		Registry: c.registry, Member: c.member, Ask: c.status.ForUpgrade, View: c.view, Gossip: c.gossip, Logger: c.log,
+	})
 	c.keeper = groups.NewKeeper(groups.Config{
-		Registry: c.registry, Member: c.member, View: c.view, Status: c.status, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
-		Gossip: c.gossip, Events: c.events, Logger: c.log,
+		Registry: c.registry, Member: c.member, View: c.view, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
+		Ask: c.status.ForController, Nodes: c.status.Nodes, Gossip: c.gossip, Events: c.events, Logger: c.log,
 		Scheme: c.cfg.Scheme, BootstrapExpect: c.cfg.BootstrapExpect, Rebalance: c.pace.rebalance,
 		OutGrace: c.pace.outGrace, GCInterval: c.pace.gcInterval,
 	})
 	c.operator = operator.New(c.local, operator.OpenConfig{
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
 		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: c.pace.gcGrace,
-		Manager: c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade, Restart: c.newRestarter(),
+		Endpoints: []admin.Binding{minioadmin.ImportUsersEndpoint(c.iam, c.memory)},
+		Manager:   c.manager, Planner: c.planner, Groups: c.keeper, Upgrade: c.upgrade, Restart: c.newRestarter(),
 		Holds: c.clusterHolds, Gate: c.gate, RebuildWait: c.rebuildWait, ClusterConfig: c.clusterConfig,
 		BackupSender: &backupsend.Sender{
 			Registry: c.registry, Objects: c.objects, Holders: c.view.Holders, Engine: c.engine, Memory: c.memory, Locate: c.background.Locate,

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/support"
 )
 
@@ -69,7 +69,7 @@ func Open(options ...Option) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("partstoretest: %w", err)
 	}
-	c := &Cluster{Region: dialect.Region, settings: s, label: rand.Text(), log: new(support.Log)}
+	c := &Cluster{Region: signature.DefaultRegion, settings: s, label: rand.Text(), log: new(support.Log)}
 	if err := labeled(c.label, c.start); err != nil {
 		return nil, errors.Join(fmt.Errorf("partstoretest: %w", err), c.Close())
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -184,7 +185,7 @@ func TestDiscardFilterKeepsLiveParts(t *testing.T) {
 		live := c.put("live")
 		c.put("deleted")
 		c.remove("deleted")
-		filter := repair.NewDiscardFilter(c.Registry)
+		filter := object.NewDiscardFilter(c.Registry)
 		parts, err := c.AllParts(nil, 100)
 		c.must(err)
 		for _, when := range []string{"queued", "freed"} {
@@ -202,7 +203,7 @@ func TestPlantedGarbageDoesNotDiscardALivePart(t *testing.T) {
 	c.plant(0, c.put("live").ID, true)
 	parts, err := c.AllParts(nil, 1)
 	c.must(err)
-	if discarded, err := repair.NewDiscardFilter(c.Registry).Has(parts[0]); discarded || err != nil {
+	if discarded, err := object.NewDiscardFilter(c.Registry).Has(parts[0]); discarded || err != nil {
 		t.Errorf("discarded: %t, %v", discarded, err)
 	}
 }

@@ -18,11 +18,11 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/oidc"
+	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/sts"
 )
@@ -78,7 +78,7 @@ type handler struct {
 
 // NewHandler returns the console.
 func NewHandler(cfg Config) http.Handler {
-	cfg.Region = cmp.Or(cfg.Region, dialect.Region)
+	cfg.Region = cmp.Or(cfg.Region, signature.DefaultRegion)
 	if cfg.Memory == nil {
 		cfg.Memory = shares.New(128 << 20)
 	}

@@ -52,7 +52,7 @@ func refusalOf(err error) *refusal {
 	case errors.Is(err, sts.ErrSessionEnded):
 		return refuse(http.StatusUnauthorized, "SessionEnded", "Your session has ended. Sign in again.")
 	case errors.Is(err, iam.ErrImplicitKey):
-		return refuse(http.StatusForbidden, "AccessDenied", "%s", iam.ErrImplicitKey.Message)
+		return refuse(http.StatusForbidden, "AccessDenied", "%s", iam.ImplicitKeyMessage)
 	case errors.Is(err, sts.ErrTokenTooLarge):
 		return invalid("The object key or the claims of your sign-in are too long to fit in a token.")
 	case errors.Is(err, shares.ErrBusy):

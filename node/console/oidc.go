@@ -138,7 +138,7 @@ func (h *handler) chooseRole(w http.ResponseWriter, r *http.Request) error {
 	return h.signInAs(w, r, who)
 }
 
-func (h *handler) signInAs(w http.ResponseWriter, r *http.Request, who sts.WebIdentity) error {
+func (h *handler) signInAs(w http.ResponseWriter, r *http.Request, who oidc.WebIdentity) error {
 	token, err := h.Sessions.SignInWebIdentity(r.Context(), who)
 	if err != nil {
 		return oidcRefusal(err)
@@ -154,7 +154,7 @@ func oidcRefusal(err error) error {
 		return refuse(http.StatusServiceUnavailable, "ProviderUnavailable", "%s", failed.Message)
 	case ok:
 		return refuse(http.StatusForbidden, "SignInFailed", "%s", failed.Message)
-	case errors.Is(err, sts.ErrSignInExpired), errors.Is(err, sts.ErrAccessDenied):
+	case errors.Is(err, sts.ErrSignInExpired), errors.Is(err, oidc.ErrAccessDenied):
 		return refuse(http.StatusForbidden, "SignInExpired", "The sign-in took more than 10 minutes, or its role has changed. Sign in again.")
 	}
 	return err

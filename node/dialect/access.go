@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/traffic"
 )
@@ -12,7 +13,7 @@ import (
 type Access traffic.Request
 
 // SetClient says who asks. The caller is nil if nobody knows him.
-func (a *Access) SetClient(r *http.Request, caller *object.Credential, proxies front.Proxies) {
+func (a *Access) SetClient(r *http.Request, caller *iam.Credential, proxies front.Proxies) {
 	a.Client = proxies.Source(r.RemoteAddr, r.Header["X-Forwarded-For"])
 	if caller != nil {
 		a.User, a.AccessKey = caller.Owner, caller.ID
@@ -29,7 +30,7 @@ func (a *Access) SetDecision(j *object.Judge) {
 
 // Subject is who sends a request, as far as its connection and its usual headers tell. The
 // caller is nil if nobody knows him.
-func Subject(r *http.Request, caller *object.Credential, proxies front.Proxies) object.Subject {
+func Subject(r *http.Request, caller *iam.Credential, proxies front.Proxies) object.Subject {
 	who := object.Subject{
 		From:  proxies.Source(r.RemoteAddr, r.Header["X-Forwarded-For"]),
 		Agent: r.UserAgent(), Secure: proxies.Secure(r), Forwarded: proxies.Untrusted(r),

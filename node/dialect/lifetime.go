@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -21,7 +22,7 @@ func PinBuckets(r *http.Request, now time.Time) *http.Request {
 }
 
 // FindKey looks up an access key, and makes sure that the credential has the ID to look it up again.
-func FindKey(ctx context.Context, keys object.Keyring, id string) (object.Credential, bool, error) {
+func FindKey(ctx context.Context, keys object.Keyring, id string) (iam.Credential, bool, error) {
 	c, ok, err := keys.Credential(ctx, id)
 	c.ID = cmp.Or(c.ID, id)
 	return c, ok, err

@@ -13,10 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/s3/signature"
 )
-
-// Region is the one region of a cluster.
-const Region = "us-east-1"
 
 // Operation is what policy conditions see of a request. It holds only values that the operation
 // applies, in canonical form: a header that the operation ignores must not satisfy a condition.
@@ -27,7 +25,7 @@ type Operation struct {
 
 // NewOperation returns an operation with the values that every request has.
 func NewOperation(r *http.Request) *Operation {
-	o := &Operation{values: map[policy.Key]string{policy.KeyRequestedRegion: Region}}
+	o := &Operation{values: map[policy.Key]string{policy.KeyRequestedRegion: signature.DefaultRegion}}
 	if r.TLS != nil {
 		o.Set(policy.KeyTLSVersion, strings.TrimPrefix(tls.VersionName(r.TLS.Version), "TLS "))
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/sealing"
 )
@@ -42,8 +41,11 @@ var (
 const DefaultRootKey = "minioadmin"
 
 // ErrImplicitKey refuses a root key that nobody chose, and its sessions, in a request that is front.IsRemote.
-var ErrImplicitKey = &object.Refusal{Kind: object.ErrDenied, Message: "The default root key works only from loopback, " +
-	"and not through a proxy or a container's published port. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD on the server, and restart it."}
+var ErrImplicitKey = errors.New("permission denied: " + ImplicitKeyMessage)
+
+// ImplicitKeyMessage is what every API tells the client about ErrImplicitKey.
+const ImplicitKeyMessage = "The default root key works only from loopback, " +
+	"and not through a proxy or a container's published port. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD on the server, and restart it."
 
 // Inactive reports whether err says that a key or user is unknown, disabled or expired. Any other
 // error of a lookup means that this node cannot tell.
@@ -64,12 +66,12 @@ type Principal struct {
 }
 
 // Credential returns p in the form that the S3 and QingStor APIs use.
-func (p Principal) Credential() object.Credential {
-	return object.Credential{ID: p.Key.ID, Secret: p.Secret, Owner: p.User.ID, Identity: p.Identity}
+func (p Principal) Credential() Credential {
+	return Credential{ID: p.Key.ID, Secret: p.Secret, Owner: p.User.ID, Identity: p.Identity}
 }
 
 // Credential implements object.Keyring. A change takes effect within metadata.RightsAge.
-func (s *Service) Credential(ctx context.Context, id string) (c object.Credential, ok bool, err error) {
+func (s *Service) Credential(ctx context.Context, id string) (c Credential, ok bool, err error) {
 	p, err := s.KeyPrincipal(ctx, id, Recent)
 	switch {
 	case err == nil:

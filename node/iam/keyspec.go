@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -58,7 +57,7 @@ func (k KeySpec) ScopeDocument() ([]byte, error) {
 	generated := k.Bucket != "" || k.Prefix != "" || k.Access != ReadWrite || len(k.MoreBuckets) > 0
 	g, known := grants[k.Access]
 	buckets := append([]string{k.Bucket}, k.MoreBuckets...)
-	misnamed := slices.IndexFunc(buckets, func(name string) bool { return !object.IsBucketName(name) })
+	misnamed := slices.IndexFunc(buckets, func(name string) bool { return !IsBucketName(name) })
 	switch {
 	case k.Scope != nil && generated:
 		return nil, invalid("a scope document cannot be combined with a bucket, a prefix, read-only or write-only")

@@ -2,6 +2,7 @@ package iam
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -87,4 +88,19 @@ func checkSecret(secret string, allowShort bool) error {
 // isText reports whether s is valid UTF-8 without control characters or a byte order mark.
 func isText(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) || r == '\uFEFF' })
+}
+
+// IsBucketName reports whether name is valid in the S3 or the QingStor API. No bucket can exist under any other
+// name. A valid name has 3 to 63 characters, consists of dot-separated host name labels in lower case, and is not
+// an IP address.
+func IsBucketName(name string) bool {
+	if len(name) < 3 || len(name) > 63 || net.ParseIP(name) != nil {
+		return false
+	}
+	for label := range strings.SplitSeq(name, ".") {
+		if label == "" || label[0] == '-' || label[len(label)-1] == '-' || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
+			return false
+		}
+	}
+	return true
 }

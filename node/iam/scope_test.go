@@ -18,7 +18,7 @@ type listing string
 func (l listing) Says(w policy.Word) (string, bool) { return string(l), w == policy.Prefix && l != "" }
 
 // allows asks the real evaluator about a bucket of the root user. For a listing, key is the prefix.
-func allows(c object.Credential, need policy.Need, bucket, key string) bool {
+func allows(c iam.Credential, need policy.Need, bucket, key string) bool {
 	who := policy.Subject{User: c.Owner, Identity: c.Identity}
 	if need.Action == policy.ListObjects {
 		who.Words, key = listing(key), ""
@@ -33,7 +33,7 @@ var (
 	list = policy.ListObjects.Need()
 )
 
-func credential(t *testing.T, s *iam.Service, id string) object.Credential {
+func credential(t *testing.T, s *iam.Service, id string) iam.Credential {
 	t.Helper()
 	c, ok, err := s.Credential(t.Context(), id)
 	if !ok {
@@ -110,7 +110,7 @@ func FuzzPrefixIsLiteral(f *testing.F) {
 		must(t, iam.KeySpec{Scope: doc}.Validate(false)) // it fits into a row
 		scope, err := policy.ParseIdentity(doc)
 		must(t, err)
-		c := object.Credential{Owner: iam.Root, Identity: &policy.Identity{Scope: scope}}
+		c := iam.Credential{Owner: iam.Root, Identity: &policy.Identity{Scope: scope}}
 		for _, need := range []policy.Need{get, put, list} {
 			if got := allows(c, need, "media", key); got != strings.HasPrefix(key, prefix) {
 				t.Errorf("prefix %q, key %q, %v: allowed is %t", prefix, key, need.All.List(), got)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -55,7 +55,7 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	cfg.Region = cmp.Or(cfg.Region, dialect.Region)
+	cfg.Region = cmp.Or(cfg.Region, signature.DefaultRegion)
 	cfg.Recheck = cmp.Or(cfg.Recheck, 10*time.Second)
 	s := &Service{cfg: cfg, streams: map[string]int{}}
 	s.watchable, _ = cfg.Registry.(watchable)

@@ -4,33 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
 	"net/http"
-	"strings"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 )
-
-// IsBucketName reports whether name is valid in the S3 or the QingStor API. No bucket can exist under any other
-// name. A valid name has 3 to 63 characters, consists of dot-separated host name labels in lower case, and is not
-// an IP address.
-func IsBucketName(name string) bool {
-	if len(name) < 3 || len(name) > 63 || net.ParseIP(name) != nil {
-		return false
-	}
-	for label := range strings.SplitSeq(name, ".") {
-		if label == "" || label[0] == '-' || label[len(label)-1] == '-' || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-			return false
-		}
-	}
-	return true
-}
 
 // BucketRights looks up a bucket together with the settings that are needed to authorize its requests. The result
 // may be slightly stale, so the bucket may already have been deleted. The request then fails later, when its
 // operation accesses the registry.
 func (s *Service) BucketRights(ctx context.Context, name string) (metadata.BucketRights, error) {
-	if !IsBucketName(name) {
+	if !iam.IsBucketName(name) {
 		return metadata.BucketRights{}, metadata.ErrBucketNotFound
 	}
 	return s.editor().BucketRights(ctx, name)
@@ -67,7 +51,7 @@ func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) er
 
 // CreateBucketAs is CreateBucket or CreateLockedBucket for a client. If the caller will not own the bucket, it is
 // recorded as the creator; see CheckStrayHost.
-func (s *Service) CreateBucketAs(ctx context.Context, caller *Credential, name string, locked bool) error {
+func (s *Service) CreateBucketAs(ctx context.Context, caller *iam.Credential, name string, locked bool) error {
 	b := metadata.Bucket{Name: name, Owner: caller.BucketOwner(), ObjectLock: locked}
 	if b.Owner != caller.Owner {
 		b.Creator = caller.Owner

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/policy"
 )
@@ -60,7 +61,7 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 	b := metadata.BucketRights{Bucket: metadata.Bucket{Name: q.Bucket}}
 	switch {
 	case sim.Need.Action == ListBuckets:
-	case !IsBucketName(q.Bucket):
+	case !iam.IsBucketName(q.Bucket):
 		return x, Refuse(ErrInvalid, "%s needs a valid bucket name, not %.100q", action, q.Bucket)
 	case sim.Need.Action != CreateBucket:
 		if b, err = s.BucketRights(ctx, q.Bucket); err != nil {

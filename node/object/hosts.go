@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 )
 
 // This file decides which user controls a host name. A name can be claimed in three ways:
@@ -86,7 +87,7 @@ func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	}
 	label := hosts.SiteLabel(d.Name)
 	name := cmp.Or(label, d.Name)
-	if !IsBucketName(name) {
+	if !iam.IsBucketName(name) {
 		return "", nil
 	}
 	named, err := s.optional.hosts.LocalBucketRights(name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/policy"
 )
 
@@ -37,7 +38,7 @@ func (j *Judge) RecordChecks() { j.log = &checkLog{began: time.Now()} }
 // Reauthorize reloads the caller's credential and the bucket's settings, updating *caller and *bucket. It then
 // repeats the recorded checks whose inputs have changed. caller is nil for an anonymous request. Policy conditions
 // on the current time are evaluated with the time of the original check.
-func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credential, bucket *metadata.BucketRights) (err error) {
+func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *iam.Credential, bucket *metadata.BucketRights) (err error) {
 	if j.log != nil && time.Since(j.log.began) > metadata.RightsAge {
 		// The lookups below read the local copy of the registry, which may lag by up to metadata.RightsAge. This
 		// linearizable read is made only to bring that copy up to date. It is skipped for requests younger than
@@ -47,7 +48,7 @@ func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credentia
 		}
 	}
 	if caller != nil {
-		if err := caller.refresh(ctx, keys); err != nil {
+		if err := refresh(ctx, caller, keys); err != nil {
 			return err
 		}
 	}
@@ -70,7 +71,7 @@ func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credentia
 	return err
 }
 
-func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *Credential, own *metadata.BucketRights) (err error) {
+func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Credential, own *metadata.BucketRights) (err error) {
 	now := *was
 	if caller != nil && now.who.User != "" {
 		now.who.Identity = caller.Identity
@@ -100,7 +101,7 @@ func sameRights(a, b *metadata.BucketRights) bool {
 }
 
 // refresh reloads the credential's permissions. It returns errRevoked if the credential is no longer valid.
-func (c *Credential) refresh(ctx context.Context, keys Keyring) (err error) {
+func refresh(ctx context.Context, c *iam.Credential, keys Keyring) (err error) {
 	present, ok := *c, true
 	switch {
 	case c.Refresher != nil:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 )
 
 // ErrAmbiguousHost wraps ErrInvalid. It reports a request whose host name and path name different buckets.
@@ -17,13 +18,13 @@ var ErrAmbiguousHost = fmt.Errorf("%w: the host and the path name different buck
 //
 // Only the caller's own buckets count. Otherwise anyone could block all writes, with a bucket that is named after the
 // server. For the same reason, a bucket that a restricted user has created counts as that user's, although root owns it.
-func (s *Service) CheckStrayHost(caller *Credential, host, bucket string) error {
+func (s *Service) CheckStrayHost(caller *iam.Credential, host, bucket string) error {
 	if caller == nil || !front.ValidDomain(host) || slices.Contains(s.Hosts().Own, host) {
 		return nil
 	}
 	for i, c := range host { // a bucket name can have dots, so it may end at any of them
 		name := host[:i]
-		if c != '.' || name == bucket || !IsBucketName(name) {
+		if c != '.' || name == bucket || !iam.IsBucketName(name) {
 			continue
 		}
 		if s.optional.hosts == nil {

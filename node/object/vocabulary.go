@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/shares"
@@ -61,7 +62,7 @@ var passedOn = []error{
 	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub,
 	metadata.ErrReplicaBucket,
-	metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled, kms.ErrDenied, kms.ErrUnavailable,
+	metadata.ErrKMSKeyNotFound, metadata.ErrKMSKeyDisabled, kms.ErrDenied, kms.ErrUnavailable, iam.ErrImplicitKey,
 	layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
 	context.DeadlineExceeded, context.Canceled,
 }

@@ -23,7 +23,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
-	"github.com/partstore/partstore/node/sts"
 )
 
 // clusterTime is far from the real time, so that a check against the wrong clock fails.
@@ -156,7 +155,7 @@ func (f *fixture) token(changes claims) string { return f.signer.sign(f.t, f.pay
 
 func (f *fixture) tokenOf(s signer) string { return s.sign(f.t, f.payload(nil), nil) }
 
-func (f *fixture) verify(token, role string, want error) sts.WebIdentity {
+func (f *fixture) verify(token, role string, want error) WebIdentity {
 	f.t.Helper()
 	who, err := f.verifier.Verify(f.t.Context(), token, role)
 	if !errors.Is(err, want) {

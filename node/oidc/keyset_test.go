@@ -6,8 +6,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/partstore/partstore/node/sts"
 )
 
 func TestKeyRotation(t *testing.T) {
@@ -18,7 +16,7 @@ func TestKeyRotation(t *testing.T) {
 	f.publish(f.signer, next)
 	f.wait(29 * time.Second)
 	for range 20 {
-		f.verify(f.tokenOf(next), "", sts.ErrInvalidIdentityToken)
+		f.verify(f.tokenOf(next), "", ErrInvalidIdentityToken)
 	}
 	f.fetched(1)
 	f.wait(time.Second)
@@ -30,7 +28,7 @@ func TestKeyRotation(t *testing.T) {
 	f.verify(old, "", nil)
 	f.fetched(2)
 	f.wait(time.Minute)
-	f.verify(old, "", sts.ErrInvalidIdentityToken)
+	f.verify(old, "", ErrInvalidIdentityToken)
 	f.verify(f.tokenOf(next), "", nil)
 	f.fetched(3)
 
@@ -41,7 +39,7 @@ func TestKeyRotation(t *testing.T) {
 
 	f.publish() // withdrawing all keys is not an outage
 	f.wait(time.Hour)
-	f.verify(f.tokenOf(sameID), "", sts.ErrInvalidIdentityToken)
+	f.verify(f.tokenOf(sameID), "", ErrInvalidIdentityToken)
 	f.logged("no usable signing key")
 }
 
@@ -51,10 +49,10 @@ func TestProviderOutage(t *testing.T) {
 	f := newFixture(t)
 	token := f.token(nil)
 	f.serve(failing)
-	f.verify(token, "", sts.ErrProviderUnreachable)
+	f.verify(token, "", ErrProviderUnreachable)
 	f.logged("status 502")
 	f.publish(f.signer)
-	f.verify(token, "", sts.ErrProviderUnreachable)
+	f.verify(token, "", ErrProviderUnreachable)
 	f.fetched(1)
 	f.wait(30 * time.Second)
 	f.verify(token, "", nil)
@@ -63,9 +61,9 @@ func TestProviderOutage(t *testing.T) {
 	f.wait(24*time.Hour - time.Second)
 	f.verify(token, "", nil)
 	f.logged("status 502")
-	f.verify(f.tokenOf(newSigner(t, "two")), "", sts.ErrProviderUnreachable)
+	f.verify(f.tokenOf(newSigner(t, "two")), "", ErrProviderUnreachable)
 	f.wait(time.Second)
-	f.verify(token, "", sts.ErrProviderUnreachable)
+	f.verify(token, "", ErrProviderUnreachable)
 	f.fetched(3)
 
 	f.publish(f.signer)
@@ -139,7 +137,7 @@ func TestChangingAProviderDiscardsItsKeys(t *testing.T) {
 	static := newSigner(t, "one")
 	f.settings.JWKS = keySet(t, static)
 	f.putProvider(UpdatedAndRevoked)
-	f.verify(f.token(nil), "", sts.ErrInvalidIdentityToken)
+	f.verify(f.token(nil), "", ErrInvalidIdentityToken)
 	f.verify(f.tokenOf(static), "", nil)
 	f.wait(48 * time.Hour)
 	f.verify(f.tokenOf(static), "", nil)

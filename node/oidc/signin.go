@@ -15,7 +15,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/sts"
 )
 
 // CallbackPath is followed by a provider's name. The provider sends the browser back to it.
@@ -77,23 +76,23 @@ func (v *Verifier) SignInProviders(ctx context.Context) (names []string, _ error
 }
 
 // StartSignIn begins the authorization code flow with PKCE, and returns the URL to send the browser to.
-func (v *Verifier) StartSignIn(ctx context.Context, consoleURL, provider string) (string, sts.PendingSignIn, error) {
+func (v *Verifier) StartSignIn(ctx context.Context, consoleURL, provider string) (string, PendingSignIn, error) {
 	p, err := v.registry.Provider(ctx, provider)
 	if errors.Is(err, metadata.ErrProviderNotFound) || err == nil && p.ClientID == "" {
 		err = errNoSuchProvider
 	}
 	if err != nil {
-		return "", sts.PendingSignIn{}, err
+		return "", PendingSignIn{}, err
 	}
 	endpoints, err := v.endpointsOf(ctx, p)
 	if err != nil {
-		return "", sts.PendingSignIn{}, err
+		return "", PendingSignIn{}, err
 	}
 	address, err := url.Parse(endpoints.AuthorizationEndpoint)
 	if err != nil {
-		return "", sts.PendingSignIn{}, err
+		return "", PendingSignIn{}, err
 	}
-	pending := sts.PendingSignIn{Provider: p.Name, Issuer: p.Issuer, State: rand.Text(), Nonce: rand.Text(), Verifier: rand.Text() + rand.Text()}
+	pending := PendingSignIn{Provider: p.Name, Issuer: p.Issuer, State: rand.Text(), Nonce: rand.Text(), Verifier: rand.Text() + rand.Text()}
 	challenge := sha256.Sum256([]byte(pending.Verifier))
 	query := address.Query()
 	query.Set("response_type", "code")
@@ -110,7 +109,7 @@ func (v *Verifier) StartSignIn(ctx context.Context, consoleURL, provider string)
 
 // FinishSignIn exchanges the code for an ID token, and returns its identity once for each role that
 // trusts it. If the error is nil, there is at least one.
-func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending sts.PendingSignIn, back Callback) ([]sts.WebIdentity, error) {
+func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending PendingSignIn, back Callback) ([]WebIdentity, error) {
 	if err := back.check(pending); err != nil {
 		return nil, err
 	}
@@ -139,9 +138,9 @@ func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending 
 	}
 	c, err := v.verifyIDToken(ctx, p, issued.ID, pending.Nonce)
 	switch {
-	case errors.Is(err, sts.ErrProviderUnreachable):
+	case errors.Is(err, ErrProviderUnreachable):
 		return nil, unreachable(p)
-	case errors.Is(err, sts.ErrInvalidIdentityToken), errors.Is(err, sts.ErrExpiredIdentityToken):
+	case errors.Is(err, ErrInvalidIdentityToken), errors.Is(err, ErrExpiredIdentityToken):
 		return nil, invalidIDToken(p)
 	case err != nil:
 		return nil, err
@@ -150,7 +149,7 @@ func (v *Verifier) FinishSignIn(ctx context.Context, consoleURL string, pending 
 }
 
 // offerRoles returns the identity of a verified ID token once for each role that trusts it.
-func (v *Verifier) offerRoles(ctx context.Context, p metadata.Provider, roles []metadata.User, accessToken string, c claims) ([]sts.WebIdentity, error) {
+func (v *Verifier) offerRoles(ctx context.Context, p metadata.Provider, roles []metadata.User, accessToken string, c claims) ([]WebIdentity, error) {
 	complete := v.addUserInfo(ctx, p, roles, accessToken, c)
 	who, err := identify(p, p.ClientID, c)
 	if err != nil {
@@ -171,7 +170,7 @@ func (v *Verifier) offerRoles(ctx context.Context, p metadata.Provider, roles []
 }
 
 // check compares the state first, so that a crafted link cannot put its own text on the page.
-func (back Callback) check(pending sts.PendingSignIn) error {
+func (back Callback) check(pending PendingSignIn) error {
 	switch {
 	case subtle.ConstantTimeCompare([]byte(back.State), []byte(pending.State)) != 1:
 		return refused("The response does not belong to the sign-in that this tab started. Sign in again.")
@@ -209,7 +208,7 @@ func (v *Verifier) verifyIDToken(ctx context.Context, p metadata.Provider, token
 	return c, nil
 }
 
-func assumable(who sts.WebIdentity, roles []metadata.User, c claims) (choices []sts.WebIdentity, _ error) {
+func assumable(who WebIdentity, roles []metadata.User, c claims) (choices []WebIdentity, _ error) {
 	effort := policy.NewEffort()
 	for _, role := range trusting(effort, roles, c) {
 		who.Role, who.MaxDuration = role, cmp.Or(role.Trust.MaxDuration, defaultMaxDuration)

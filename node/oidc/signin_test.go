@@ -17,7 +17,6 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/sts"
 )
 
 const (
@@ -95,7 +94,7 @@ func (f *signInFixture) issueToken(w http.ResponseWriter, r *http.Request) {
 }
 
 // signIn runs the whole flow. change may alter what the browser brings back.
-func (f *signInFixture) signIn(change func(*Callback)) ([]sts.WebIdentity, error) {
+func (f *signInFixture) signIn(change func(*Callback)) ([]WebIdentity, error) {
 	address, pending, err := f.verifier.StartSignIn(f.t.Context(), consoleURL, "idp")
 	if err != nil {
 		return nil, err
@@ -110,7 +109,7 @@ func (f *signInFixture) signIn(change func(*Callback)) ([]sts.WebIdentity, error
 	return f.verifier.FinishSignIn(f.t.Context(), consoleURL, pending, back)
 }
 
-func (f *signInFixture) mustSignIn() []sts.WebIdentity {
+func (f *signInFixture) mustSignIn() []WebIdentity {
 	f.t.Helper()
 	choices, err := f.signIn(nil)
 	if err != nil {
@@ -143,7 +142,7 @@ func TestSignInOffersEveryRoleThatTrustsTheUser(t *testing.T) {
 			t.Errorf("two sign-ins have the same %s", name)
 		}
 	}
-	f.verify(f.token(claims{"aud": "console"}), "app", sts.ErrInvalidIdentityToken) // the client ID is not an audience for STS
+	f.verify(f.token(claims{"aud": "console"}), "app", ErrInvalidIdentityToken) // the client ID is not an audience for STS
 }
 
 func TestSignInWithOtherKindsOfClient(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/sts"
 )
 
 const (
@@ -28,10 +27,10 @@ const (
 
 // What callers are told. They are not authenticated, so the cause goes only to the log.
 var (
-	errInvalid      = fmt.Errorf("%w: the node's log gives the cause", sts.ErrInvalidIdentityToken)
-	errUnreachable  = fmt.Errorf("%w: the node's log gives the cause", sts.ErrProviderUnreachable)
-	errNotTrusted   = fmt.Errorf("%w: the node's log gives the cause", sts.ErrAccessDenied)
-	errSeveralRoles = fmt.Errorf("%w: several roles trust this token, so RoleArn must name one", sts.ErrAccessDenied)
+	errInvalid      = fmt.Errorf("%w: the node's log gives the cause", ErrInvalidIdentityToken)
+	errUnreachable  = fmt.Errorf("%w: the node's log gives the cause", ErrProviderUnreachable)
+	errNotTrusted   = fmt.Errorf("%w: the node's log gives the cause", ErrAccessDenied)
+	errSeveralRoles = fmt.Errorf("%w: several roles trust this token, so RoleArn must name one", ErrAccessDenied)
 )
 
 // Verifier implements sts.Verifier. It is safe for concurrent use, and does nothing in the background.
@@ -63,26 +62,26 @@ func NewVerifier(registry Registry, clock func() (time.Time, error), log *slog.L
 }
 
 // Verify implements sts.Verifier.
-func (v *Verifier) Verify(ctx context.Context, token, roleName string) (sts.WebIdentity, error) {
+func (v *Verifier) Verify(ctx context.Context, token, roleName string) (WebIdentity, error) {
 	return v.VerifyWithUserInfo(ctx, token, "", roleName)
 }
 
 // VerifyWithUserInfo is Verify with an optional access token, with which it asks the provider for claims
 // that the token lacks.
-func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, roleName string) (sts.WebIdentity, error) {
+func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, roleName string) (WebIdentity, error) {
 	signed, c, err := parseToken(token) // until authenticate succeeds, the claims only select the provider
 	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, "", err.Error())
+		return WebIdentity{}, v.invalid(ctx, "", err.Error())
 	}
 	issuer, _ := c["iss"].(string)
 	found, err := v.selectProvider(ctx, issuer, roleName, signed)
 	if err != nil {
-		return sts.WebIdentity{}, err
+		return WebIdentity{}, err
 	}
 	p, roles := found.Provider, requestedRoles(found.Roles, roleName)
 	id, err := v.authenticate(ctx, p, token, signed, c)
 	if err != nil {
-		return sts.WebIdentity{}, err
+		return WebIdentity{}, err
 	}
 	audiences := id.Audience
 	if party, ok := c["azp"].(string); ok { // Keycloak's access tokens name the client only here
@@ -90,15 +89,15 @@ func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, r
 	}
 	audience, err := selectAudience(p.Audiences, audiences)
 	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+		return WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
 	}
 	if accessToken != "" && id.AccessTokenHash != "" && id.VerifyAccessToken(accessToken) != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, "its at_hash claim does not match WebIdentityAccessToken")
+		return WebIdentity{}, v.invalid(ctx, p.Name, "its at_hash claim does not match WebIdentityAccessToken")
 	}
 	complete := v.addUserInfo(ctx, p, roles, accessToken, c)
 	who, err := identify(p, audience, c)
 	if err != nil {
-		return sts.WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
+		return WebIdentity{}, v.invalid(ctx, p.Name, err.Error())
 	}
 	role, cause, err := selectRole(roles, roleName, c)
 	if err != nil {
@@ -106,7 +105,7 @@ func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, r
 		if !complete {
 			err = errUnreachable
 		}
-		return sts.WebIdentity{}, err
+		return WebIdentity{}, err
 	}
 	who.Role, who.MaxDuration = role, cmp.Or(role.Trust.MaxDuration, defaultMaxDuration)
 	return who, nil
@@ -174,7 +173,7 @@ func (v *Verifier) authenticate(ctx context.Context, p metadata.Provider, token 
 	}).Verify(ctx, token)
 	if expired := new(gooidc.TokenExpiredError); errors.As(err, &expired) {
 		v.log.InfoContext(ctx, "web identity token has expired", "provider", p.Name, "subject", fmt.Sprintf("%.256v", c[subjectClaim]), "expired", expired.Expiry.UTC())
-		return nil, sts.ErrExpiredIdentityToken
+		return nil, ErrExpiredIdentityToken
 	} else if err != nil {
 		return nil, v.invalid(ctx, p.Name, fmt.Sprintf("%.300s", err))
 	}
@@ -194,7 +193,7 @@ func selectAudience(accepted, audiences []string) (string, error) {
 }
 
 // identify collects the policy variables of a verified token. It leaves the role empty.
-func identify(p metadata.Provider, audience string, c claims) (sts.WebIdentity, error) {
+func identify(p metadata.Provider, audience string, c claims) (WebIdentity, error) {
 	subject := scalar(c[subjectClaim])
 	variables, size := map[string]string{subjectClaim: subject}, len(subjectClaim)+len(subject)
 	lists, space := map[string][]string{}, maxListsSize
@@ -208,9 +207,9 @@ func identify(p metadata.Provider, audience string, c claims) (sts.WebIdentity, 
 		}
 	}
 	if size > maxVariablesSize {
-		return sts.WebIdentity{}, fmt.Errorf("the claims %q have %d bytes; the limit is %d", slices.Sorted(maps.Keys(variables)), size, maxVariablesSize)
+		return WebIdentity{}, fmt.Errorf("the claims %q have %d bytes; the limit is %d", slices.Sorted(maps.Keys(variables)), size, maxVariablesSize)
 	}
-	return sts.WebIdentity{Subject: subject, Audience: audience, Provider: p.Issuer, Claims: variables, Lists: lists}, nil
+	return WebIdentity{Subject: subject, Audience: audience, Provider: p.Issuer, Claims: variables, Lists: lists}, nil
 }
 
 // selectRole returns the role to assume, or a cause for the log and an error for the caller.

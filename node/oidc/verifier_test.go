@@ -22,7 +22,6 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/sts"
 )
 
 func TestAValidTokenGetsItsRoleAndVariables(t *testing.T) {
@@ -92,7 +91,7 @@ func TestInvalidTokensGetOneErrorAndTheLogHasTheCause(t *testing.T) {
 		f.verify(c.token, "app", errInvalid)
 		f.logged(c.cause)
 	}
-	f.verify(f.token(claims{"exp": clusterTime.Unix() - 1}), "app", sts.ErrExpiredIdentityToken)
+	f.verify(f.token(claims{"exp": clusterTime.Unix() - 1}), "app", ErrExpiredIdentityToken)
 	f.logged("alice")
 	f.verify(strings.Join(valid, "."), "app", nil)
 
@@ -120,7 +119,7 @@ func TestAlgorithmsAndKeys(t *testing.T) {
 		f.verify(f.tokenOf(s), "app", nil)
 	}
 	for _, s := range refused {
-		f.verify(f.tokenOf(s), "app", sts.ErrInvalidIdentityToken)
+		f.verify(f.tokenOf(s), "app", ErrInvalidIdentityToken)
 	}
 }
 
@@ -207,7 +206,7 @@ func FuzzToken(f *testing.F) {
 		switch {
 		case err == nil && (who.Subject != "alice" || who.Audience != "partstore" || who.Role.ID != "usr-app"):
 			t.Fatalf("accepted %+v", who)
-		case err != nil && !errors.Is(err, errInvalid) && !errors.Is(err, errNotTrusted) && !errors.Is(err, sts.ErrExpiredIdentityToken):
+		case err != nil && !errors.Is(err, errInvalid) && !errors.Is(err, errNotTrusted) && !errors.Is(err, ErrExpiredIdentityToken):
 			t.Fatalf("unexpected error: %v", err)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -36,7 +37,7 @@ func (c *compiler) bucket(b manifest.Bucket) (item, error) {
 	} else if m != nil && m.Encrypts() {
 		it.encryptionNeeds = metadata.Version8
 	}
-	if !object.IsBucketName(b.Name) {
+	if !iam.IsBucketName(b.Name) {
 		return it, errors.New("invalid bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end")
 	}
 	return it, cmp.Or(p.encodeRetention(), checkQuota(b.Quota), p.encodeSettings())

@@ -134,7 +134,7 @@ func (f fixture) forbidWrites() {
 	})
 }
 
-func (f fixture) credential(id string) (object.Credential, bool) {
+func (f fixture) credential(id string) (iam.Credential, bool) {
 	f.Helper()
 	c, ok, err := f.iam.Credential(f.Context(), id)
 	f.must(err)

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -86,7 +87,7 @@ func hostBucket(host string, bases []string, zone string) (bucket, global string
 
 // validBucketName: 6 to 63 of a-z, 0-9 and dash, a dash neither first nor last.
 func validBucketName(name string) bool {
-	return len(name) >= 6 && !strings.Contains(name, ".") && object.IsBucketName(name)
+	return len(name) >= 6 && !strings.Contains(name, ".") && iam.IsBucketName(name)
 }
 
 // checkKey validates an object key. Control characters, leading slashes and dots are allowed.

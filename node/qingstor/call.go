@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
@@ -26,7 +27,7 @@ type call struct {
 	addr   address
 	query  query
 	route  *route
-	caller *object.Credential    // nil: anonymous
+	caller *iam.Credential       // nil: anonymous
 	bucket metadata.BucketRights // zero for service operations and bucket creation
 
 	alone      bool // ignore permissions that are granted to all users

@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/iam"
 )
 
 // copyTo is a request to copy or move to a target.
@@ -166,7 +166,7 @@ func FuzzSourceNames(f *testing.F) {
 			t.Fatalf("%d names, %v", len(names), err)
 		}
 		for _, n := range names {
-			if !object.IsBucketName(n.Bucket) || checkKey(n.Key) != nil {
+			if !iam.IsBucketName(n.Bucket) || checkKey(n.Key) != nil {
 				t.Fatalf("%+v is no name", n)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -86,6 +87,7 @@ var errorTable = []errorRow{
 	{metadata.ErrKMSKeyNotFound, 400, "invalid_request", "The KMS key does not exist, or you are not allowed to use it"},
 	{metadata.ErrKMSKeyDisabled, 400, "invalid_request", "The KMS key is disabled"},
 	{kms.ErrDenied, 403, "permission_denied", "You are not allowed to use the KMS key that encrypts this object"},
+	{iam.ErrImplicitKey, 403, "permission_denied", iam.ImplicitKeyMessage},
 	{object.ErrDenied, 403, "permission_denied", "You do not have permission for this request"},
 	{metadata.ErrReplicaBucket, 403, "permission_denied", "The bucket is a replica, so only replication can write to it. To fail over, run partctl bucket promote."},
 	{metadata.ErrRegistryHold, 403, "permission_denied", "Versions in this bucket cannot be deleted until the operator runs partctl registry release"},

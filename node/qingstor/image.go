@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/qingstor/picture"
 	"github.com/partstore/partstore/node/shares"
@@ -216,7 +217,7 @@ func (c *call) locateURL(ctx context.Context, text string) (name object.Target, 
 	if err != nil {
 		return name, err
 	}
-	if !object.IsBucketName(a.bucket) {
+	if !iam.IsBucketName(a.bucket) {
 		return name, metadata.ErrBucketNotFound
 	}
 	return object.Target{Bucket: a.bucket, Key: a.key, Judge: c.authorizer}, checkKey(a.key)
@@ -227,7 +228,7 @@ func (c *call) authoriseSave(ctx context.Context, to *picture.Target) error {
 	if to == nil {
 		return nil
 	}
-	if !object.IsBucketName(to.Bucket) {
+	if !iam.IsBucketName(to.Bucket) {
 		return metadata.ErrBucketNotFound
 	}
 	if err := checkKey(to.Key); err != nil {

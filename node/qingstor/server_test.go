@@ -26,6 +26,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
 )
@@ -41,9 +42,9 @@ const (
 // testNow is the clock of the test server, date D of the test vectors.
 var testNow = time.Date(2015, 8, 16, 13, 25, 10, 0, time.UTC)
 
-type keyring map[string]object.Credential
+type keyring map[string]iam.Credential
 
-func (k keyring) Credential(_ context.Context, id string) (object.Credential, bool, error) {
+func (k keyring) Credential(_ context.Context, id string) (iam.Credential, bool, error) {
 	c, ok := k[id]
 	return c, ok, nil
 }

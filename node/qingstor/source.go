@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -80,7 +81,7 @@ func readingsOf(header string, version metadata.VersionID) ([]object.Target, err
 	} {
 		bucket, key, _ := strings.Cut(strings.TrimPrefix(text, "/"), "/")
 		name := object.Target{Bucket: bucket, Key: key, VersionID: version}
-		if object.IsBucketName(bucket) && checkKey(key) == nil && !slices.Contains(names, name) {
+		if iam.IsBucketName(bucket) && checkKey(key) == nil && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 )
@@ -46,7 +47,7 @@ func TestABucketNamedAfterTheServerBlocksNobodyElse(t *testing.T) {
 	b := newBothAPIs(t)
 	b.must(testKey, byS3("PUT", "/mybucket", ""))
 	b.must(otherKey, byS3("PUT", "/storage", ""))
-	restricted := &object.Credential{Owner: "usr-app", Identity: &policy.Identity{Restricted: true}}
+	restricted := &iam.Credential{Owner: "usr-app", Identity: &policy.Identity{Restricted: true}}
 	objects := b.qs.(*handler).Objects
 	b.registry.check(objects.CreateBucketAs(t.Context(), restricted, "objects", false))
 	if made, err := b.registry.Bucket(t.Context(), "objects"); err != nil || made.Owner != testOwner {

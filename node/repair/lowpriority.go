@@ -1,10 +1,6 @@
 package repair
 
-import (
-	"time"
-
-	"github.com/partstore/partstore/internal/layout"
-)
+import "time"
 
 // This file covers low-priority work, such as copying chunks for a rebalance. Such work restores no
 // redundancy, so it can wait for clients.
@@ -47,10 +43,4 @@ func (h *Healer) urgency(s healItem) urgency {
 		return moving
 	}
 	return urgencyOf(s.spare())
-}
-
-// ReencodeStores returns how many drives are busy while a part is re-encoded from one scheme to another, in a
-// cluster with the given number of drives.
-func ReencodeStores(from, to layout.Scheme, stores int) int {
-	return min(int(from.Data)+to.Total(), stores)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 )
 
 // This file deletes strays: chunks on this drive that the records place on another drive. A stray is normally left
@@ -220,7 +221,7 @@ func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 
 // stillRecorded reports whether part p is not garbage and its record still references the same attempt.
 func (a *arrivals) stillRecorded(p metadata.OwnedPart) (bool, error) {
-	discarded, err := NewDiscardFilter(a.cfg.Records).Has(p)
+	discarded, err := object.NewDiscardFilter(a.cfg.Records).Has(p)
 	if err != nil || discarded {
 		return false, err
 	}

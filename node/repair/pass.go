@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 )
 
 // pass is one pass of a Healer over part records: either all records, or only those that are known to need work.
@@ -21,7 +22,7 @@ type pass struct {
 	*Healer
 	arrivals    *arrivals
 	narrowParts *narrowParts
-	discards    *DiscardFilter
+	discards    *object.DiscardFilter
 	factor      time.Duration // after each full page, the pass sleeps this many times as long as the page took
 
 	toHeal []healItem
@@ -31,7 +32,7 @@ type pass struct {
 }
 
 func (h *Healer) newPass(a *arrivals) *pass {
-	return &pass{Healer: h, arrivals: a, narrowParts: &narrowParts{Healer: h}, discards: NewDiscardFilter(h.cfg.Records), factor: restFactor}
+	return &pass{Healer: h, arrivals: a, narrowParts: &narrowParts{Healer: h}, discards: object.NewDiscardFilter(h.cfg.Records), factor: restFactor}
 }
 
 // read calls the function `list` for one page of parts at a time and examines them, until it gets an empty page.

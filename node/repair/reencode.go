@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -160,7 +161,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	h := r.cfg.Healer
-	discards := NewDiscardFilter(h.cfg.Records)
+	discards := object.NewDiscardFilter(h.cfg.Records)
 	for {
 		began, state := time.Now(), r.State()
 		var last *metadata.OwnedPart

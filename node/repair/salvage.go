@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object"
 )
 
 // This file recovers parts after the registry was restored from a backup. If a part was re-encoded after the
@@ -38,7 +39,7 @@ type Salvage struct {
 	rewriter
 	SalvageConfig
 
-	discards *DiscardFilter
+	discards *object.DiscardFilter
 	read     time.Time // when `discards` was created; zero if it has not been yet
 
 	mu          sync.Mutex
@@ -136,7 +137,7 @@ func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found b
 		return p, false, err
 	}
 	if s.read.IsZero() || time.Since(s.read) > discardsAge {
-		s.discards, s.read = NewDiscardFilter(s.cfg.Records), time.Now()
+		s.discards, s.read = object.NewDiscardFilter(s.cfg.Records), time.Now()
 	}
 	p = metadata.OwnedPart{Upload: orphan.Upload, Part: rows[0]}
 	discarded, err := s.discards.Has(p)

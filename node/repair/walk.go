@@ -7,6 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 )
 
 const (
@@ -27,7 +28,7 @@ type walk struct {
 	heals    bool // whether the findings are passed to the healers
 	began    layout.RegistryTime
 	checks   map[layout.StoreID]*driveCheck
-	discards *DiscardFilter
+	discards *object.DiscardFilter
 
 	rows, chunks int
 	worked       time.Duration
@@ -51,7 +52,7 @@ func (w *Walker) newWalk(heals bool) *walk {
 	w.mu.Unlock()
 	k := &walk{
 		Walker: w, heals: heals, began: w.cfg.Now(),
-		checks: map[layout.StoreID]*driveCheck{}, discards: NewDiscardFilter(w.cfg.Garbage),
+		checks: map[layout.StoreID]*driveCheck{}, discards: object.NewDiscardFilter(w.cfg.Garbage),
 	}
 	for _, d := range w.allDrives() {
 		if r := requests[d]; heals || r != nil {

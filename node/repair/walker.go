@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 )
 
 // WalkRecords is the part of the registry that a Walker uses.
@@ -23,7 +24,7 @@ type WalkRecords interface {
 // WalkerConfig configures a Walker. All fields but CatchUp and LiveInterval are required.
 type WalkerConfig struct {
 	Records WalkRecords
-	Garbage GarbageLister
+	Garbage object.GarbageLister
 	View    func() *layout.View
 	Now     func() layout.RegistryTime
 	// CatchUp returns nil once Records has everything that was committed before the call. If CatchUp is nil,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -95,7 +96,7 @@ type location struct {
 
 // getLocation returns the region. S3 writes us-east-1 as an empty element.
 func (c *call) getLocation(context.Context) error {
-	if c.Region == dialect.Region {
+	if c.Region == signature.DefaultRegion {
 		return c.xml(location{})
 	}
 	return c.xml(location{Region: c.Region})
@@ -104,7 +105,7 @@ func (c *call) getLocation(context.Context) error {
 // createBucket creates a bucket. It ignores the requested region.
 func (c *call) createBucket(ctx context.Context) error {
 	name := c.addr.bucket
-	if !object.IsBucketName(name) {
+	if !iam.IsBucketName(name) {
 		return errInvalidBucketName
 	}
 	settings, err := c.initialSettings(ctx)

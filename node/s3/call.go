@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/replicate"
@@ -33,7 +34,7 @@ type call struct {
 	addr       address
 	query      query
 	route      *route
-	caller     *object.Credential    // nil: anonymous
+	caller     *iam.Credential       // nil: anonymous
 	bucket     metadata.BucketRights // zero for service operations and bucket creation
 	authorizer *object.Judge
 
@@ -133,7 +134,7 @@ func (c *call) authenticate(ctx context.Context) error {
 	if c.addr.virtualHost {
 		ofHost = c.addr.bucket
 	}
-	var credential object.Credential
+	var credential iam.Credential
 	token := c.sessionToken()
 	who, err := c.verifier.Verify(c.signed, ofHost, func(id string) (secret string, ok bool, err error) {
 		credential, ok, err = c.credential(ctx, id, token)

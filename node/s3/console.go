@@ -5,13 +5,14 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // consoleCaller is the user of a request that the console makes in process.
 type consoleCaller struct {
-	credential object.Credential
+	credential iam.Credential
 	operations []string
 }
 
@@ -20,7 +21,7 @@ type consoleKey struct{}
 // AsConsoleUser returns a context for a request whose caller the console has authenticated. The
 // request is read in path style and authorized like a signed one, and CORS does not apply to it.
 // It is refused unless it is one of the operations, which are named as in the access log.
-func AsConsoleUser(ctx context.Context, credential object.Credential, operations []string) context.Context {
+func AsConsoleUser(ctx context.Context, credential iam.Credential, operations []string) context.Context {
 	return context.WithValue(ctx, consoleKey{}, &consoleCaller{credential, operations})
 }
 

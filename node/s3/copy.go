@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -218,7 +219,7 @@ func parseSource(header string) (object.Target, error) {
 		text = decoded
 	}
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(text, "/"), "/")
-	if !object.IsBucketName(bucket) || checkKey(key) != nil {
+	if !iam.IsBucketName(bucket) || checkKey(key) != nil {
 		return object.Target{}, object.Refuse(signature.InvalidArgument, "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 	}
 	return object.Target{Bucket: bucket, Key: key, VersionID: version}, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
@@ -122,6 +123,7 @@ var errorTable = []errorRow{
 	{metadata.ErrKMSKeyNotFound, 400, "KMS.NotFoundException", "The KMS key does not exist, or you are not allowed to use it"},
 	{metadata.ErrKMSKeyDisabled, 400, "KMS.DisabledException", "The KMS key is disabled"},
 	{kms.ErrDenied, 403, signature.AccessDenied, "Access Denied because you are not allowed to use the KMS key that encrypts this object"},
+	{iam.ErrImplicitKey, 403, signature.AccessDenied, iam.ImplicitKeyMessage},
 	{object.ErrDenied, 403, signature.AccessDenied, "Access Denied"},
 	{signature.AccessDenied, 403, "", "Access Denied"},
 	{metadata.ErrObjectLocked, 403, signature.AccessDenied, "Access Denied because the version is protected by object lock"},

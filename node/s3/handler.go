@@ -101,7 +101,7 @@ func newHandler(cfg Config) *handler {
 		cfg.Memory = shares.New(128 << 20)
 	}
 	if cfg.Region == "" {
-		cfg.Region = dialect.Region
+		cfg.Region = signature.DefaultRegion
 	}
 	if cfg.MaxPutSize == 0 {
 		cfg.MaxPutSize = DefaultMaxPutSize

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -102,7 +103,7 @@ func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 			return object.Refuse(signature.InvalidArgument, "A signed form needs both fields '%s' and '%s', before the file.", pair[0], pair[1])
 		}
 	}
-	var credential object.Credential
+	var credential iam.Credential
 	token := f.Fields["x-amz-security-token"]
 	id, err := c.verifier.VerifyForm(func(name string) string { return f.Fields[name] }, func(id string) (secret string, ok bool, err error) {
 		credential, ok, err = c.credential(ctx, id, token)

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -13,7 +14,7 @@ import (
 type Sessions interface {
 	// SessionCredential returns the credential of a temporary access key ID and its session
 	// token. It refuses them with a *signature.Error.
-	SessionCredential(ctx context.Context, accessKeyID, token string) (object.Credential, error)
+	SessionCredential(ctx context.Context, accessKeyID, token string) (iam.Credential, error)
 }
 
 // errUnsignedToken keeps a client that forgot to sign from silently acting as anonymous.
@@ -26,12 +27,12 @@ func (c *call) sessionToken() string {
 }
 
 // credential looks up an access key ID, which must be a temporary one if there is a token.
-func (c *call) credential(ctx context.Context, id, token string) (_ object.Credential, ok bool, err error) {
+func (c *call) credential(ctx context.Context, id, token string) (_ iam.Credential, ok bool, err error) {
 	switch {
 	case token == "":
 		return dialect.FindKey(ctx, c.Keys, id)
 	case c.Sessions == nil:
-		return object.Credential{}, false, signature.InvalidToken
+		return iam.Credential{}, false, signature.InvalidToken
 	}
 	credential, err := c.Sessions.SessionCredential(ctx, id, token)
 	return credential, err == nil, err

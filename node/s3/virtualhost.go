@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -33,7 +34,7 @@ func (c *call) hostBucket(ctx context.Context) (string, error) {
 func (c *call) strayLabel() (label, domain string, ok bool) {
 	host := front.NormalHost(c.r.Host)
 	label, domain, ok = strings.Cut(host, ".")
-	return label, domain, ok && !c.addr.virtualHost && !c.bases.Cover(host) && front.ValidDomain(host) && object.IsBucketName(label)
+	return label, domain, ok && !c.addr.virtualHost && !c.bases.Cover(host) && front.ValidDomain(host) && iam.IsBucketName(label)
 }
 
 // hostNamesBucket reports whether a stray label is an existing bucket. Anonymous callers

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/website"
 	"github.com/partstore/partstore/node/object"
 )
@@ -79,7 +80,7 @@ func (v *visit) parseVisit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !object.IsBucketName(bucket) {
+	if !iam.IsBucketName(bucket) {
 		return metadata.ErrBucketNotFound
 	}
 	path, rawQuery := front.SplitTarget(v.r.RequestURI)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -35,7 +34,7 @@ var (
 // ConsoleSession is a user who is signed in to the console, with their current permissions.
 type ConsoleSession struct {
 	// Credential has no secret. For an access key, it has exactly the permissions of that key.
-	Credential  object.Credential
+	Credential  iam.Credential
 	User        metadata.User
 	Key         metadata.AccessKey // zero for a web identity
 	Expires     time.Time
@@ -209,16 +208,16 @@ func (s *Service) consoleSession(ctx context.Context, x *session) (*ConsoleSessi
 	if err != nil {
 		return nil, err
 	}
-	credential := object.Credential{ID: x.ParentKey, Owner: x.User, Identity: p.Identity}
+	credential := iam.Credential{ID: x.ParentKey, Owner: x.User, Identity: p.Identity}
 	if x.ParentKey == "" {
-		credential = object.Credential{ID: x.keyID, Owner: x.User, Identity: x.narrow(p.Identity), Session: x.origin()}
+		credential = iam.Credential{ID: x.keyID, Owner: x.User, Identity: x.narrow(p.Identity), Session: x.origin()}
 	}
-	credential.Refresher = &object.Refresher{Refresh: func(ctx context.Context) (object.Credential, bool, error) {
+	credential.Refresher = &iam.Refresher{Refresh: func(ctx context.Context) (iam.Credential, bool, error) {
 		present, err := s.consoleSession(ctx, x)
 		if errors.Is(err, ErrSessionEnded) {
-			return object.Credential{}, false, nil
+			return iam.Credential{}, false, nil
 		} else if err != nil {
-			return object.Credential{}, false, err
+			return iam.Credential{}, false, err
 		}
 		return present.Credential, true, nil
 	}}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -18,17 +19,8 @@ const signInDuration = 10 * time.Minute
 // ErrSignInExpired reports a token of SealSignIn or OfferRole that is invalid, expired or revoked.
 var ErrSignInExpired = errors.New("the sign-in is invalid or has expired")
 
-// PendingSignIn is an OIDC authorization request. The browser keeps it, so any node can finish it.
-type PendingSignIn struct {
-	Provider string `json:"p"`
-	Issuer   string `json:"i"`
-	State    string `json:"s"`
-	Nonce    string `json:"n"`
-	Verifier string `json:"v"` // for PKCE
-}
-
 // SealSignIn returns an encrypted token that contains a pending sign-in.
-func (s *Service) SealSignIn(pending PendingSignIn) (string, error) {
+func (s *Service) SealSignIn(pending oidc.PendingSignIn) (string, error) {
 	x, err := s.newSession(metadata.User{}, request{sessionName: consoleName}, signInDuration)
 	if err != nil {
 		return "", err
@@ -38,21 +30,21 @@ func (s *Service) SealSignIn(pending PendingSignIn) (string, error) {
 }
 
 // OpenSignIn returns the content of a token from SealSignIn.
-func (s *Service) OpenSignIn(text string) (PendingSignIn, error) {
+func (s *Service) OpenSignIn(text string) (oidc.PendingSignIn, error) {
 	now, err := s.Principals.Now()
 	if err != nil {
-		return PendingSignIn{}, err
+		return oidc.PendingSignIn{}, err
 	}
 	id, token, _ := strings.Cut(text, ".")
 	x, err := s.open(sealing.ConsoleSignIn, id, token, now)
 	if err != nil {
-		return PendingSignIn{}, ErrSignInExpired
+		return oidc.PendingSignIn{}, ErrSignInExpired
 	}
 	return x.SignIn, nil
 }
 
 // OfferRole returns a token that stands for a verified web identity while its user chooses a role.
-func (s *Service) OfferRole(who WebIdentity) (string, error) {
+func (s *Service) OfferRole(who oidc.WebIdentity) (string, error) {
 	x, err := s.webSession(who, signInDuration)
 	if err != nil {
 		return "", err
@@ -61,27 +53,27 @@ func (s *Service) OfferRole(who WebIdentity) (string, error) {
 }
 
 // OpenRoleOffer returns the web identity of a token from OfferRole.
-func (s *Service) OpenRoleOffer(ctx context.Context, token string) (WebIdentity, error) {
+func (s *Service) OpenRoleOffer(ctx context.Context, token string) (oidc.WebIdentity, error) {
 	c, err := s.openForConsole(ctx, sealing.ConsoleRoleChoice, token)
 	if errors.Is(err, ErrSessionEnded) {
 		err = ErrSignInExpired
 	}
 	if err != nil {
-		return WebIdentity{}, err
+		return oidc.WebIdentity{}, err
 	}
 	x := c.content
-	return WebIdentity{Role: c.User, Subject: x.Subject, DisplayName: x.DisplayName, Claims: x.Claims, Lists: x.Lists, MaxDuration: c.User.Trust.MaxDuration}, nil
+	return oidc.WebIdentity{Role: c.User, Subject: x.Subject, DisplayName: x.DisplayName, Claims: x.Claims, Lists: x.Lists, MaxDuration: c.User.Trust.MaxDuration}, nil
 }
 
 // SignInWebIdentity returns the token of a console session for a verified web identity. The session
 // lasts for the role's maximum duration.
-func (s *Service) SignInWebIdentity(ctx context.Context, who WebIdentity) (string, error) {
+func (s *Service) SignInWebIdentity(ctx context.Context, who oidc.WebIdentity) (string, error) {
 	x, err := s.webSession(who, min(consoleDuration, who.MaxDuration))
 	if err != nil {
 		return "", err
 	}
 	if _, err = s.principal(ctx, x, iam.Linearizable); errors.Is(err, errRevokedToken) {
-		err = fmt.Errorf("%w: it is disabled or has just been changed", ErrAccessDenied)
+		err = fmt.Errorf("%w: it is disabled or has just been changed", oidc.ErrAccessDenied)
 	}
 	if err != nil {
 		return "", err
@@ -89,7 +81,7 @@ func (s *Service) SignInWebIdentity(ctx context.Context, who WebIdentity) (strin
 	return s.sealForConsole(sealing.ConsoleSession, x)
 }
 
-func (s *Service) webSession(who WebIdentity, d time.Duration) (*session, error) {
+func (s *Service) webSession(who oidc.WebIdentity, d time.Duration) (*session, error) {
 	x, err := s.newSession(who.Role, request{sessionName: consoleName}, d)
 	if err == nil {
 		s.setIdentity(x, who)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/oidc"
 )
 
 func (f *fixture) openConsole(token string, err error) (string, *ConsoleSession) {
@@ -88,7 +89,7 @@ func TestSingleSignOnTokensAreShortLivedAndNotSessions(t *testing.T) {
 	who, err := f.service.WebIdentity.Verify(ctx, "good", "")
 	f.must(err)
 	session, _ := f.openConsole(f.service.SignInWebIdentity(ctx, who))
-	pending, err := f.service.SealSignIn(PendingSignIn{State: "state"})
+	pending, err := f.service.SealSignIn(oidc.PendingSignIn{State: "state"})
 	f.must(err)
 	offer, err := f.service.OfferRole(who)
 	f.must(err)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/sealing"
@@ -30,30 +29,30 @@ var (
 // SessionCredential returns the credential of a temporary access key ID and its token, with the
 // current permissions of the user. A refusal is a *signature.Error. Any other error means that
 // this node cannot tell whether the session is valid.
-func (s *Service) SessionCredential(ctx context.Context, keyID, token string) (object.Credential, error) {
+func (s *Service) SessionCredential(ctx context.Context, keyID, token string) (iam.Credential, error) {
 	x, err := s.session(keyID, token)
 	if err != nil {
-		return object.Credential{}, err
+		return iam.Credential{}, err
 	}
 	return s.credential(ctx, x)
 }
 
 // credential is SessionCredential for an opened token, which may have expired since.
-func (s *Service) credential(ctx context.Context, x *session) (object.Credential, error) {
+func (s *Service) credential(ctx context.Context, x *session) (iam.Credential, error) {
 	r, err := s.resolve(ctx, x, iam.Recent)
 	if errors.Is(err, errRevokedToken) {
 		// The session may be newer than this node's copy of the registry.
 		r, err = s.resolve(ctx, x, iam.Linearizable)
 	}
 	if err != nil {
-		return object.Credential{}, err
+		return iam.Credential{}, err
 	}
 	return r.credential, nil
 }
 
 // origin is what the access log says about a session.
-func (x *session) origin() *object.Session {
-	return &object.Session{ParentKey: x.ParentKey, Name: x.Name, Subject: x.Subject}
+func (x *session) origin() *iam.Session {
+	return &iam.Session{ParentKey: x.ParentKey, Name: x.Name, Subject: x.Subject}
 }
 
 // session returns the session of a token that belongs to the key and has not expired.
@@ -84,7 +83,7 @@ func (s *Service) session(keyID, token string) (*session, error) {
 // resolved is the credential of a session, and what it was made from.
 type resolved struct {
 	from       parent
-	credential object.Credential
+	credential iam.Credential
 }
 
 // parent is the part of a principal that takes time to compare with a session, or to narrow.
@@ -121,9 +120,9 @@ func (s *Service) resolve(ctx context.Context, x *session, f iam.Freshness) (*re
 	if x.ParentKey != "" && !bytes.Equal(keyDigest(p), x.ParentDigest) {
 		return nil, errRevokedToken
 	}
-	r := &resolved{from, object.Credential{
+	r := &resolved{from, iam.Credential{
 		ID: x.keyID, Secret: x.Secret, Owner: x.User, Identity: x.narrow(p.Identity), Session: x.origin(),
-		Refresher: &object.Refresher{Refresh: func(ctx context.Context) (object.Credential, bool, error) {
+		Refresher: &iam.Refresher{Refresh: func(ctx context.Context) (iam.Credential, bool, error) {
 			present, err := s.credential(ctx, x)
 			if errors.Is(err, errRevokedToken) {
 				return present, false, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -168,7 +169,7 @@ func TestListClaimsNeedVersion8(t *testing.T) {
 		f := fixtureAt(t, v)
 		f.addRole(map[string]string{"sub": "pod"})
 		plain := f.service.WebIdentity
-		f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (WebIdentity, error) {
+		f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (oidc.WebIdentity, error) {
 			who, err := plain.Verify(ctx, token, role)
 			who.Lists = map[string][]string{"groups": {"staff", "interns"}}
 			return who, err

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -58,11 +59,11 @@ var errorTable = []struct {
 	code    code
 	message string
 }{
-	{ErrInvalidIdentityToken, invalidIdentityToken, ""},
-	{ErrExpiredIdentityToken, expiredIdentityToken, ""},
-	{ErrProviderUnreachable, idpCommunicationError, ""},
-	{ErrAccessDenied, accessDenied, ""},
-	{iam.ErrImplicitKey, accessDenied, iam.ErrImplicitKey.Message},
+	{oidc.ErrInvalidIdentityToken, invalidIdentityToken, ""},
+	{oidc.ErrExpiredIdentityToken, expiredIdentityToken, ""},
+	{oidc.ErrProviderUnreachable, idpCommunicationError, ""},
+	{oidc.ErrAccessDenied, accessDenied, ""},
+	{iam.ErrImplicitKey, accessDenied, iam.ImplicitKeyMessage},
 	{front.ErrLongDocument, validationError, fmt.Sprintf("The request body may have at most %d bytes.", maxBody)},
 	{front.ErrSlowDocument, requestTimeout, "The request body was sent too slowly."},
 	{front.ErrIncompleteBody, validationError, "The request body is shorter than its Content-Length."},

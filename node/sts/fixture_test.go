@@ -19,6 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
@@ -100,21 +101,21 @@ func (f *fixture) addRole(claims map[string]string) {
 		ID: "usr-reader", Name: "reader", Restricted: true,
 		Trust: metadata.Trust{Provider: "idp", Rules: metadata.NewTrustRules(map[string]string{"sub": "pod"}), MaxDuration: 30 * time.Minute},
 	}))
-	f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (WebIdentity, error) {
+	f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (oidc.WebIdentity, error) {
 		switch {
 		case token != "good":
-			return WebIdentity{}, ErrInvalidIdentityToken
+			return oidc.WebIdentity{}, oidc.ErrInvalidIdentityToken
 		case role != "" && role != "reader":
-			return WebIdentity{}, ErrAccessDenied
+			return oidc.WebIdentity{}, oidc.ErrAccessDenied
 		}
 		u, err := f.iam.User(ctx, "usr-reader")
-		return WebIdentity{Role: u, Subject: "pod", Audience: "partstore", Provider: "https://idp.test", Claims: claims, MaxDuration: u.Trust.MaxDuration}, err
+		return oidc.WebIdentity{Role: u, Subject: "pod", Audience: "partstore", Provider: "https://idp.test", Claims: claims, MaxDuration: u.Trust.MaxDuration}, err
 	})
 }
 
-type verifierFunc func(ctx context.Context, token, role string) (WebIdentity, error)
+type verifierFunc func(ctx context.Context, token, role string) (oidc.WebIdentity, error)
 
-func (v verifierFunc) Verify(ctx context.Context, token, role string) (WebIdentity, error) {
+func (v verifierFunc) Verify(ctx context.Context, token, role string) (oidc.WebIdentity, error) {
 	return v(ctx, token, role)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -52,8 +52,8 @@ type call struct {
 	body *front.Body
 
 	action action
-	caller *object.Credential // nil until the signature is verified
-	parent iam.Principal      // of the caller, unless that is a session
+	caller *iam.Credential // nil until the signature is verified
+	parent iam.Principal   // of the caller, unless that is a session
 	issued *session
 }
 
@@ -93,7 +93,7 @@ func (c *call) Run(ctx context.Context) error {
 // authenticate sets the caller.
 func (c *call) authenticate(ctx context.Context, p parameters, body []byte) error {
 	token := cmp.Or(c.r.Header.Get(signature.TokenHeader), p[signature.TokenHeader], p["x-amz-security-token"])
-	var caller object.Credential
+	var caller iam.Credential
 	id, err := c.verifier.VerifySTS(c.r, body, func(id string) (secret string, ok bool, err error) {
 		if token != "" {
 			caller, err = c.Service.SessionCredential(ctx, id, token)
@@ -129,7 +129,7 @@ func (c *call) perform(ctx context.Context, r request) (result, error) {
 		return result{}, err
 	}
 	var g grant
-	var who WebIdentity
+	var who oidc.WebIdentity
 	var err error
 	switch {
 	case c.action == assumeRoleWithWebIdentity:
@@ -148,7 +148,7 @@ func (c *call) perform(ctx context.Context, r request) (result, error) {
 	return out, nil
 }
 
-func callerIdentity(caller *object.Credential) result {
+func callerIdentity(caller *iam.Credential) result {
 	if caller.Session != nil {
 		user := sessionUser(caller.Owner, caller.Session.Name)
 		return result{UserID: user.ID, Account: account, ARN: user.ARN}
@@ -170,7 +170,7 @@ func (c *call) Refuse(err error) dialect.Refusal {
 func (c *call) Describe(a *dialect.Access) {
 	caller := c.caller
 	if c.issued != nil {
-		caller = &object.Credential{ID: c.issued.keyID, Owner: c.issued.User, Session: c.issued.origin()}
+		caller = &iam.Credential{ID: c.issued.keyID, Owner: c.issued.User, Session: c.issued.origin()}
 	}
 	a.Dialect, a.Reads = "s3", true
 	a.SetClient(c.r, caller, c.TrustedProxies)

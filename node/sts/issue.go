@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -67,12 +68,12 @@ func (s *Service) checkNoRole(ctx context.Context, r request) error {
 }
 
 // assumeRoleWithWebIdentity issues a session for the role that trusts the request's token.
-func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (grant, WebIdentity, error) {
+func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (grant, oidc.WebIdentity, error) {
 	if s.WebIdentity == nil {
-		return grant{}, WebIdentity{}, fmt.Errorf("%w: no identity provider is configured", ErrInvalidIdentityToken)
+		return grant{}, oidc.WebIdentity{}, fmt.Errorf("%w: no identity provider is configured", oidc.ErrInvalidIdentityToken)
 	}
 	if _, err := s.Principals.Now(); err != nil { // before a wrong clock makes the token look expired
-		return grant{}, WebIdentity{}, err
+		return grant{}, oidc.WebIdentity{}, err
 	}
 	who, err := s.verifyWebIdentity(ctx, r)
 	if err != nil {
@@ -84,7 +85,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	}
 	s.setIdentity(x, who)
 	if _, err = s.resolve(ctx, x, iam.Linearizable); errors.Is(err, errRevokedToken) {
-		err = fmt.Errorf("%w: it is disabled or has just been changed", ErrAccessDenied)
+		err = fmt.Errorf("%w: it is disabled or has just been changed", oidc.ErrAccessDenied)
 	}
 	if err != nil {
 		return grant{}, who, err

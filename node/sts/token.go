@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/sealing"
 )
@@ -50,7 +51,7 @@ type session struct {
 	Policy       json.RawMessage     `json:"p,omitempty"`
 	Ticket       Ticket              `json:"t,omitzero"`  // only in a ticket of the console
 	DisplayName  string              `json:"w,omitempty"` // only in the console
-	SignIn       PendingSignIn       `json:"o,omitzero"`  // only while the user is at the provider
+	SignIn       oidc.PendingSignIn  `json:"o,omitzero"`  // only while the user is at the provider
 }
 
 // seal returns the token of a session.
@@ -129,7 +130,7 @@ func (x *session) expired(now time.Time) bool { return !now.Before(x.expires) }
 
 // setIdentity gives a session the subject and claims of a web identity. Nodes refuse a token with
 // unknown fields, so lists are left out until all know them.
-func (s *Service) setIdentity(x *session, who WebIdentity) {
+func (s *Service) setIdentity(x *session, who oidc.WebIdentity) {
 	if x.Subject, x.Claims = who.Subject, who.Claims; s.Registry.Require(metadata.Version8) == nil {
 		x.Lists = who.Lists
 	}

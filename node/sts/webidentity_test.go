@@ -4,13 +4,15 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/node/oidc"
 )
 
 type needsAccessToken struct{ Verifier }
 
-func (v needsAccessToken) VerifyWithUserInfo(ctx context.Context, token, accessToken, role string) (WebIdentity, error) {
+func (v needsAccessToken) VerifyWithUserInfo(ctx context.Context, token, accessToken, role string) (oidc.WebIdentity, error) {
 	if accessToken != "access" {
-		return WebIdentity{}, ErrAccessDenied
+		return oidc.WebIdentity{}, oidc.ErrAccessDenied
 	}
 	return v.Verify(ctx, token, role)
 }

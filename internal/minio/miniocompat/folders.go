@@ -12,7 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/iam"
 )
 
 // pendingDir has an empty folder for each bucket that is still to be created. The user's folders
@@ -33,7 +33,7 @@ func (s *Server) findFolders() error {
 		name := e.Name()
 		switch path := filepath.Join(s.folderRoot, name); {
 		case !e.IsDir(), name[0] == '.', vfs.IsSystemEntry(name), hasNode && datadir.IsOwnFolder(name), s.isConfigured(path):
-		case !object.IsBucketName(name):
+		case !iam.IsBucketName(name):
 			s.warn("folder %q is ignored because its name is not a valid bucket name", path)
 		case datadir.IsMountPoint(path) && !datadir.HasCluster(s.dir()):
 			return fmt.Errorf("%s is a mount point, but a bucket's objects are not stored in its folder; mount the volume at %s", path, s.folderRoot)
@@ -54,7 +54,7 @@ func (s *Server) findFolders() error {
 		return nil
 	}
 	for _, e := range pending {
-		if object.IsBucketName(e.Name()) {
+		if iam.IsBucketName(e.Name()) {
 			s.addBucket(e.Name(), "")
 		}
 	}

@@ -95,3 +95,6 @@ func (s Signer) complete(c *claim, r *http.Request, hash string) *Chain {
 	c.signature = hex.EncodeToString(sum[:])
 	return newChain(key, *c)
 }
+
+// DefaultRegion is the one region of a cluster.
+const DefaultRegion = "us-east-1"

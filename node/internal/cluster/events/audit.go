@@ -8,7 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/traffic"
 )
 
 // This file records who changed the cluster's configuration. An event is an entry in the cluster's event list,
@@ -29,7 +29,7 @@ func (r *Recorder) RecordChange(ctx context.Context, kind, reason string) {
 
 // AuditSetting logs that a client has changed the policy or another setting of a bucket. It also records the
 // change as an event, up to clientEventsPerHour times per hour.
-func (r *Recorder) AuditSetting(a *dialect.Access) {
+func (r *Recorder) AuditSetting(a *traffic.Request) {
 	actor := fmt.Sprintf("user %q, key %q, from %s", a.User, a.AccessKey, a.Client)
 	if a.Session != "" {
 		actor += fmt.Sprintf(", session %q, parent key %q, subject %q", a.Session, a.ParentKey, a.Subject)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/traffic"
 )
 
 func TestClientsCannotPushOutOtherEvents(t *testing.T) {
@@ -16,7 +16,7 @@ func TestClientsCannotPushOutOtherEvents(t *testing.T) {
 		var log strings.Builder
 		r := NewRecorder(layout.NodeID{}, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 120 {
-			r.AuditSetting(&dialect.Access{Op: "PutBucketPolicy"})
+			r.AuditSetting(&traffic.Request{Op: "PutBucketPolicy"})
 			time.Sleep(time.Minute)
 		}
 		if lines := strings.Count(log.String(), "msg=audit"); lines != 120 || len(r.queue) != 2*clientEventsPerHour {

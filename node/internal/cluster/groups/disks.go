@@ -7,40 +7,36 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/ops/status"
+	"github.com/partstore/partstore/node/control"
+	"github.com/partstore/partstore/node/internal/cluster/calls"
 )
-
-// disksIn returns the physical disk of each drive that a report identifies. It returns nil if the node does not
-// identify disks at all, because of its release, its operating system or ignore_shared_hardware.
-func disksIn(r status.Report) map[layout.StoreID]string {
-	disks := map[layout.StoreID]string{}
-	for _, d := range r.Hardware.Drives {
-		if d.Disk != "" {
-			disks[d.ID] = d.Disk
-		}
-	}
-	if len(disks) == 0 && r.Hardware.Data.Disk == "" {
-		return nil
-	}
-	return disks
-}
 
 // withDisks asks the nodes which disks the drives are on, and returns the drives with Candidate.Disk set. complete
 // is false if a node did not respond, or has not identified one of the drives yet.
 func (k *Keeper) withDisks(ctx context.Context, drives []layout.Candidate) (identified []layout.Candidate, complete bool) {
-	reports := map[layout.NodeID]*status.Report{}
+	reports := map[layout.NodeID]*control.Report{}
 	for _, d := range drives {
 		reports[d.Node] = nil
 	}
+	try := func(n layout.NodeID) *control.Report {
+		ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
+		defer cancel()
+		r, err := k.cfg.Ask(ctx, n)
+		if err != nil {
+			k.cfg.Logger.Debug("cannot get the status of a node", "peer", n, "err", err)
+			return nil
+		}
+		return &r
+	}
 	nodes := slices.Collect(maps.Keys(reports))
-	for i, r := range fanout.Map(nodes, func(n layout.NodeID) *status.Report { return k.cfg.Status.Try(ctx, n) }) {
+	for i, r := range fanout.Map(nodes, try) {
 		reports[nodes[i]] = r
 	}
 	identified, complete = slices.Clone(drives), true
 	for i, d := range drives {
 		if r := reports[d.Node]; r == nil {
 			complete = false
-		} else if disks := disksIn(*r); disks != nil {
+		} else if disks := r.Disks; disks != nil {
 			identified[i].Disk = disks[d.Store]
 			complete = complete && disks[d.Store] != ""
 		}

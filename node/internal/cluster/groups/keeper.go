@@ -7,19 +7,21 @@
 package groups
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/control"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/cluster/events"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/cluster/upgrade"
 	"github.com/partstore/partstore/node/internal/cluster/view"
 	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/internal/ops/status"
 )
 
 // Config holds the dependencies of a Keeper. The fields from Scheme onward are settings, which node.Config
@@ -28,7 +30,8 @@ type Config struct {
 	Registry *metadata.Raft
 	Member   *membership.Member
 	View     *view.Tracker
-	Status   *status.Cluster
+	Ask      func(context.Context, layout.NodeID) (control.Report, error)
+	Nodes    func(context.Context) []admin.Node
 	Upgrade  *upgrade.Raiser
 	Planner  *plan.Planner
 	IAM      *iam.Service

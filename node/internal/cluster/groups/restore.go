@@ -88,7 +88,7 @@ func (k *Keeper) awaitDrives(ctx context.Context) (metadata.Topology, error) {
 		if err != nil || !layout.AwaitsGroups(t.Groups) {
 			return t, err
 		}
-		err = cmp.Or(k.checkMembers(t), checkOnline(t, k.cfg.Status.Nodes(ctx)))
+		err = cmp.Or(k.checkMembers(t), checkOnline(t, k.cfg.Nodes(ctx)))
 		if err == nil || time.Since(began) >= joinWait || tick.Sleep(ctx, groupsInterval) != nil {
 			return t, err
 		}

@@ -22,14 +22,13 @@ import (
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/cluster/view"
-	"github.com/partstore/partstore/node/internal/ops/status"
 )
 
 // Config holds the dependencies of a Raiser.
 type Config struct {
 	Registry *metadata.Raft
 	Member   *membership.Member
-	Status   *status.Cluster
+	Ask      func(context.Context, layout.NodeID) admin.UpgradeMember
 	View     *view.Tracker
 	Gossip   *cluster.Cluster
 	Logger   *slog.Logger
@@ -108,12 +107,8 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
 	former := ra.cfg.View.FormerMembers()
 	u.Members = fanout.Map(ra.machines(), func(node layout.NodeID) admin.UpgradeMember {
-		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(node)}
-		if s := ra.cfg.Status.Try(ctx, node); s != nil {
-			// Releases that support only cluster version 1 omit Knows and Pledged, so treat 0 in those fields as
-			// version 1.
-			m.Program, m.Knows, m.Pledged, m.Holds = s.Version, max(metadata.Version1, s.Knows), max(metadata.Version1, s.Pledged), s.Holds
-		}
+		m := ra.cfg.Ask(ctx, node)
+		m.NodeRef = ra.cfg.View.Ref(node)
 		return m
 	})
 	slices.SortFunc(u.Members, func(a, b admin.UpgradeMember) int { return strings.Compare(a.Name, b.Name) })

@@ -8,7 +8,6 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -28,7 +27,7 @@ func (c *call) authenticate(ctx context.Context) error {
 	if c.r.Header.Get("Authorization") == "" || c.r.Header.Get(contentHeader) == "" {
 		return unsigned
 	}
-	var caller object.Credential
+	var caller iam.Credential
 	signed, err := c.verifier.Verify(c.r, "", func(id string) (secret string, ok bool, err error) {
 		if token := c.r.Header.Get(signature.TokenHeader); token != "" {
 			caller, err = c.Sessions.SessionCredential(ctx, id, token)

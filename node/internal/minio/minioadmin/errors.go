@@ -66,7 +66,7 @@ var errorTable = []struct {
 	code    code
 	message string
 }{
-	{iam.ErrImplicitKey, accessDenied, iam.ErrImplicitKey.Message},
+	{iam.ErrImplicitKey, accessDenied, iam.ImplicitKeyMessage},
 	{metadata.ErrUserNotFound, noSuchUser, "The specified user does not exist. (Specified user does not exist)"},
 	{metadata.ErrUserGroupNotFound, noSuchGroup, "The specified group does not exist. (Specified group does not exist)"},
 	{metadata.ErrPolicyNotFound, noSuchPolicy, "The canned policy does not exist. (Specified canned policy does not exist)"},

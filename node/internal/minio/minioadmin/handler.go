@@ -30,7 +30,6 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -101,7 +100,7 @@ type call struct {
 
 	route   route
 	query   url.Values
-	caller  *object.Credential // nil until the signature is verified
+	caller  *iam.Credential // nil until the signature is verified
 	actions policy.AdminActions
 	body    []byte // decrypted
 	details string // for the audit record

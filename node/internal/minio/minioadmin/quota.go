@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/iam"
 )
 
 type bucketQuota struct {
@@ -20,7 +20,7 @@ type bucketQuota struct {
 
 func (c *call) bucket(ctx context.Context) (metadata.Bucket, error) {
 	name := c.query.Get("bucket")
-	if !object.IsBucketName(name) {
+	if !iam.IsBucketName(name) {
 		return metadata.Bucket{}, metadata.ErrBucketNotFound
 	}
 	return c.Registry.Bucket(ctx, name)

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -33,7 +33,7 @@ func (s *Service) List(ctx context.Context, q admin.NeededPartQuery, suspects ma
 	}
 	l := listing{
 		search:   &chunkSearch{Service: s},
-		discards: repair.NewDiscardFilter(s.Registry),
+		discards: object.NewDiscardFilter(s.Registry),
 		suspects: suspects,
 		limit:    q.Limit,
 		deadline: time.Now().Add(pageTime),
@@ -54,7 +54,7 @@ func (s *Service) List(ctx context.Context, q admin.NeededPartQuery, suspects ma
 // listing builds one page.
 type listing struct {
 	search   *chunkSearch
-	discards *repair.DiscardFilter
+	discards *object.DiscardFilter
 	suspects map[layout.UploadID]bool
 	limit    int
 	deadline time.Time

@@ -14,7 +14,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/repair"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -36,7 +35,7 @@ func (s *Service) Store(ctx context.Context, body io.Reader) (admin.PartResults,
 func (s *Service) storeStream(ctx context.Context, body io.Reader) ([]admin.PartResult, error) {
 	stream := backuppart.NewReader(body)
 	search := &chunkSearch{Service: s}
-	discards := repair.NewDiscardFilter(s.Registry)
+	discards := object.NewDiscardFilter(s.Registry)
 	results := make([]admin.PartResult, admin.MaxRepairParts)
 	var writes errgroup.Group
 	writes.SetLimit(partsAtOnce)
@@ -71,7 +70,7 @@ func (s *Service) storeStream(ctx context.Context, body io.Reader) ([]admin.Part
 }
 
 // liveRecord returns the record with the content that ref names, or metadata.ErrPartChanged.
-func (s *Service) liveRecord(ref backuppart.Ref, discards *repair.DiscardFilter) (p metadata.OwnedPart, _ error) {
+func (s *Service) liveRecord(ref backuppart.Ref, discards *object.DiscardFilter) (p metadata.OwnedPart, _ error) {
 	rows, err := s.Registry.PartRows(ref.Upload, int(ref.Number)-1, 1)
 	if err != nil {
 		return p, err

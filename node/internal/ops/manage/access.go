@@ -26,12 +26,12 @@ func describeUser(u metadata.User) admin.User {
 // CreateUser implements admin.Service.
 func (o *Operator) CreateUser(ctx context.Context, id, name string) (admin.User, error) {
 	u, err := o.IAM.CreateUser(ctx, id, name)
-	return describeUser(u), fromIAM(err)
+	return describeUser(u), FromIAM(err)
 }
 
 // DeleteUser implements admin.Service.
 func (o *Operator) DeleteUser(ctx context.Context, id string) error {
-	return fromIAM(o.IAM.DeleteUser(ctx, id))
+	return FromIAM(o.IAM.DeleteUser(ctx, id))
 }
 
 // Keys implements admin.Service.
@@ -71,29 +71,29 @@ func (o *Operator) describeKey(k metadata.AccessKey, userDisabled bool) admin.Ke
 func (o *Operator) CreateKey(ctx context.Context, user string) (admin.NewKey, error) {
 	k, secret, err := o.IAM.CreateKey(ctx, user)
 	if err != nil {
-		return admin.NewKey{}, fromIAM(err)
+		return admin.NewKey{}, FromIAM(err)
 	}
 	return o.describeNewKey(ctx, k, secret), nil
 }
 
 // SetKey implements admin.Service.
 func (o *Operator) SetKey(ctx context.Context, id string, disabled bool) error {
-	return fromIAM(o.IAM.SetKey(ctx, id, disabled))
+	return FromIAM(o.IAM.SetKey(ctx, id, disabled))
 }
 
 // DeleteKey implements admin.Service.
 func (o *Operator) DeleteKey(ctx context.Context, id string) error {
-	return fromIAM(o.IAM.DeleteKey(ctx, id))
+	return FromIAM(o.IAM.DeleteKey(ctx, id))
 }
 
 // ResealKeys implements admin.Service.
 func (o *Operator) ResealKeys(ctx context.Context) (int, error) {
 	n, err := o.IAM.ResealKeys(ctx)
-	return n, fromIAM(err)
+	return n, FromIAM(err)
 }
 
-// fromIAM converts an error of package iam to the error of the admin API.
-func fromIAM(err error) error {
+// FromIAM converts an error of package iam to the error of the admin API.
+func FromIAM(err error) error {
 	switch {
 	case errors.As(err, new(iam.RefusedError)):
 		return fmt.Errorf("%w: %w", admin.ErrRefused, err)
@@ -128,7 +128,7 @@ func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey
 	}
 	k, secret, err := o.IAM.AddKey(ctx, spec)
 	if err != nil {
-		return admin.NewKey{}, fromIAM(err)
+		return admin.NewKey{}, FromIAM(err)
 	}
 	if r.Secret != "" {
 		secret = ""
@@ -191,14 +191,14 @@ func summarizeScope(scope []byte) (one admin.BucketScope, several *[]admin.Bucke
 // AddUser implements admin.IdentityService.
 func (o *Operator) AddUser(ctx context.Context, r admin.UserRequest) (admin.User, error) {
 	u, err := o.IAM.AddUser(ctx, iam.UserSpec{ID: r.ID, Name: r.Name, Restricted: r.Restricted, Policies: r.Policies, Groups: r.Groups})
-	return describeUser(u), fromIAM(err)
+	return describeUser(u), FromIAM(err)
 }
 
 // User implements admin.IdentityService.
 func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, error) {
 	u, err := o.IAM.User(ctx, id)
 	if err != nil {
-		return admin.UserDetails{}, fromIAM(err)
+		return admin.UserDetails{}, FromIAM(err)
 	}
 	details := admin.UserDetails{User: describeUser(u), Policies: u.Policies.List()}
 	groups, err := o.IAM.Groups(ctx)
@@ -221,12 +221,12 @@ func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, erro
 
 // SetUser implements admin.IdentityService.
 func (o *Operator) SetUser(ctx context.Context, id string, disabled bool) error {
-	return fromIAM(o.IAM.SetUser(ctx, id, disabled))
+	return FromIAM(o.IAM.SetUser(ctx, id, disabled))
 }
 
 // RevokeSessions implements admin.IdentityService.
 func (o *Operator) RevokeSessions(ctx context.Context, id string) error {
-	return fromIAM(o.IAM.RevokeSessions(ctx, id))
+	return FromIAM(o.IAM.RevokeSessions(ctx, id))
 }
 
 // Policies implements admin.PolicyService.
@@ -242,13 +242,13 @@ func describePolicy(p iam.Policy) admin.Policy {
 // Policy implements admin.PolicyService.
 func (o *Operator) Policy(ctx context.Context, name string) (admin.Policy, error) {
 	p, err := o.IAM.Policy(ctx, name)
-	return describePolicy(p), fromIAM(err)
+	return describePolicy(p), FromIAM(err)
 }
 
 // PutPolicy implements admin.PolicyService.
 func (o *Operator) PutPolicy(ctx context.Context, name string, document admin.Document) ([]string, error) {
 	warnings, err := o.IAM.PutPolicy(ctx, name, []byte(document))
-	return warnings, fromIAM(err)
+	return warnings, FromIAM(err)
 }
 
 // DeletePolicy implements admin.PolicyService.
@@ -257,17 +257,17 @@ func (o *Operator) DeletePolicy(ctx context.Context, name string) error {
 	if errors.Is(err, metadata.ErrPolicyInUse) {
 		return fmt.Errorf(`%w; detach it first ("partctl policy list" shows where it is attached)`, err)
 	}
-	return fromIAM(err)
+	return FromIAM(err)
 }
 
 // AttachPolicy implements admin.PolicyService.
 func (o *Operator) AttachPolicy(ctx context.Context, a admin.Attachment) error {
-	return fromIAM(o.IAM.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+	return FromIAM(o.IAM.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
 // DetachPolicy implements admin.PolicyService.
 func (o *Operator) DetachPolicy(ctx context.Context, a admin.Attachment) error {
-	return fromIAM(o.IAM.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
+	return FromIAM(o.IAM.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
 // UserGroups implements admin.UserGroupService.
@@ -281,7 +281,7 @@ func (o *Operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err 
 
 // CreateUserGroup implements admin.UserGroupService.
 func (o *Operator) CreateUserGroup(ctx context.Context, name string, policies []string) error {
-	return fromIAM(o.IAM.CreateGroup(ctx, name, policies))
+	return FromIAM(o.IAM.CreateGroup(ctx, name, policies))
 }
 
 // DeleteUserGroup implements admin.UserGroupService.
@@ -290,15 +290,15 @@ func (o *Operator) DeleteUserGroup(ctx context.Context, name string) error {
 	if errors.Is(err, metadata.ErrUserGroupInUse) {
 		return fmt.Errorf(`%w; remove them first ("partctl group list" shows them)`, err)
 	}
-	return fromIAM(err)
+	return FromIAM(err)
 }
 
 // AddToUserGroup implements admin.UserGroupService.
 func (o *Operator) AddToUserGroup(ctx context.Context, m admin.Membership) error {
-	return fromIAM(o.IAM.AddToGroup(ctx, m.Group, m.User))
+	return FromIAM(o.IAM.AddToGroup(ctx, m.Group, m.User))
 }
 
 // RemoveFromUserGroup implements admin.UserGroupService.
 func (o *Operator) RemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
-	return fromIAM(o.IAM.RemoveFromGroup(ctx, m.Group, m.User))
+	return FromIAM(o.IAM.RemoveFromGroup(ctx, m.Group, m.User))
 }

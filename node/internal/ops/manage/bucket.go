@@ -12,7 +12,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3"
 )
 
@@ -95,7 +94,7 @@ func (o *Operator) DeleteBucket(ctx context.Context, name string) error {
 
 // CheckBucketName returns an error that explains the rules if name is not a valid bucket name.
 func CheckBucketName(name string) error {
-	if !object.IsBucketName(name) {
+	if !iam.IsBucketName(name) {
 		return fmt.Errorf("invalid bucket name %.100q: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name)
 	}
 	return nil

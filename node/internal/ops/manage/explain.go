@@ -21,11 +21,11 @@ func (o *Operator) Explain(ctx context.Context, q admin.Question) (admin.Explana
 		return admin.Explanation{Reason: err.Error(), Decided: admin.Step{Layer: admin.LayerCredentials, Verdict: admin.VerdictDeny}}, nil
 	}
 	if err != nil {
-		return admin.Explanation{}, fromIAM(err)
+		return admin.Explanation{}, FromIAM(err)
 	}
 	if q.SessionPolicy != "" {
 		if caller, err = caller.WithSessionPolicy([]byte(q.SessionPolicy)); err != nil {
-			return admin.Explanation{}, fromIAM(err)
+			return admin.Explanation{}, FromIAM(err)
 		}
 	}
 	x, err := o.Objects.Explain(ctx, object.Question{

@@ -122,5 +122,5 @@ func fromOIDC(err error) error {
 	if errors.Is(err, oidc.ErrRoleNotFound) {
 		return fmt.Errorf("%w: %w", admin.ErrNotFound, err)
 	}
-	return fromIAM(err)
+	return FromIAM(err)
 }

@@ -153,6 +153,8 @@ type OpenConfig struct {
 
 	ClusterConfig *clusterconfig.Service
 
+	Endpoints []admin.Binding // served by packages of higher layers
+
 	Manager *manage.Operator
 	Planner *plan.Planner
 	Groups  *groups.Keeper

@@ -39,7 +39,7 @@ func (o *Operator) adminConfig() admin.Config {
 		Service: o, WebIdentities: o, Targets: o, Quotas: o, Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
 		Holds: o, Buckets: o, Provisioner: o, Identities: o,
 		StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications, Replication: o.Replication(),
-		BackupChunks: o.backupChunks, ResealKMSKeys: o.ResealKMSKeys, Endpoints: o.endpoints(),
+		BackupChunks: o.backupChunks, ResealKMSKeys: o.ResealKMSKeys, Endpoints: append(o.endpoints(), o.open.Endpoints...),
 
 		Metrics: promhttp.HandlerFor(o.cfg.Metrics, promhttp.HandlerOpts{}),
 		Access: admin.Access{
@@ -72,7 +72,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.ShowTakeoverEndpoint(), o.FreeVolumeEndpoint(), o.ResyncVolumeEndpoint(), o.AcknowledgeLostAccessEndpoint(),
 		o.CopyMissingEndpoint(), o.ResolveVolumeEndpoint(),
 		o.CheckIdleUploadEndpoint(), o.AbortIdleUploadEndpoint(),
-		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
+		o.ListVersionsEndpoint(), o.UndeleteEndpoint(),
 		o.ListKMSKeysEndpoint(), o.ShowKMSKeyEndpoint(), o.CreateKMSKeyEndpoint(), o.ChangeKMSKeyEndpoint(), o.RotateKMSKeyEndpoint(), o.DeleteKMSKeyEndpoint(),
 		o.ListMissingGrantsEndpoint(), o.EraseOldKeysEndpoint(),
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 )
 
 // Presence says whether a drive has a chunk. Nodes exchange the values, so they must not change.
@@ -33,7 +33,7 @@ type Locator func(context.Context, layout.StoreID, []layout.ChunkID) ([]Presence
 
 // PartLister lists the registry's part records.
 type PartLister interface {
-	repair.GarbageLister
+	object.GarbageLister
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 }
 
@@ -62,7 +62,7 @@ type partSearch struct {
 // run stops as soon as the answer is known, or ctx ends.
 func (s *partSearch) run(ctx context.Context) error {
 	s.offline, s.unconfirmed, s.receiving = map[string]bool{}, map[string]bool{}, map[string]bool{}
-	discards := repair.NewDiscardFilter(s.Parts)
+	discards := object.NewDiscardFilter(s.Parts)
 	for after := (*metadata.OwnedPart)(nil); !s.finished() && ctx.Err() == nil; {
 		page, err := s.Parts.AllParts(after, MaxLocated)
 		if err != nil {

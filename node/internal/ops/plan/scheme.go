@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 )
 
 // Scheme implements admin.Service.
@@ -226,7 +226,7 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 		return plan, err
 	}
 	holding := max(1, len(fleet.Takers))
-	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, repair.ReencodeStores(plan.From, to, holding))
+	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, object.ReencodeStores(plan.From, to, holding))
 	policy.Hurries = true // the most garbage waits at the highest speed
 	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Get().Seconds()))
 	plan.Room = max(0, growth) + waiting

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/storage/drives"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -47,7 +48,7 @@ func (w *Work) verifyHealed(ctx context.Context, d *drives.Drive) error {
 	if _, err := w.cfg.Registry.Topology(ctx); err != nil { // a linearizable read, so that no record is missed
 		return err
 	}
-	discards := repair.NewDiscardFilter(w.cfg.Registry)
+	discards := object.NewDiscardFilter(w.cfg.Registry)
 	var last *metadata.OwnedPart
 	for {
 		began := time.Now()

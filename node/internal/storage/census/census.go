@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/node/internal/ops/plan"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/redundancy"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 )
 
 // Config is what a Counter needs.
@@ -159,7 +159,7 @@ func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 // censusRecords is the subset of the registry's methods that a census uses.
 type censusRecords interface {
 	plan.PartRecords
-	repair.GarbageLister
+	object.GarbageLister
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 }
 
@@ -188,7 +188,7 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	// The limit is higher than fewParts because AllParts also returns deleted and empty parts, which the tallies
 	// do not count.
 	const limit = 3 * fewParts
-	filter := repair.NewDiscardFilter(records)
+	filter := object.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
 	if err != nil || len(parts) == limit {
 		return c, err

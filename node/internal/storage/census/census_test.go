@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 )
 
 // randomPart returns a part that is empty, small enough to be stored as full copies, encoded as 2+2, or encoded
@@ -68,7 +68,7 @@ func (r *routineRegistry) randomChange(rng *rand.Rand) {
 // liveParts returns one tally for each part that is neither empty nor queued for garbage collection, and the
 // number of all part rows. It reads the rows themselves, not the registry's index.
 func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
-	discarded, err := repair.ReadDiscards(r.Garbage)
+	discarded, err := object.ReadDiscards(r.Garbage)
 	r.must(err)
 	parts, err := r.AllParts(nil, 1<<20)
 	r.must(err)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/object"
 )
 
 // The periodic census can be minutes old. This file counts on demand what new parts have left to the healers, so
@@ -71,7 +71,7 @@ func (r *recount) validAt(now recount) bool {
 
 // pendingRecords is the subset of the registry's methods that countPending uses.
 type pendingRecords interface {
-	repair.GarbageLister
+	object.GarbageLister
 	PendingParts(group layout.GroupID, slot uint8, after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, bool, error)
 }
 
@@ -149,7 +149,7 @@ func (x *pendingIndex) lists(group layout.GroupID, slot uint8, matches func(layo
 			break
 		}
 		after = &page[len(page)-1]
-		page, x.err = repair.NewDiscardFilter(x.records).Live(page)
+		page, x.err = object.NewDiscardFilter(x.records).Live(page)
 		if slices.ContainsFunc(page, func(p metadata.OwnedPart) bool { return matches(p.Layout) }) {
 			return true
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -107,7 +108,7 @@ func (p *Parts) obsolete(ids []Part) (gone []Part) {
 	if len(ids) == 0 {
 		return nil
 	}
-	discards := repair.NewDiscardFilter(p.cfg.Registry)
+	discards := object.NewDiscardFilter(p.cfg.Registry)
 	for _, id := range ids {
 		part, found, err := p.record(id)
 		discarded := !found

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -46,6 +47,6 @@ func TestARestoreAsksClientsToRetry(t *testing.T) {
 // rootKey is a keyring with the key that requests are signed with by default.
 type rootKey struct{}
 
-func (rootKey) Credential(_ context.Context, id string) (object.Credential, bool, error) {
-	return object.Credential{ID: root.key, Secret: root.secret, Owner: root.id}, id == root.key, nil
+func (rootKey) Credential(_ context.Context, id string) (iam.Credential, bool, error) {
+	return iam.Credential{ID: root.key, Secret: root.secret, Owner: root.id}, id == root.key, nil
 }

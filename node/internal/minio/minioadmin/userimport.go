@@ -1,23 +1,26 @@
-package manage
+package minioadmin
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/minio/minioiam"
+	"github.com/partstore/partstore/node/internal/ops/manage"
+	"github.com/partstore/partstore/node/shares"
 )
 
 // ImportUsersEndpoint imports MinIO's users, groups, policies and access keys.
-func (o *Operator) ImportUsersEndpoint() admin.Binding {
+func ImportUsersEndpoint(users *iam.Service, memory *shares.Pool) admin.Binding {
 	return admin.ImportUsers.Handle(func(ctx context.Context, q admin.UserImport) (admin.ImportedUsers, error) {
-		lease := o.Memory.Lease(ctx)
+		lease := memory.Lease(ctx)
 		defer lease.Release()
 		if err := lease.Queue(ctx, minioiam.Memory(q.Archive)); err != nil {
 			return admin.ImportedUsers{}, fmt.Errorf("%w: no memory is free for the archive; try again: %w", admin.ErrUnavailable, err)
 		}
-		result, err := minioiam.Import(ctx, o.IAM, q)
+		result, err := minioiam.Import(ctx, users, q)
 		result.Audit(ctx)
-		return result, fromIAM(err)
+		return result, manage.FromIAM(err)
 	})
 }

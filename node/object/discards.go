@@ -1,13 +1,9 @@
-package repair
+package object
 
 import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
-
-// This file lets background workers skip parts that have been deleted. When an upload or its object is discarded,
-// the upload is added to the registry's garbage queue, but its part records remain until their chunks are deleted.
-// A scan of all part records therefore also sees parts that are garbage.
 
 // Discards maps each upload in the garbage queue to the set of its parts that an object still references. The
 // other parts of these uploads are garbage and need no healing. It would be harmless to heal such a part, because
@@ -20,12 +16,14 @@ func (d Discards) Has(p metadata.OwnedPart) bool {
 	return found && !kept.Has(p.Number)
 }
 
+const discardsPerRead = 4096 // queue entries
+
 // ReadDiscards builds Discards by reading the whole garbage queue through list. Its time and memory grow with the
 // queue, so background workers use a DiscardFilter instead.
 func ReadDiscards(list func(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)) (Discards, error) {
 	uploads := Discards{}
 	for last := (*metadata.Garbage)(nil); ; {
-		page, err := list(last, pageEntries)
+		page, err := list(last, discardsPerRead)
 		if err != nil || len(page) == 0 {
 			return uploads, err
 		}
@@ -100,4 +98,10 @@ func (d *DiscardFilter) Live(parts []metadata.OwnedPart) (live []metadata.OwnedP
 func (d *DiscardFilter) Has(p metadata.OwnedPart) (bool, error) {
 	live, err := d.Live([]metadata.OwnedPart{p})
 	return err == nil && len(live) == 0, err
+}
+
+// ReencodeStores returns how many drives are busy while a part is re-encoded from one scheme to another, in a
+// cluster with the given number of drives.
+func ReencodeStores(from, to layout.Scheme, stores int) int {
+	return min(int(from.Data)+to.Total(), stores)
 }
