@@ -120,7 +120,7 @@ func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := Config{Dir: filepath.Join(t.TempDir(), "registry"), Node: testNodeID(1), Cluster: layout.ClusterID{77}}
-	report, err := RestoreBackup(&backup, cfg, func(int) {})
+	report, err := RestoreBackup(&backup, cfg, Credentials{}, func(int) {})
 	if err != nil || len(report.IndexProblems) != 1 {
 		t.Fatalf("RestoreBackup = %+v, %v", report, err)
 	}

@@ -32,11 +32,11 @@ func TestARestoreReportsAFullDiskAndCanBeRepeated(t *testing.T) {
 		}
 		return nil
 	}))
-	_, err = RestoreBackup(bytes.NewReader(backup), cfg, func(int) {})
+	_, err = RestoreBackup(bytes.NewReader(backup), cfg, Credentials{}, func(int) {})
 	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), cfg.Dir) {
 		t.Fatalf("on a full disk: got %v, want the cause and the directory", err)
 	}
-	if _, err := RestoreBackup(bytes.NewReader(backup), cfg, func(int) {}); err != nil {
+	if _, err := RestoreBackup(bytes.NewReader(backup), cfg, Credentials{}, func(int) {}); err != nil {
 		t.Errorf("with free space: %v", err)
 	}
 }

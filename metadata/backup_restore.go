@@ -36,16 +36,13 @@ import (
 //   - Wrong counters and other derived values are recomputed. The report lists them in DerivedProblems.
 //
 // The registry is durable on return.
-func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
-	return RestoreAmendedBackup(r, cfg, Credentials{}, progress)
-}
-
-// RestoreAmendedBackup is like RestoreBackup, but the keys and users in amended replace those of the backup.
-func RestoreAmendedBackup(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {
+//
+// The keys and users in amended replace those of the backup.
+func RestoreBackup(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, amended.store)
 }
 
-// RestoreBackupElsewhere is like RestoreAmendedBackup, for machines that have none of the old drives. The registry has no
+// RestoreBackupElsewhere is like RestoreBackup, for machines that have none of the old drives. The registry has no
 // nodes, drives or scheme, and every part awaits its data (see layout.AwaitsData) until RestorePart records it. The
 // cluster version is at least 10. The report describes the backup, including its nodes and drives.
 func RestoreBackupElsewhere(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {

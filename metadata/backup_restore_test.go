@@ -43,7 +43,7 @@ func TestRestoredBackupIsACluster(t *testing.T) {
 	t.Cleanup(c.close)
 	n := &testNode{id: layout.NewNodeID()}
 	n.dir = filepath.Join(c.dir, n.id.String())
-	report, err := RestoreBackup(bytes.NewReader(backup.Bytes()), Config{Dir: n.dir, Node: n.id, Cluster: c.id}, func(int) {})
+	report, err := RestoreBackup(bytes.NewReader(backup.Bytes()), Config{Dir: n.dir, Node: n.id, Cluster: c.id}, Credentials{}, func(int) {})
 	if err != nil || report.Rows.Parts != 50 {
 		t.Fatalf("RestoreBackup = %+v, %v", report, err)
 	}
@@ -87,7 +87,7 @@ func TestRestoreRecomputesAWrongCounter(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := Config{Dir: t.TempDir(), Node: testNodeID(1), Cluster: layout.ClusterID{6}}
-	if report, err := RestoreBackup(&backup, cfg, func(int) {}); err != nil || len(report.DerivedProblems) != 1 {
+	if report, err := RestoreBackup(&backup, cfg, Credentials{}, func(int) {}); err != nil || len(report.DerivedProblems) != 1 {
 		t.Fatalf("RestoreBackup = %q, %v", report.DerivedProblems, err)
 	}
 	restored, err := Salvage(t.Context(), cfg, SalvageSources{})
@@ -116,7 +116,7 @@ func TestRestoreRefusesBadBackupsAndExistingRegistries(t *testing.T) {
 	}
 	cfg := Config{Node: testNodeID(1), Cluster: layout.ClusterID{6}}
 	restore := func(b []byte, cfg Config) error {
-		_, err := RestoreBackup(bytes.NewReader(b), cfg, func(int) {})
+		_, err := RestoreBackup(bytes.NewReader(b), cfg, Credentials{}, func(int) {})
 		return err
 	}
 	for range 20 {

@@ -226,7 +226,7 @@ func (w *world) askReencode(ctx context.Context, p *process, ref UploadRef) {
 		return
 	}
 	for _, part := range page.Parts {
-		if !part.Layout.Narrow(layout.Scheme{Data: 4, Parity: 2}) {
+		if !part.Layout.NarrowIn(layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}) {
 			continue
 		}
 		err := p.Widen(ctx, WidenedPart{

@@ -5,12 +5,10 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/internal/storage/redundancy"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
-	"github.com/partstore/partstore/node/replica"
 )
 
 // clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. When a
@@ -20,20 +18,6 @@ type clientRegistry struct {
 	*metadata.Raft
 	member *membership.Member
 }
-
-// Other packages use type assertions to find out whether the registry implements these interfaces. If a method
-// were missing, such an assertion would fail silently at run time. This declaration makes it a compile error
-// instead.
-var _ interface {
-	object.Editor
-	object.ContentCommitter
-	object.QuotaChecker
-	object.Versions
-	capability.Objects
-	replica.Registry
-	capability.ReplicaGuard
-	capability.BucketDefaults
-} = clientRegistry{}
 
 // forClients returns the registry through which client requests must make their changes.
 func (c *core) forClients() clientRegistry { return clientRegistry{c.registry, c.member} }
@@ -46,8 +30,7 @@ func (c *core) redundancyGuard() *redundancy.Guard {
 	return &redundancy.Guard{Registry: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}
 }
 
-// ChangeSetting stores the document of a bucket setting, or deletes the setting if document is nil. It implements
-// object.Editor.
+// ChangeSetting stores the document of a bucket setting, or deletes the setting if document is nil.
 //
 // If the change enables default encryption and the cluster has other nodes, ChangeSetting then sleeps for
 // metadata.RightsAge. That is how long the other nodes may keep using an outdated copy of the setting. Without the

@@ -21,6 +21,7 @@ const day = 24 * time.Hour
 // agedRegistry is a fake registry with one bucket, whose lifecycle rule expires objects after 30 days. Its maps
 // hold the creation time of each object and each multipart upload, by key.
 type agedRegistry struct {
+	object.LifecycleRegistry
 	objects, uploads map[string]time.Time
 	listed           func()
 }
@@ -123,4 +124,11 @@ func TestNoSingleClockDeletesAnything(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Knows leaves the cluster version below 7, where objects are expired one at a time.
+func (*agedRegistry) Knows(metadata.Version) bool { return false }
+
+func (*agedRegistry) IdleHiddenUploads(context.Context, time.Time) ([]metadata.UploadRef, error) {
+	return nil, nil
 }

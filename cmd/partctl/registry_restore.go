@@ -219,5 +219,5 @@ func (t *takeover) restoreNow(
 	}
 	progress := t.env.newProgress("restore")
 	defer progress.end()
-	return d.RestoreAmended(report.BackupInfo, f, amended, progress.rows)
+	return d.Restore(report.BackupInfo, f, amended, progress.rows)
 }

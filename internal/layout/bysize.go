@@ -30,22 +30,3 @@ func (p Purpose) coded(size int64) Scheme {
 	}
 	return s
 }
-
-// The following methods remain because they are part of the released API. Their results are correct only for
-// groups without BySize.
-
-// ForPart returns the scheme of a part of size bytes in a group that has scheme s and no BySize. See
-// Purpose.ForPart.
-func (s Scheme) ForPart(size int64) Scheme { return Purpose{Scheme: s}.ForPart(size) }
-
-// IsFull reports whether a part of the given size has full redundancy in a group that has scheme s and no BySize.
-// The argument `part` is the scheme with which the part is stored. See Purpose.IsFull.
-func (s Scheme) IsFull(part Scheme, size int64) bool { return Purpose{Scheme: s}.IsFull(part, size) }
-
-// Narrow reports whether the part has fewer shards than it should have in a group that has scheme s and no BySize.
-// See NarrowIn.
-func (l Layout) Narrow(s Scheme) bool { return l.NarrowIn(Purpose{Scheme: s}) }
-
-// SchemeOf returns the scheme that a new part of size bytes gets in a group that has scheme s and no BySize. See
-// SchemeIn.
-func (v *View) SchemeOf(s Scheme, size int64) Scheme { return v.SchemeIn(Purpose{Scheme: s}, size) }

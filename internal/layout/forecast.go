@@ -101,14 +101,3 @@ func (v *Forecast) addFree(s StoreID, bytes int64) {
 		v.Free[s] = min(free+bytes, capacity-FixedReserve(capacity))
 	}
 }
-
-// Bytes returns how many bytes the current and planned moves have yet to write.
-func (v Forecast) Bytes() (bytes int64) {
-	for _, pending := range v.fleet.Pending {
-		bytes += pending
-	}
-	for _, s := range v.Steps {
-		bytes += v.fleet.Bytes[s.Group][s.Slot]
-	}
-	return bytes
-}

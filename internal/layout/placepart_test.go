@@ -148,8 +148,8 @@ func TestOnlyWhatWasPlacedNarrowlyIsNarrow(t *testing.T) {
 		for _, size := range []int64{1, SmallPartSize, SmallPartSize + 1, 5 << 20} {
 			v := testView(t, scheme, scheme.Total(), 1)
 			place, err := Place(v, NewAttemptID(1, 2, 3), size)
-			if err != nil || place.Scheme != scheme.ForPart(size) {
-				t.Fatalf("%s, %d bytes, all up: %s, %v; want %s", scheme, size, place.Scheme, err, scheme.ForPart(size))
+			if err != nil || place.Scheme != (Purpose{Scheme: scheme}).ForPart(size) {
+				t.Fatalf("%s, %d bytes, all up: %s, %v; want %s", scheme, size, place.Scheme, err, (Purpose{Scheme: scheme}).ForPart(size))
 			}
 			full := place.Scheme
 			for down := range scheme.Total() {
@@ -158,16 +158,16 @@ func TestOnlyWhatWasPlacedNarrowlyIsNarrow(t *testing.T) {
 					break
 				}
 				l := Layout{Scheme: place.Scheme, Size: size}
-				if got, want := l.Narrow(scheme), place.Scheme != full; got != want {
+				if got, want := l.NarrowIn(Purpose{Scheme: scheme}), place.Scheme != full; got != want {
 					t.Errorf("%s, %d bytes, %d down: %s is narrow: %t", scheme, size, down, place.Scheme, got)
 				}
 				v.setUp(v.Groups[0].Slots[down], false)
 			}
 		}
-		if (Layout{}).Narrow(scheme) {
+		if (Layout{}).NarrowIn(Purpose{Scheme: scheme}) {
 			t.Errorf("%s: an empty part is narrow", scheme)
 		}
-		if size := int64(10); (Layout{Scheme: scheme, Size: size}).Narrow(scheme) {
+		if size := int64(10); (Layout{Scheme: scheme, Size: size}).NarrowIn(Purpose{Scheme: scheme}) {
 			t.Errorf("%s: a small part cut up is narrow", scheme)
 		}
 	}

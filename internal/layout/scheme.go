@@ -80,15 +80,6 @@ func (s Scheme) ChunkSize(size int64) int64 {
 	return size/stripe*BlockSize + int64(s.ShardSize(int(size%stripe)))
 }
 
-// Stripes is how many stripes a part of size bytes has.
-func (s Scheme) Stripes(size int64) int64 {
-	if s.Data == 0 {
-		return 0
-	}
-	stripe := int64(s.StripeSize())
-	return (size + stripe - 1) / stripe
-}
-
 // MarshalText implements encoding.TextMarshaler.
 func (s Scheme) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 

@@ -27,11 +27,11 @@ func TestTheCopyLimitChoosesTheFormOfASmallPart(t *testing.T) {
 		}
 		attempt := NewAttemptID(1, 1, 1)
 		place, err := Place(v, attempt, tc.size)
-		if err != nil || place.Scheme != tc.place || tc.down == 0 && v.SchemeOf(tc.scheme, tc.size) != tc.place {
+		if err != nil || place.Scheme != tc.place || tc.down == 0 && v.SchemeIn(Purpose{Scheme: tc.scheme}, tc.size) != tc.place {
 			t.Errorf("%+v: Place = %s, %v", tc, place.Scheme, err)
 		}
 		full, ok := PlaceFull(v, attempt, tc.size)
-		if ok != (tc.full != Scheme{}) || ok && (full.Scheme != tc.full || Layout{Scheme: full.Scheme, Size: tc.size}.Narrow(tc.scheme)) {
+		if ok != (tc.full != Scheme{}) || ok && (full.Scheme != tc.full || Layout{Scheme: full.Scheme, Size: tc.size}.NarrowIn(Purpose{Scheme: tc.scheme})) {
 			t.Errorf("%+v: PlaceFull = %s, %t", tc, full.Scheme, ok)
 		}
 		if v.CopyLimit != limit {

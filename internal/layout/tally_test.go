@@ -52,7 +52,7 @@ func TestBytesUnderAnotherScheme(t *testing.T) {
 		var want int64
 		for _, size := range sizes {
 			tally.Parts, tally.Bytes = tally.Parts+1, tally.Bytes+size
-			want += int64(to.ForPart(size).Total()) * to.ForPart(size).ChunkSize(size)
+			want += int64((Purpose{Scheme: to}).ForPart(size).Total()) * (Purpose{Scheme: to}).ForPart(size).ChunkSize(size)
 		}
 		if got := tally.BytesUnder(to); max(got-want, want-got) > 6*tally.Parts || sizes[1] <= BlockSize+1 && got != want {
 			t.Errorf("sizes %v: %d bytes, want %d", sizes, got, want)

@@ -18,10 +18,9 @@ type Hardware struct {
 // placement group unreadable. Drives that are down count as already lost. No group is assumed to survive the loss
 // of more than `limit` further slots. Callers lower the limit when some parts lack chunks, and so survive fewer
 // failures than their group does.
-func (v *View) Tolerance(limit int) (drives, nodes int) { return v.ToleranceOn(Hardware{}, limit) }
-
-// ToleranceOn is like Tolerance, but counts failures of whole disks and hosts.
-func (v *View) ToleranceOn(h Hardware, limit int) (drives, nodes int) {
+//
+// It counts failures of the whole disks and hosts in h.
+func (v *View) Tolerance(h Hardware, limit int) (drives, nodes int) {
 	disk := func(s StoreID) string { return cmp.Or(h.Disks[s], string(s[:])) }
 	host := func(s StoreID) string {
 		node := v.Stores[s].Node

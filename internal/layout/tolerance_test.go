@@ -26,7 +26,7 @@ func TestAMovingSlotNeedsItsOldAndItsNewDrive(t *testing.T) {
 			v.Stores[StoreID{id}] = StoreState{Node: NodeID{node}, Alive: id != tc.offline}
 			f.Places[StoreID{id}] = Candidate{Node: NodeID{node}}
 		}
-		if drives, nodes := v.Tolerance(math.MaxInt); drives != tc.drives || nodes != tc.nodes || v.Survives() != tc.level || f.Level(g) != tc.level {
+		if drives, nodes := v.Tolerance(Hardware{}, math.MaxInt); drives != tc.drives || nodes != tc.nodes || v.Survives() != tc.level || f.Level(g) != tc.level {
 			t.Errorf("%s: %d drives, %d nodes, level %s in the view and %s in the fleet", tc.name, drives, nodes, v.Survives(), f.Level(g))
 		}
 	}

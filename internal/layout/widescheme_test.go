@@ -120,7 +120,7 @@ func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 		wide++
 		measure := func(s Scheme) (level Level, nodes int, payload float64) {
 			v.Groups = groupsOn(t, s, f.Takers...)
-			_, nodes = v.Tolerance(MaxShards)
+			_, nodes = v.Tolerance(Hardware{}, MaxShards)
 			usable := s.Usable(f.Takers, func(d Candidate) int64 { return d.CapacityBytes })
 			return v.Survives(), nodes, float64(usable.FullSchemeRaw) * s.UsableShare()
 		}

@@ -2,6 +2,7 @@
 package metadatatest
 
 import (
+	"context"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -34,3 +35,9 @@ func New(t testing.TB, v metadata.Version) *Registry {
 	})
 	return &Registry{Memory: r, Catalog: r.Catalog, db: memory.Database(r)}
 }
+
+// Members returns a cluster without other members.
+func (*Registry) Members(context.Context) (metadata.Members, error) { return metadata.Members{}, nil }
+
+// CheckBucketName accepts every name, as a node without host names does.
+func (*Registry) CheckBucketName(context.Context, metadata.Bucket) error { return nil }

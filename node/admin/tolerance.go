@@ -72,7 +72,7 @@ func (s *Status) toleranceOn(v *layout.View, h hardware) Tolerance {
 	if spare, found := s.Margins.leastSpare(); found { // a part may lack chunks
 		limit = spare
 	}
-	drives, nodes := v.ToleranceOn(h.Hardware, limit)
+	drives, nodes := v.Tolerance(h.Hardware, limit)
 	registryDrives, registryNodes := s.registryTolerance(h.dataDisks), s.registryTolerance(h.Hosts)
 	if len(s.Voters) == 2 && len(countBy(s.Voters, h.dataDisks)) == 2 || s.Mirror != "" && !h.mirrorOnDataDisk {
 		registryDrives = max(registryDrives, 1)

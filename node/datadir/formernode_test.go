@@ -73,7 +73,7 @@ func (m *lostMachine) restore(name string, drives []string, steps int) error {
 	if done, err := d.FinishRestore(info); done != nil || err != nil {
 		return err
 	}
-	_, err = d.Restore(info, bytes.NewReader(m.backup), quiet)
+	_, err = d.Restore(info, bytes.NewReader(m.backup), metadata.Credentials{}, quiet)
 	return err
 }
 

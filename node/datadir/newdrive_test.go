@@ -46,7 +46,7 @@ func TestARestoreOntoANewDriveKeepsTheAdminDefault(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := open(t, newDrive(t), "new")
-		_, err = d.Restore(verified(t, backup.Bytes()), &backup, quiet)
+		_, err = d.Restore(verified(t, backup.Bytes()), &backup, metadata.Credentials{}, quiet)
 		if err := errors.Join(err, d.Close()); err != nil {
 			t.Fatal(err)
 		}

@@ -274,19 +274,16 @@ func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 
 // Restore moves the directory into a restored cluster whose registry is built from backup. info must be the result
 // of verifying that backup.
-func (d *Directory) Restore(info metadata.BackupInfo, backup io.Reader, progress func(rows int)) (*Successor, error) {
-	return d.RestoreAmended(info, backup, metadata.Credentials{}, progress)
-}
-
-// RestoreAmended is like Restore, but the keys and users in amended replace those of the backup.
-func (d *Directory) RestoreAmended(
+//
+// The keys and users in amended replace those of the backup.
+func (d *Directory) Restore(
 	info metadata.BackupInfo, backup io.Reader, amended metadata.Credentials, progress func(rows int),
 ) (*Successor, error) {
 	if err := d.CheckBackup(info); err != nil {
 		return nil, err
 	}
 	return d.buildAndMove(successorOf(info), func(cfg metadata.Config) error {
-		report, err := metadata.RestoreAmendedBackup(backup, cfg, amended, progress)
+		report, err := metadata.RestoreBackup(backup, cfg, amended, progress)
 		if err == nil && report.BackupInfo != info {
 			err = errAnotherBackup
 		}

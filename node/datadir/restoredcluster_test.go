@@ -117,7 +117,7 @@ var takeovers = []struct {
 	finish func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
 }{
 	{ByRestore, func(t *testing.T, d *Directory, backup []byte) (*Successor, error) {
-		return d.Restore(verified(t, backup), bytes.NewReader(backup), quiet)
+		return d.Restore(verified(t, backup), bytes.NewReader(backup), metadata.Credentials{}, quiet)
 	}, func(t *testing.T, d *Directory, backup []byte) (*Successor, error) {
 		return d.FinishRestore(verified(t, backup))
 	}},
@@ -289,7 +289,7 @@ func TestTakeoverRefuses(t *testing.T) {
 	dir, id, backup := oneNode(t)
 	info := verified(t, backup)
 	restore := func(d *Directory) error {
-		_, err := d.Restore(info, bytes.NewReader(backup), quiet)
+		_, err := d.Restore(info, bytes.NewReader(backup), metadata.Credentials{}, quiet)
 		return err
 	}
 	change := func(change func(*Identity)) func(t *testing.T) {
@@ -319,13 +319,13 @@ func TestTakeoverRefuses(t *testing.T) {
 		{"damaged backup", nil, func(d *Directory) error {
 			bad := bytes.Clone(backup)
 			bad[len(bad)-20] ^= 1
-			_, err := d.Restore(info, bytes.NewReader(bad), quiet)
+			_, err := d.Restore(info, bytes.NewReader(bad), metadata.Credentials{}, quiet)
 			return err
 		}, metadata.ErrDamaged},
 		{"backup that is another now", nil, func(d *Directory) error {
 			before := info
 			before.Index--
-			_, err := d.Restore(before, bytes.NewReader(backup), quiet)
+			_, err := d.Restore(before, bytes.NewReader(backup), metadata.Credentials{}, quiet)
 			return err
 		}, errAnotherBackup},
 		{"store of another node", change(func(id *Identity) { id.Store = layout.NewStoreID() }), restore, errStore},
@@ -405,7 +405,7 @@ func TestRestoreIntoAnEmptyDirectory(t *testing.T) {
 	_, old, backup := oneNode(t)
 	dir := filepath.Join(t.TempDir(), "new")
 	d := open(t, dir, "node1")
-	if _, err := d.Restore(verified(t, backup), bytes.NewReader(backup), quiet); err != nil {
+	if _, err := d.Restore(verified(t, backup), bytes.NewReader(backup), metadata.Credentials{}, quiet); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -433,7 +433,7 @@ func TestABackupOfAPredecessorIsRestored(t *testing.T) {
 	dir, old, backup := oneNode(t)
 	for range 2 {
 		d := open(t, dir, "")
-		if _, err := d.Restore(verified(t, backup), bytes.NewReader(backup), quiet); err != nil {
+		if _, err := d.Restore(verified(t, backup), bytes.NewReader(backup), metadata.Credentials{}, quiet); err != nil {
 			t.Fatal(err)
 		}
 		if err := d.Close(); err != nil {

@@ -77,15 +77,6 @@ func writeMemory(s layout.Scheme, size int64) int64 {
 	return start + shapeOf(s, 1).bytes() + int64(s.Total())*(first+idleChunk)
 }
 
-// ReserveWrite is an alternative to Encoder.Reserve that takes no turn. It waits for the minimum memory with which
-// a write of size bytes can finish regardless of other requests; size is -1 if it is unknown. Pass the lease to
-// Encoder.Within before the write begins. The write enlarges the lease while more memory is available.
-//
-// The caller must release the lease. The error wraps shares.ErrBusy or is ctx.Err().
-func (e *Engine) ReserveWrite(ctx context.Context, s layout.Scheme, size int64) (*shares.Lease, error) {
-	return e.reserve(ctx, shares.Writing, writeMemory(s, size))
-}
-
 // batchMemory accounts for the memory of one write's batches (groups of stripes). The memory for one stripe is
 // reserved when the write begins. Anything more is added to the lease only while it is in use.
 type batchMemory struct {

@@ -22,7 +22,9 @@ func TestReservationsDoNotGrowWithThePart(t *testing.T) {
 		return all - memory.Free()
 	}
 	write := func(size int64) int64 {
-		return cost(func(e *Engine) (*shares.Lease, error) { return e.ReserveWrite(t.Context(), s, size) })
+		return cost(func(e *Engine) (*shares.Lease, error) {
+			return e.reserve(t.Context(), shares.Writing, writeMemory(s, size))
+		})
 	}
 	read := func(size int64) int64 {
 		return cost(func(e *Engine) (*shares.Lease, error) { return e.ReserveRead(t.Context(), s, size) })

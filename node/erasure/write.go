@@ -33,14 +33,6 @@ func (e *Engine) NewEncoder(body io.Reader) *Encoder {
 	return &Encoder{engine: e, body: body, hash: func() digest.Hash { return digest.New(false) }}
 }
 
-// Within makes the Encoder charge its memory to lease, a reservation from Engine.ReserveWrite, and returns the
-// Encoder. Alternatively, Encoder.Reserve makes the reservation itself. If neither is called, the Encoder's memory
-// is not charged to any pool.
-func (enc *Encoder) Within(lease *shares.Lease) *Encoder {
-	enc.lease = lease
-	return enc
-}
-
 // Hash sets the function that creates the hash of the body, and returns the Encoder. Each call of Write uses a new
 // hash. By default, only the MD5 is computed.
 func (enc *Encoder) Hash(fresh func() digest.Hash) *Encoder {
@@ -233,9 +225,6 @@ type Pending struct {
 	write *write
 	ended bool
 }
-
-// Good returns a mask in which bit i is set if chunk i has received all its shards.
-func (p *Pending) Good() uint32 { return p.write.chunks.done() }
 
 // Commit commits, in parallel, the chunks that Good reports. It returns when all of them are durable. Once a write
 // quorum is durable, it waits for the others only briefly (see Config.Hedge).

@@ -316,14 +316,15 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 			}
 			return nil
 		}
-		lease, err := e.ReserveWrite(t.Context(), s, -1)
+		body, client := io.Pipe()
+		enc := e.NewEncoder(body)
+		release, err := enc.Reserve(t.Context(), s, -1, Origin{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, client := io.Pipe()
 		written := make(chan error)
 		go func() {
-			p, err := e.NewEncoder(body).Within(lease).Write(t.Context(), Sink{Scheme: s, Create: m.create})
+			p, err := enc.Write(t.Context(), Sink{Scheme: s, Create: m.create})
 			if err == nil {
 				_, err = p.Commit()
 			}
@@ -345,7 +346,7 @@ func testMemoryOfAWrite(t *testing.T, pause time.Duration, others, stripes int64
 		if err := <-written; err != nil {
 			t.Error(err)
 		}
-		lease.Release()
+		release()
 		if memory.Free() != all {
 			t.Errorf("%d bytes are not given back", all-memory.Free())
 		}

@@ -26,7 +26,6 @@ type consumer struct {
 	rows       bool   // the pass over the stored Retry rows has reached their end
 	rowsAfter  string // how far it has come otherwise
 	storedRows int64
-	rowFinder  rowRegistry // Worker.Registry, if it is one
 
 	destination Destination // of a replication consumer
 	renames     *renames    // likewise; the calls use it too
@@ -67,7 +66,6 @@ func newConsumer(w *Worker, s metadata.ConsumerStatus, stop context.CancelFunc) 
 		stored: s.Consumer, read: s.Cursor, window: newWindow(w.Interval, s.Kind), results: make(chan result, parallel),
 		scan: scan{Scan: s.Scan, pages: make(chan page, 1)}, check: check{results: make(chan error, 1)}, destination: w.destinationOf(s.Consumer),
 	}
-	c.rowFinder, _ = w.Registry.(rowRegistry)
 	if c.slots = inflight.New(nil); c.window.replicates {
 		c.slots, c.renames = inflight.New(w.Memory), newRenames(w.Registry, s.Consumer)
 	}

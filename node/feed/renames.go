@@ -19,20 +19,11 @@ const (
 	maxRowsExamined = 1000    // for candidates, by a new leader
 )
 
-// renameRegistry is what a consumer needs to recognize a rename whose copy and delete are separate requests.
-type renameRegistry interface {
-	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
-	VersionBefore(bucket, key string, seq uint64) (metadata.Object, bool, error)
-}
-
-var _ renameRegistry = (*metadata.Raft)(nil)
-
 // renames knows the renames that a destination lacks. A Sync acts on the present state of its key, which
 // may be far ahead of the window, so renames reads the feed on its own, up to the end. It is safe for
 // concurrent use.
 type renames struct {
 	registry Registry
-	objects  renameRegistry // registry, if it is one
 	id       metadata.ConsumerID
 	owner    string
 	siblings atomic.Pointer[siblings]
@@ -80,9 +71,8 @@ func (e awaitsCopy) Error() string { return fmt.Sprintf("%v %q", ErrPostponed, e
 func (awaitsCopy) Unwrap() error   { return ErrPostponed }
 
 func newRenames(r Registry, c metadata.Consumer) *renames {
-	objects, _ := r.(renameRegistry)
 	return &renames{
-		registry: r, objects: objects, id: c.ConsumerID, owner: c.Owner, last: metadata.FeedEntry{Seq: c.Cursor},
+		registry: r, id: c.ConsumerID, owner: c.Owner, last: metadata.FeedEntry{Seq: c.Cursor},
 		to: map[string]*move{}, from: map[string][]wait{},
 	}
 }
@@ -288,11 +278,11 @@ func (r *renames) loadRows(ctx context.Context) error {
 			if after = row.Key; row.Rename.To != "" || row.Rename.ETag != "" {
 				r.locked(func() { r.add(row.Key, &move{Rename: row.Rename, at: row.Since}, noHold) })
 			}
-			if !row.Rename.Copied || r.objects == nil || examined == maxRowsExamined {
+			if !row.Rename.Copied || examined == maxRowsExamined {
 				continue
 			}
 			examined++
-			if o, err := r.objects.ObjectVersion(ctx, r.id.Bucket, row.Key, ""); err == nil && !o.DeleteMarker {
+			if o, err := r.registry.ObjectVersion(ctx, r.id.Bucket, row.Key, ""); err == nil && !o.DeleteMarker {
 				e := metadata.FeedEntry{Type: metadata.ChangeCopy, Key: o.Key, Size: o.Size, ETag: o.ETag, Time: o.Modified}
 				r.locked(func() { r.written.add(&e) })
 			}
@@ -328,8 +318,8 @@ func (r *renames) noteRemoval(e *metadata.FeedEntry) error {
 		return nil
 	}
 	deleted := content{e.Size, e.ETag}
-	if r.objects != nil && e.Type == metadata.ChangeMarker {
-		hidden, _, err := r.objects.VersionBefore(r.id.Bucket, e.Key, e.Seq)
+	if e.Type == metadata.ChangeMarker {
+		hidden, _, err := r.registry.VersionBefore(r.id.Bucket, e.Key, e.Seq)
 		if err != nil {
 			return err
 		}

@@ -32,13 +32,6 @@ func (c *consumer) loadRows() error {
 	return nil
 }
 
-// rowRegistry is a Registry that finds the Retry row of one key.
-type rowRegistry interface {
-	RetryOf(id metadata.ConsumerID, key string) (metadata.Retry, bool, error)
-}
-
-var _ rowRegistry = (*metadata.Raft)(nil)
-
 // add queues a change. If its key has a row that is not loaded, it takes that too: a new row must keep
 // the time of the oldest change.
 func (c *consumer) add(next change) {
@@ -46,8 +39,8 @@ func (c *consumer) add(next change) {
 	_, removed := w.stale[next.Key]
 	known := w.keys[next.Key] != nil
 	w.add(next)
-	if c.rowFinder != nil && w.replicates && !known && !removed && (w.rotating || !c.rows) {
-		if r, found, _ := c.rowFinder.RetryOf(c.stored.ConsumerID, next.Key); found { // after an error, the next save fails too
+	if w.replicates && !known && !removed && (w.rotating || !c.rows) {
+		if r, found, _ := c.Registry.RetryOf(c.stored.ConsumerID, next.Key); found { // after an error, the next save fails too
 			w.addRow(r)
 		}
 	}

@@ -48,6 +48,9 @@ type Registry interface {
 	TrimFeed(ctx context.Context, bucket string, id metadata.FeedID, keepBytes int64, notAfter uint64) error
 	SetFeedFull(ctx context.Context, bucket string, full bool) error
 	RecentTarget(ctx context.Context, name string) (metadata.Target, error)
+	RetryOf(id metadata.ConsumerID, key string) (metadata.Retry, bool, error)
+	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
+	VersionBefore(bucket, key string, seq uint64) (metadata.Object, bool, error)
 }
 
 // Worker runs all consumers while its node is the leader. If two nodes believe that they lead, a

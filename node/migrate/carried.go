@@ -21,16 +21,6 @@ const (
 	kindConfirm = "migrate/confirm"
 )
 
-// stagingStore is a Store that can commit what another node has stored.
-type stagingStore interface {
-	StageContent(ctx context.Context, d object.ContentDraft, p object.Payload) (object.Staged, error)
-	CommitStaged(ctx context.Context, d object.ContentDraft, p object.Staged, adopt func(metadata.Content) error) error
-	StagePart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p object.Payload) (object.Staged, error)
-	CommitStagedPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p object.Staged) (metadata.Part, error)
-}
-
-var _ stagingStore = (*object.Service)(nil)
-
 // stepRequest describes a step to its carrier.
 type stepRequest struct {
 	Job   metadata.MigrationRequest
@@ -53,7 +43,7 @@ type stepResult struct {
 
 // share runs a step on any node, unless a client is waiting or only this node has the source.
 func (t *transfer) share(ctx context.Context, from source.Bucket, q stepRequest, task carry.Task[stepResult]) error {
-	if t.staging == nil || t.urgent || from.Volume() != "" {
+	if t.urgent || from.Volume() != "" {
 		return task.Local()
 	}
 	q.Job, q.Stub = t.job, t.stub
@@ -92,7 +82,7 @@ func (t *transfer) copyWhole(ctx context.Context) error {
 	return t.share(ctx, t.from, stepRequest{Facts: t.facts, SSE: t.sse}, carry.Task[stepResult]{
 		Kind:   kindWhole,
 		Size:   t.stub.Size,
-		Accept: func(r stepResult) error { return t.staging.CommitStaged(ctx, t.draft(), r.Staged, adopt(&r.Verdict)) },
+		Accept: func(r stepResult) error { return t.Store.CommitStaged(ctx, t.draft(), r.Staged, adopt(&r.Verdict)) },
 		Local: func() error {
 			var v verdict
 			return t.readWhole(ctx, &v, func(p object.Payload) error { return t.Store.PutContent(ctx, t.draft(), p, adopt(&v)) })
@@ -102,7 +92,7 @@ func (t *transfer) copyWhole(ctx context.Context) error {
 
 func (t *transfer) stageWhole(ctx context.Context, _ stepRequest) (r stepResult, err error) {
 	err = t.readWhole(ctx, &r.Verdict, func(p object.Payload) (err error) {
-		r.Staged, err = t.staging.StageContent(ctx, t.draft(), p)
+		r.Staged, err = t.Store.StageContent(ctx, t.draft(), p)
 		return err
 	})
 	return r, err
@@ -115,7 +105,7 @@ func (t *transfer) copyPart(ctx context.Context, from source.Bucket, u metadata.
 		Size: t.stub.Size / int64(source.PartCount(t.stub)),
 		Accept: func(r stepResult) (err error) {
 			read = piece{r.Span, r.MD5}
-			part, err = t.staging.CommitStagedPart(ctx, u, layout.PartNumber(n), r.Staged)
+			part, err = t.Store.CommitStagedPart(ctx, u, layout.PartNumber(n), r.Staged)
 			return err
 		},
 		Local: func() (err error) {
@@ -131,7 +121,7 @@ func (t *transfer) copyPart(ctx context.Context, from source.Bucket, u metadata.
 
 func (t *transfer) stagePart(ctx context.Context, q stepRequest) (r stepResult, err error) {
 	read, err := t.readPart(ctx, t.from, q.Number, func(p object.Payload) (err error) {
-		r.Staged, err = t.staging.StagePart(ctx, q.Upload, layout.PartNumber(q.Number), p)
+		r.Staged, err = t.Store.StagePart(ctx, q.Upload, layout.PartNumber(q.Number), p)
 		return err
 	})
 	r.Span, r.MD5 = read.Span, read.md5

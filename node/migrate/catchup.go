@@ -31,7 +31,7 @@ func (c *comparer) catchUp(ctx context.Context, k source.KeyVersions, verdicts [
 	for i, v := range history {
 		present := verdicts[i] == metadata.VerdictSame
 		if c.takes(verdicts[i]) {
-			if present, err = c.resolved(c.registry.ImportVersion(ctx, c.row, v, verdicts[i], above)); err != nil {
+			if present, err = c.resolved(c.Registry.ImportVersion(ctx, c.row, v, verdicts[i], above)); err != nil {
 				return nil, err
 			}
 		}
@@ -43,7 +43,7 @@ func (c *comparer) catchUp(ctx context.Context, k source.KeyVersions, verdicts [
 }
 
 func (c *comparer) remove(ctx context.Context, v metadata.SourceVersion) (bool, error) {
-	removed, err := c.resolved(c.registry.RemoveImport(ctx, c.row, v))
+	removed, err := c.resolved(c.Registry.RemoveImport(ctx, c.row, v))
 	if removed {
 		c.Logger.WarnContext(ctx, "removed a version that the source has deleted", "bucket", c.row.Bucket, "key", v.Key, "version", v.Version())
 	}

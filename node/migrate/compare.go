@@ -66,10 +66,9 @@ type Comparison struct {
 type comparer struct {
 	*Migrator
 	Options
-	registry comparingRegistry
-	row      metadata.Migration
-	from     source.Bucket
-	seen     *seenSet
+	row  metadata.Migration
+	from source.Bucket
+	seen *seenSet
 
 	// In a migration that is not tracked, a version that is absent here counts as deleted by a client
 	// unless doubt is set.
@@ -101,25 +100,19 @@ func (m *Migrator) Preview(ctx context.Context, row metadata.Migration, limit in
 
 // End ends a migration that has no stubs. Below cluster version 8, the reason is not recorded.
 func (m *Migrator) End(ctx context.Context, row metadata.Migration, why metadata.Conclusion) error {
-	if m.comparing == nil || m.comparing.Knows(metadata.Version8) {
+	if m.Registry.Knows(metadata.Version8) {
 		return m.conclude(ctx, row, why, 0)
 	}
-	_, err := m.comparing.FinishMigration(ctx, row)
+	_, err := m.Registry.FinishMigration(ctx, row)
 	return err
 }
 
 func (m *Migrator) conclude(ctx context.Context, row metadata.Migration, c metadata.Conclusion, differences int64) error {
-	if m.comparing == nil {
-		return metadata.ErrNotYet
-	}
-	_, err := m.comparing.ConcludeMigration(ctx, row, c, differences)
+	_, err := m.Registry.ConcludeMigration(ctx, row, c, differences)
 	return err
 }
 
 func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Options) (Comparison, error) {
-	if m.comparing == nil {
-		return Comparison{}, metadata.ErrNotYet
-	}
 	from, err := m.sourceOf(ctx, row.MigrationRequest)
 	if err != nil {
 		return Comparison{}, err
@@ -127,7 +120,7 @@ func (m *Migrator) compare(ctx context.Context, row metadata.Migration, o Option
 	from.Urgent = true // a comparison reads no data
 	// After a migration has ended once, a catch-up names all that Undelete would bring back.
 	doubt := o.Undelete || row.State == metadata.MigrationFinished || o.CatchUp && row.Reopening.Reopened || !o.AccountedBefore.IsZero()
-	c := &comparer{Migrator: m, Options: o, registry: m.comparing, row: row, from: from, doubt: doubt}
+	c := &comparer{Migrator: m, Options: o, row: row, from: from, doubt: doubt}
 	err = c.run(ctx)
 	// If the source has as many versions as were indexed, the absent ones were indexed too.
 	if err == nil && c.unknown > 0 && c.indexed != row.Total.Versions+row.Markers-row.Added {
@@ -160,7 +153,7 @@ func (c *comparer) run(ctx context.Context) error {
 }
 
 func (c *comparer) classify(ctx context.Context, versions []metadata.SourceVersion) ([]metadata.Verdict, error) {
-	verdicts, err := c.registry.ClassifyVersions(ctx, c.row, versions)
+	verdicts, err := c.Registry.ClassifyVersions(ctx, c.row, versions)
 	for i, verdict := range verdicts {
 		if verdict == metadata.VerdictUnknown && versions[i].Modified.Before(c.AccountedBefore) {
 			verdicts[i] = metadata.VerdictSettled
@@ -243,7 +236,7 @@ func (c *comparer) key(ctx context.Context, k source.KeyVersions, verdicts []met
 // findDeleted asks the source for each import that its listing lacks.
 func (c *comparer) findDeleted(ctx context.Context) error {
 	for at := (metadata.ImportCursor{}); !at.Done; {
-		page, next, err := c.registry.Imports(ctx, c.row, at, stubsPerPage)
+		page, next, err := c.Registry.Imports(ctx, c.row, at, stubsPerPage)
 		if err != nil {
 			return err
 		}

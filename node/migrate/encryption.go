@@ -8,27 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/object"
 )
-
-// kmsStore is a Store that supports SSE-KMS. Any other gets SSE-S3 in its place.
-type kmsStore interface {
-	MigratedSSE(ctx context.Context, bucket string, source sse.Mode) (sse.Mode, error)
-	ResolveKMSKey(ctx context.Context, m sse.Mode) (sse.Mode, error)
-}
-
-var _ kmsStore = (*object.Service)(nil)
-
-// localSSE returns the encryption of the copy of an object that has the encryption from at the source.
-func (m *Migrator) localSSE(ctx context.Context, bucket string, from sse.Mode) (sse.Mode, error) {
-	if store, ok := m.Store.(kmsStore); ok {
-		return store.MigratedSSE(ctx, bucket, from)
-	}
-	if from.Encrypts() {
-		return sse.Mode{Algorithm: sse.S3}, nil
-	}
-	return from, nil
-}
 
 // StubSSE asks the source which encryption a stub has, and returns the one that it gets here.
 func (m *Migrator) StubSSE(ctx context.Context, stub metadata.Object) (sse.Mode, error) {
@@ -40,18 +20,17 @@ func (m *Migrator) StubSSE(ctx context.Context, stub metadata.Object) (sse.Mode,
 	if err != nil {
 		return sse.Mode{}, err
 	}
-	return m.localSSE(ctx, stub.Bucket, there)
+	return m.Store.MigratedSSE(ctx, stub.Bucket, there)
 }
 
 // admitRead refuses a client's read of a stub if the KMS key of its copy is disabled, or not granted to the client.
 // It does not ask the key service, because the source does the decryption.
 func (m *Migrator) admitRead(ctx context.Context, bucket string, from sse.Mode) error {
-	local, err := m.localSSE(ctx, bucket, from)
-	store, ok := m.Store.(kmsStore)
-	if err != nil || !ok || !local.IsKMS() {
+	local, err := m.Store.MigratedSSE(ctx, bucket, from)
+	if err != nil || !local.IsKMS() {
 		return err
 	}
-	if _, err = store.ResolveKMSKey(ctx, local); errors.Is(err, metadata.ErrKMSKeyNotFound) {
+	if _, err = m.Store.ResolveKMSKey(ctx, local); errors.Is(err, metadata.ErrKMSKeyNotFound) {
 		return kms.ErrDenied
 	}
 	return err

@@ -56,7 +56,7 @@ func (m *Migrator) carryOut(ctx context.Context, t *transfer) error {
 	if err != nil {
 		return err
 	}
-	if t.sse, err = m.localSSE(ctx, stub.Bucket, t.facts.SSE); err != nil {
+	if t.sse, err = m.Store.MigratedSSE(ctx, stub.Bucket, t.facts.SSE); err != nil {
 		return err
 	}
 	if before := sse.Of(stub.DataKey); before.Encrypts() { // a version that is copied again keeps its encryption
@@ -112,7 +112,7 @@ func (t *transfer) draft() object.ContentDraft {
 // adopt leaves out the source's checksum, which may be wrong. The content has one of its own bytes.
 func (t *transfer) adopt(ctx context.Context, c metadata.Content, verified bool) error {
 	if t.again {
-		return t.refill(ctx, t.stub, c)
+		return t.Registry.RefillVersion(ctx, t.stub, c)
 	}
 	f := metadata.Fill{Content: c, SizeOnly: !verified}
 	if t.stub.Stub == metadata.StubListed {

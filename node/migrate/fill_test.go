@@ -16,6 +16,7 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
@@ -25,6 +26,7 @@ import (
 // sink keeps what one transfer stores.
 type sink struct {
 	Registry
+	Store
 	parts   []string
 	filled  *metadata.Fill
 	aborted bool
@@ -137,4 +139,8 @@ func TestWhatCountsAsVerified(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (*sink) MigratedSSE(_ context.Context, _ string, source sse.Mode) (sse.Mode, error) {
+	return source, nil
 }

@@ -52,11 +52,3 @@ func (m *Migrator) CopyStub(ctx context.Context, q metadata.MigrationRequest, st
 func (m *Migrator) CopyAgain(ctx context.Context, q metadata.MigrationRequest, o metadata.Object) error {
 	return m.carryOut(ctx, &transfer{Migrator: m, job: q, again: true, stub: o})
 }
-
-// refill attaches the data that CopyAgain has stored.
-func (m *Migrator) refill(ctx context.Context, o metadata.Object, c metadata.Content) error {
-	if m.comparing == nil {
-		return metadata.ErrNotYet
-	}
-	return m.comparing.RefillVersion(ctx, o, c)
-}

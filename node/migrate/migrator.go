@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/migrate/source"
@@ -35,10 +36,6 @@ type Registry interface {
 	FailStub(ctx context.Context, stub metadata.Object, failure string) error
 	DropStub(ctx context.Context, stub metadata.Object) error
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
-}
-
-// comparingRegistry is what comparisons need besides.
-type comparingRegistry interface {
 	Knows(v metadata.Version) bool
 	ClassifyVersions(ctx context.Context, j metadata.Migration, versions []metadata.SourceVersion) ([]metadata.Verdict, error)
 	Imports(ctx context.Context, j metadata.Migration, at metadata.ImportCursor, limit int) ([]metadata.SourceVersion, metadata.ImportCursor, error)
@@ -49,11 +46,9 @@ type comparingRegistry interface {
 	RefillVersion(ctx context.Context, o metadata.Object, content metadata.Content) error
 }
 
-var _ comparingRegistry = (*metadata.Raft)(nil)
-
 // recordsComparisons reports whether the registry can record a comparison and catch up.
 func (m *Migrator) recordsComparisons() bool {
-	return m.comparing != nil && m.comparing.Knows(metadata.Version8)
+	return m.Registry.Knows(metadata.Version8)
 }
 
 // Store keeps the copied bytes. It is an *object.Service.
@@ -62,6 +57,12 @@ type Store interface {
 	BeginContent(ctx context.Context, d object.ContentDraft) (metadata.Upload, error)
 	PutContentPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p object.Payload) (metadata.Part, error)
 	Abort(ctx context.Context, ref metadata.UploadRef) error
+	StageContent(ctx context.Context, d object.ContentDraft, p object.Payload) (object.Staged, error)
+	CommitStaged(ctx context.Context, d object.ContentDraft, p object.Staged, adopt func(metadata.Content) error) error
+	StagePart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p object.Payload) (object.Staged, error)
+	CommitStagedPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p object.Staged) (metadata.Part, error)
+	MigratedSSE(ctx context.Context, bucket string, source sse.Mode) (sse.Mode, error)
+	ResolveKMSKey(ctx context.Context, m sse.Mode) (sse.Mode, error)
 }
 
 // Config says what a Migrator works with. Everything but Memory, Carriers, Warn and Local is required.
@@ -89,12 +90,10 @@ type Config struct {
 // Migrator is one node's part in all migrations.
 type Migrator struct {
 	Config
-	comparing comparingRegistry // Registry, if it is one
-	staging   stagingStore      // Store, if it is one
-	maxPart   int64             // a larger object is copied in ranges
-	hints     chan Hint         // on their way to the leader
-	meter     meter
-	warned    sync.Map // the buckets and keys that noteReplacedKey has reported
+	maxPart int64     // a larger object is copied in ranges
+	hints   chan Hint // on their way to the leader
+	meter   meter
+	warned  sync.Map // the buckets and keys that noteReplacedKey has reported
 
 	mu    sync.Mutex
 	jobs  map[string]*job        // by bucket; only on the leader
@@ -103,10 +102,8 @@ type Migrator struct {
 
 // New returns a Migrator. It serves reads at once, and copies while Run is running.
 func New(cfg Config) *Migrator {
-	comparing, _ := cfg.Registry.(comparingRegistry)
-	staging, _ := cfg.Store.(stagingStore)
 	return &Migrator{
-		Config: cfg, comparing: comparing, staging: staging, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
+		Config: cfg, maxPart: metadata.MaxPartSize, hints: make(chan Hint, maxHints),
 		jobs: map[string]*job{}, slots: map[string]targetSlots{},
 	}
 }

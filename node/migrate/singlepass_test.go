@@ -18,7 +18,6 @@ var errSecondListing = errors.New("the second listing has begun")
 // indexRegistry follows the index of one migration.
 type indexRegistry struct {
 	Registry
-	comparingRegistry
 	row     metadata.Migration
 	refusal error // of a page with versions
 }

@@ -57,7 +57,7 @@ func (m *Migrator) PreviewStub(ctx context.Context, stub metadata.Object) (objec
 	}
 	p := object.StubPreview{Checksum: facts.Checksum, Parts: source.PartCount(stub), Encrypted: facts.Encrypted}
 	if facts.Encrypted {
-		p.SSE, err = m.localSSE(ctx, stub.Bucket, facts.SSE)
+		p.SSE, err = m.Store.MigratedSSE(ctx, stub.Bucket, facts.SSE)
 	}
 	return p, err
 }

@@ -22,6 +22,7 @@ type Registry interface {
 	Subscribe(ctx context.Context, bucket string, kind metadata.ConsumerKind, document []byte, subs []metadata.Subscription) error
 	Listen(bucket string) *metadata.Listener
 	EntryHeaders(e metadata.FeedEntry, owner string) (metadata.Headers, error)
+	Watch(bucket string) *metadata.Watcher
 }
 
 // Targets is what a Service needs of a target.Directory.
@@ -42,9 +43,8 @@ type Config struct {
 
 // Service stores the notification rules of buckets, sends their messages, and serves listeners.
 type Service struct {
-	cfg       Config
-	location  atomic.Pointer[location]
-	watchable watchable // cfg.Registry, if it is one
+	cfg      Config
+	location atomic.Pointer[location]
 
 	stopping context.Context // ends with EndStreams
 	stop     context.CancelFunc
@@ -58,7 +58,6 @@ func New(cfg Config) *Service {
 	cfg.Region = cmp.Or(cfg.Region, signature.DefaultRegion)
 	cfg.Recheck = cmp.Or(cfg.Recheck, 10*time.Second)
 	s := &Service{cfg: cfg, streams: map[string]int{}}
-	s.watchable, _ = cfg.Registry.(watchable)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.SetLocation(cfg.Zone, cfg.Region)
 	return s

@@ -3,7 +3,6 @@ package notify
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -19,13 +18,6 @@ const MaxStreams = 64
 // idlePause is how long a stream waits after changes of which its caller could see none. It bounds the
 // cost of streams that deliver nothing, whatever the rate of writes.
 const idlePause = 100 * time.Millisecond
-
-// watchable is a Registry that can serve streams.
-type watchable interface {
-	Watch(bucket string) *metadata.Watcher
-}
-
-var _ watchable = (*metadata.Raft)(nil)
 
 // emptyRecords is a line that clients skip. An empty line would make minio-go fail.
 const emptyRecords = `{"Records":null}` + "\n"
@@ -76,9 +68,6 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
 		return nil, nil, err
 	}
-	if s.watchable == nil {
-		return nil, nil, fmt.Errorf("a registry of type %T cannot serve event streams", s.cfg.Registry)
-	}
 	if s.stopping.Err() != nil {
 		return nil, nil, object.Refuse(metadata.ErrUnavailable, "The node is shutting down")
 	}
@@ -92,7 +81,7 @@ func (s *Service) Open(ctx context.Context, l Listen) (context.Context, *Stream,
 		cancel()
 		s.count(l.User, -1)
 	})
-	return ctx, &Stream{s, rule, l.Ping, s.watchable.Watch(l.Bucket), release}, nil
+	return ctx, &Stream{s, rule, l.Ping, s.cfg.Registry.Watch(l.Bucket), release}, nil
 }
 
 // count changes the number of a user's streams, unless that would exceed the limit.

@@ -18,13 +18,9 @@ import (
 // Append must look up the object before it stores the payload, because the label of each new chunk contains the
 // object's upload ID and the number of the new part. The object can change after that lookup, so the registry
 // checks at commit that it still has the same ID and size.
-func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
-	return s.AppendAuthorized(ctx, d, position, p, func(metadata.Object) error { return nil })
-}
-
-// AppendAuthorized is like Append, but if the object exists, it calls authorize to check that the client may
-// append to it.
-func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
+//
+// If the object exists, Append calls authorize to check that the client may append to it.
+func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
 		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
 	}

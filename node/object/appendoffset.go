@@ -31,9 +31,6 @@ var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was c
 // Service.Append, which implements the QingStor API, works only on objects that are marked as Appendable. Extend
 // works on ordinary objects, and does not mark them.
 func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
-	if s.optional.extender == nil {
-		return metadata.Object{}, metadata.ErrNotAppendable
-	}
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
 		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)
 	}
@@ -50,7 +47,7 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	if err := cmp.Or(authorize(o), checkExtension(o, d, offset, p.Key), s.admitPlain(ctx, d.Bucket, o.Headers, o.DataKey, plainAppend)); err != nil {
 		return o, err
 	}
-	switch number, err := s.optional.extender.NextPart(ctx, o); {
+	switch number, err := s.cfg.Registry.NextPart(ctx, o); {
 	case errors.Is(err, metadata.ErrNotAppendable):
 		return s.extendByRewrite(ctx, o, d, p)
 	case err != nil:

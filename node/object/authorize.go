@@ -96,8 +96,7 @@ type Judge struct {
 
 	// grants lists the successful permission checks that depended on an object's row. The row may change after
 	// such a check. When the request later looks up the object, the checks are therefore repeated for the row that
-	// the lookup returns; see lookup.go. The fields grants and served are pointers so that Judge values can still
-	// be compared with ==, which released versions of this package allow.
+	// the lookup returns; see lookup.go.
 	grants *[]rowGrant
 	served *rowFacts // the tags and ACL of the object that the request last looked up; nil before the first lookup
 
@@ -146,11 +145,6 @@ type Rights struct {
 	otherwise  Layer  // the layer that allows the action if no policy matches; empty if there is none
 	objectACL  bool   // the object's ACL may allow the action
 	authorizer *Judge // nil if the action needs no permission
-}
-
-// Rights is like RightsFor, but takes an Action, as May does.
-func (j *Judge) Rights(who Subject, do Action, b metadata.BucketRights) (Rights, error) {
-	return j.RightsFor(who, do.Need(), b)
 }
 
 // RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little

@@ -142,11 +142,6 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	}
 }
 
-// AllowSlow does nothing.
-//
-// Deprecated: a drive whose trials time out always gets one with a longer timeout.
-func (a *Avoidance) AllowSlow() {}
-
 // retry runs one round of trials. It returns within the timeout, even if a trial is blocked on a local drive.
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()

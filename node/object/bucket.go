@@ -17,7 +17,7 @@ func (s *Service) BucketRights(ctx context.Context, name string) (metadata.Bucke
 	if !iam.IsBucketName(name) {
 		return metadata.BucketRights{}, metadata.ErrBucketNotFound
 	}
-	return s.editor().BucketRights(ctx, name)
+	return s.cfg.Registry.BucketRights(ctx, name)
 }
 
 // CORSRules returns the CORS document of the bucket that the request r addresses, or nil if there is none. name is
@@ -44,12 +44,7 @@ func (s *Service) CreateBucket(ctx context.Context, name, owner string) error {
 	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner})
 }
 
-// CreateLockedBucket is like CreateBucket, but enables versioning and object lock from the start.
-func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) error {
-	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner, ObjectLock: true})
-}
-
-// CreateBucketAs is CreateBucket or CreateLockedBucket for a client. If the caller will not own the bucket, it is
+// CreateBucketAs is CreateBucket for a client; locked enables versioning and object lock. If the caller will not own the bucket, it is
 // recorded as the creator; see CheckStrayHost.
 func (s *Service) CreateBucketAs(ctx context.Context, caller *iam.Credential, name string, locked bool) error {
 	b := metadata.Bucket{Name: name, Owner: caller.BucketOwner(), ObjectLock: locked}
@@ -88,7 +83,7 @@ type DeleteBucket struct {
 // DeleteBucket deletes a bucket.
 func (s *Service) DeleteBucket(ctx context.Context, d DeleteBucket) error {
 	for {
-		refusal := s.editor().DeleteBucket(ctx, d.Name)
+		refusal := s.cfg.Registry.DeleteBucket(ctx, d.Name)
 		if !d.AbortUploads || !errors.Is(refusal, metadata.ErrBucketNotEmpty) {
 			return refusal
 		}
@@ -96,7 +91,7 @@ func (s *Service) DeleteBucket(ctx context.Context, d DeleteBucket) error {
 		if err != nil || len(contents.Versions) > 0 {
 			return cmp.Or(err, refusal)
 		}
-		page, err := s.editor().Uploads(ctx, d.Name, metadata.ListQuery{Limit: 1000}, "")
+		page, err := s.cfg.Registry.Uploads(ctx, d.Name, metadata.ListQuery{Limit: 1000}, "")
 		if err != nil {
 			return err
 		}
@@ -124,5 +119,5 @@ func (s *Service) PutSetting(ctx context.Context, p Setting) error {
 			return err
 		}
 	}
-	return s.editor().ChangeSetting(ctx, p.Bucket, p.Name, p.Document)
+	return s.cfg.Registry.ChangeSetting(ctx, p.Bucket, p.Name, p.Document)
 }

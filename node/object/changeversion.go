@@ -7,12 +7,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SetTags replaces the tags of the current version of an object. It checks no permissions.
-func (s *Service) SetTags(ctx context.Context, bucket, key string, tags metadata.Tags) error {
-	_, err := s.PutTags(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)}, tags)
-	return err
-}
-
 // PutTags replaces the tags of the object version that t identifies, and returns the version as it was before the
 // change.
 func (s *Service) PutTags(ctx context.Context, t Target, tags metadata.Tags) (metadata.Object, error) {

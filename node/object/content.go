@@ -26,14 +26,6 @@ type ContentDraft struct {
 	Checksum metadata.Checksum
 }
 
-// ContentCommitter is implemented by a Registry that supports PutContent and AppendContent. adopt proposes the
-// command that adopts c. CommitContent calls adopt at most once, and returns its error.
-type ContentCommitter interface {
-	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
-}
-
-var _ ContentCommitter = (*metadata.Raft)(nil)
-
 // maxContentIdle is how long a hidden upload may go without a new part before it is aborted. It is longer than the
 // transfer of any single part can take.
 const maxContentIdle = 24 * time.Hour
@@ -45,9 +37,6 @@ const maxContentIdle = 24 * time.Hour
 // adopt must propose one command, and return or wrap its error. If the registry has refused the part permanently, the
 // chunks are deleted immediately. After any other error they are left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
-	if s.optional.committer == nil {
-		return s.registryLacks("CommitContent")
-	}
 	staged, err := s.StageContent(ctx, d, p)
 	if err != nil {
 		return err
@@ -56,7 +45,7 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 }
 
 func (s *Service) proposeContent(ctx context.Context, c metadata.Content, adopt func(metadata.Content) error) error {
-	return s.optional.committer.CommitContent(ctx, c, func() error { return adopt(c) })
+	return s.cfg.Registry.CommitContent(ctx, c, func() error { return adopt(c) })
 }
 
 // BeginContent starts a hidden upload, u. Add n parts with PutContentPart, and then propose a command that adopts
@@ -64,22 +53,16 @@ func (s *Service) proposeContent(ctx context.Context, c metadata.Content, adopt 
 // the command is unknown, because Abort has no effect on an upload that was adopted. A hidden upload that gets no
 // part for 24 hours is aborted automatically.
 func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.Upload, err error) {
-	if s.optional.hidden == nil {
-		return u, metadata.ErrNotYet
-	}
 	u.UploadRef, u.Created, u.Checksum = metadata.HiddenUpload(d.Bucket, d.Key, layout.NewUploadID()), s.cfg.Now(), d.Checksum
 	if _, u.DataKey, err = s.keyForWrite(ctx, d.Bucket, u.ID, requestedSSE(d.SSE, d.Encrypt), nil); err != nil {
 		return u, err
 	}
-	return u, s.optional.hidden.CreateHiddenUpload(ctx, u)
+	return u, s.cfg.Registry.CreateHiddenUpload(ctx, u)
 }
 
 // FindContent returns the hidden upload that BeginContent has started, on this node or another one.
 func (s *Service) FindContent(ctx context.Context, bucket, key string, id layout.UploadID) (metadata.Upload, error) {
-	if s.optional.hidden == nil {
-		return metadata.Upload{}, metadata.ErrUploadNotFound
-	}
-	return s.optional.hidden.FindHiddenUpload(ctx, metadata.HiddenUpload(bucket, key, id))
+	return s.cfg.Registry.FindHiddenUpload(ctx, metadata.HiddenUpload(bucket, key, id))
 }
 
 // PutContentPart stores one part of a hidden upload. It may have any size up to 5 GiB.
@@ -95,10 +78,7 @@ func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number 
 // abortIdleContent aborts the hidden uploads that have been idle for maxContentIdle, for example because a node
 // stopped or a transfer was interrupted.
 func (p *lifecyclePass) abortIdleContent(ctx context.Context) error {
-	if p.hidden == nil {
-		return nil
-	}
-	idle, err := p.hidden.IdleHiddenUploads(ctx, p.now.Add(-maxContentIdle))
+	idle, err := p.Registry.IdleHiddenUploads(ctx, p.now.Add(-maxContentIdle))
 	for _, ref := range idle {
 		if err := p.wait(ctx); err != nil {
 			return err

@@ -56,7 +56,7 @@ func TestPutContentWorksWithAPlainRegistry(t *testing.T) {
 	}
 }
 
-func (s *Service) useRegistry(r Registry) { s.cfg.Registry, s.optional = r, optionalMethodsOf(r) }
+func (s *Service) useRegistry(r Registry) { s.cfg.Registry = r }
 
 // uncheckedRegistry can number an appended part, but cannot check its redundancy.
 type uncheckedRegistry struct{ contested }

@@ -44,12 +44,16 @@ var contendedOperations = map[string]func(context.Context, contender) error{
 	"copy": func(ctx context.Context, c contender) error {
 		return errorOf(c.Copy(ctx, object.Copy{Bucket: "bucket", Key: "new", Source: c.source}))
 	},
-	"move": func(ctx context.Context, c contender) error { return errorOf(c.Move(ctx, "bucket", "new", c.source)) },
+	"move": func(ctx context.Context, c contender) error {
+		return errorOf(c.Move(ctx, object.Target{Bucket: "bucket", Key: "new"}, metadata.Condition{}, c.source))
+	},
 	"rename": func(ctx context.Context, c contender) error {
 		check := func(metadata.Object, *metadata.Object) error { return nil }
 		return errorOf(c.Rename(ctx, object.Rename{Source: c.target, Key: "new", Authorize: c.condition, Check: check}))
 	},
-	"delete": func(ctx context.Context, c contender) error { return c.DeleteIf(ctx, "bucket", "key", c.condition) },
+	"delete": func(ctx context.Context, c contender) error {
+		return errorOf(c.Delete(ctx, object.Delete{Target: object.Target{Bucket: "bucket", Key: "key"}, If: c.condition}))
+	},
 	"batch delete": func(ctx context.Context, c contender) error {
 		deletes := []object.Delete{{Target: object.Target{Bucket: "bucket", Key: "other"}}, {Target: c.target, If: c.condition}}
 		_, errs := c.DeleteMany(ctx, len(deletes), func(i int) (object.Delete, error) { return deletes[i], nil })

@@ -34,16 +34,10 @@ func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.O
 // rewritten to other drives, adopt is called again. AppendContent returns metadata.ErrNotAppendable if no part can
 // be added to o.
 func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payload, adopt func(metadata.Content) error) error {
-	if s.optional.extender == nil {
-		return metadata.ErrNotAppendable
-	}
-	if s.optional.committer == nil {
-		return s.registryLacks("CommitContent")
-	}
 	// NextPart refuses a version that was replicated, so that clients cannot append to it. Clear the replication
 	// state in this local copy of o to bypass that rule.
 	o.ObjectSync = metadata.ObjectSync{}
-	number, err := s.optional.extender.NextPart(ctx, o)
+	number, err := s.cfg.Registry.NextPart(ctx, o)
 	if err == nil {
 		p.Key, err = s.openDataKey(ctx, o.ID, o.DataKey)
 	}

@@ -37,9 +37,6 @@ func (s *Service) StageContent(ctx context.Context, d ContentDraft, p Payload) (
 
 // CommitStaged is the second half of PutContent.
 func (s *Service) CommitStaged(ctx context.Context, d ContentDraft, p Staged, adopt func(metadata.Content) error) error {
-	if s.optional.committer == nil {
-		return s.registryLacks("CommitContent")
-	}
 	content := p.Content
 	c := s.beginCommit(p.stored(d.Bucket, d.Key, layout.MinPartNumber))
 	for c.prepare(ctx) {

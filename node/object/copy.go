@@ -163,12 +163,9 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 // object keeps its data and metadata, except for its ACL and its Object Lock settings. Its modification time is
 // updated, so that a client that has cached another object under the new key notices the change. In a versioned
 // bucket, the source version remains and is hidden by a delete marker.
-func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
-	return s.MoveIf(ctx, Target{Bucket: bucket, Key: key}, metadata.Condition{}, source)
-}
-
-// MoveIf is like Move, with a precondition on the object that the move replaces.
-func (s *Service) MoveIf(
+//
+// The precondition applies to the object that the move replaces.
+func (s *Service) Move(
 	ctx context.Context, to Target, guard metadata.Condition, source func(context.Context) (metadata.Object, error),
 ) (metadata.Object, error) {
 	return findAndCommit(ctx, source, func(source metadata.Object) (metadata.Object, error) {

@@ -21,7 +21,7 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	if own.Cover(host) || !Bindable(host) {
 		return "", nil
 	}
-	d, err := s.bindingOf(ctx, host)
+	d, err := s.cfg.Registry.RecentDomain(ctx, host)
 	if err != nil || d.Bucket == "" {
 		return "", err
 	}
@@ -31,36 +31,25 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	return d.Bucket, nil
 }
 
-// bindingOf returns the stored binding of a host name. Its Bucket is "" if there is none.
-func (s *Service) bindingOf(ctx context.Context, host string) (metadata.Domain, error) {
-	if s.optional.hosts != nil {
-		return s.optional.hosts.RecentDomain(ctx, host)
-	}
-	bucket, err := s.cfg.Registry.DomainBucket(ctx, host)
-	return metadata.Domain{Name: host, Bucket: bucket}, err
-}
-
 // BindDomain binds the host name d.Name to the bucket d.Bucket. If that binding already exists, it keeps its
 // creation time, because Service.BindingConflict uses that time to decide which of two conflicting uses of a name
 // wins.
 func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
-	if s.optional.hosts != nil {
-		was, err := s.optional.hosts.RecentDomain(ctx, d.Name)
-		if err != nil {
+	was, err := s.cfg.Registry.RecentDomain(ctx, d.Name)
+	if err != nil {
+		return err
+	}
+	if was.Bucket == d.Bucket {
+		d.Created = was.Created
+	} else if was.Bucket != "" {
+		if err := s.removeConflictingBinding(ctx, was, d.Bucket); err != nil {
 			return err
 		}
-		if was.Bucket == d.Bucket {
-			d.Created = was.Created
-		} else if was.Bucket != "" {
-			if err := s.removeConflictingBinding(ctx, was, d.Bucket); err != nil {
-				return err
-			}
-		}
 	}
-	return s.editor().BindDomain(ctx, d)
+	return s.cfg.Registry.BindDomain(ctx, d)
 }
 
 // UnbindDomain removes the binding of the host name d.Name, if it is bound to d.Bucket.
 func (s *Service) UnbindDomain(ctx context.Context, d metadata.Domain) error {
-	return s.editor().UnbindDomain(ctx, d.Bucket, d.Name)
+	return s.cfg.Registry.UnbindDomain(ctx, d.Bucket, d.Name)
 }

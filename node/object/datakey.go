@@ -29,15 +29,6 @@ func requestedSSE(m sse.Mode, encrypt bool) sse.Mode {
 	return m
 }
 
-// bucketSSE returns the default encryption of a bucket.
-func (s *Service) bucketSSE(ctx context.Context, bucket string) (sse.Mode, error) {
-	if s.optional.encryption != nil {
-		return s.optional.encryption.DefaultEncryption(ctx, bucket)
-	}
-	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
-	return requestedSSE(sse.Mode{}, encrypts), err
-}
-
 // chooseSSE returns the encryption of a write. That is the first of these that encrypts: the requested one, the
 // bucket's default, that of the source of a copy, and the node's default. customer is the write's SSE-C key, or
 // nil. A write with an SSE-C key never gets a data key.
@@ -46,7 +37,7 @@ func (s *Service) chooseSSE(ctx context.Context, bucket string, requested, sourc
 		return sse.Mode{}, nil
 	}
 	if m = requested; !m.Encrypts() {
-		m, err = s.bucketSSE(ctx, bucket)
+		m, err = s.cfg.Registry.DefaultEncryption(ctx, bucket)
 	}
 	if !m.Encrypts() {
 		m = source
@@ -197,7 +188,7 @@ func (s *Service) reseal(ctx context.Context, o metadata.Object, m sse.Mode) ([]
 func (s *Service) movedDataKey(ctx context.Context, o metadata.Object, bucket string) ([]byte, error) {
 	m := sse.Of(o.DataKey)
 	if m.Encrypts() && bucket != o.Bucket {
-		switch byDefault, err := s.bucketSSE(ctx, bucket); {
+		switch byDefault, err := s.cfg.Registry.DefaultEncryption(ctx, bucket); {
 		case err != nil:
 			return nil, err
 		case byDefault.IsKMS():

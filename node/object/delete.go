@@ -14,7 +14,7 @@ import (
 // Without one, it adds a delete marker if the bucket is versioned, and otherwise removes the object.
 type Delete struct {
 	Target
-	If func(metadata.Object) error // an optional condition; see DeleteIf
+	If func(metadata.Object) error // an optional condition; it is called again if the object changes before the delete
 	// bypass S3 Object Lock retention in governance mode; the caller must have checked the permission BypassNeed
 	Bypass bool
 }
@@ -37,7 +37,7 @@ func (s *Service) tryDelete(ctx context.Context, d Delete) (metadata.Deleted, er
 	if d.If == nil {
 		return s.remove(ctx, d, nil)
 	}
-	o, err := s.versions().ObjectVersion(ctx, d.Bucket, d.Key, d.VersionID)
+	o, err := s.cfg.Registry.ObjectVersion(ctx, d.Bucket, d.Key, d.VersionID)
 	if d.VersionID == "" {
 		err = d.markerError(o, err)
 	}
@@ -61,7 +61,7 @@ func (s *Service) tryDelete(ctx context.Context, d Delete) (metadata.Deleted, er
 // If seen is not nil, the delete takes effect only if the stored version still equals seen.
 func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (metadata.Deleted, error) {
 	if d.VersionID == "" {
-		return s.versions().DeleteCurrent(ctx, d.Bucket, d.Key, seen)
+		return s.cfg.Registry.DeleteCurrent(ctx, d.Bucket, d.Key, seen)
 	}
 	outcomes, err := s.deleteVersions(ctx, d.Bucket, []metadata.VersionDelete{{Key: d.Key, ID: d.VersionID, Seen: seen}}, d.Bypass)
 	switch {
@@ -71,13 +71,6 @@ func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (
 		return metadata.Deleted{}, metadata.ErrObjectChanged
 	}
 	return outcomes[0].Deleted, outcomes[0].Err
-}
-
-// DeleteIf deletes the current version of an object if check returns nil for it. If the object changes between the
-// check and the delete, check is called again.
-func (s *Service) DeleteIf(ctx context.Context, bucket, key string, check func(metadata.Object) error) error {
-	_, err := s.Delete(ctx, Delete{Target: Target{Bucket: bucket, Key: key}, If: check})
-	return err
 }
 
 // batchKey groups the deletes that can be sent to the registry in one call of Service.deleteVersions.

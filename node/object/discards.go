@@ -36,18 +36,12 @@ func ReadDiscards(list func(after *metadata.Garbage, limit int) ([]metadata.Garb
 	}
 }
 
-// GarbageLister lists the garbage queue, as the registry does.
+// GarbageLister lists the garbage queue, as the registry does. DiscardedParts looks up individual parts in the
+// registry's index, without reading the whole queue. `known` is false while the index is incomplete.
 type GarbageLister interface {
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
-}
-
-// discardIndex is the optional method of a GarbageLister that looks up individual parts in the registry's index,
-// without reading the whole queue. `known` is false while the index is incomplete.
-type discardIndex interface {
 	DiscardedParts(parts []metadata.OwnedPart) (discarded []bool, known bool, err error)
 }
-
-var _ discardIndex = (*metadata.Raft)(nil)
 
 // DiscardFilter removes the parts that are garbage from a worker's list. Each part costs a lookup in the
 // registry's index, so callers should ask only about parts that need work. While the index is incomplete, the
@@ -55,8 +49,7 @@ var _ discardIndex = (*metadata.Raft)(nil)
 // goroutine at a time.
 type DiscardFilter struct {
 	records GarbageLister
-	index   discardIndex // records, if it is one
-	queue   Discards     // nil until the queue has been read
+	queue   Discards // nil until the queue has been read
 }
 
 // NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. The order matters if the
@@ -65,19 +58,15 @@ type DiscardFilter struct {
 // live.
 func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 	d := &DiscardFilter{records: records}
-	d.index, _ = records.(discardIndex)
 	_, _ = d.Live(nil) // reads the queue if necessary; after an error, the next call tries again
 	return d
 }
 
 // Live returns the parts that are not garbage, in a new slice.
 func (d *DiscardFilter) Live(parts []metadata.OwnedPart) (live []metadata.OwnedPart, err error) {
-	var discarded []bool
-	var known bool
-	if d.index != nil {
-		if discarded, known, err = d.index.DiscardedParts(parts); err != nil {
-			return nil, err
-		}
+	discarded, known, err := d.records.DiscardedParts(parts)
+	if err != nil {
+		return nil, err
 	}
 	if !known && d.queue == nil {
 		queue, err := ReadDiscards(d.records.Garbage)

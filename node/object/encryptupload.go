@@ -22,9 +22,6 @@ func (s *Service) inheritKey(ctx context.Context, u metadata.Upload, source meta
 	if err != nil || !inherited.Encrypts() {
 		return nil, err
 	}
-	if s.optional.uploads == nil {
-		return nil, s.registryLacks("EncryptUpload")
-	}
 	if s.cfg.Registry.Require(metadata.Version12) != nil {
 		return nil, errUploadNotEncrypted
 	}
@@ -32,7 +29,7 @@ func (s *Service) inheritKey(ctx context.Context, u metadata.Upload, source meta
 	if err != nil {
 		return nil, err
 	}
-	if u, err = s.optional.uploads.EncryptUpload(ctx, u.UploadRef, sealed); err != nil {
+	if u, err = s.cfg.Registry.EncryptUpload(ctx, u.UploadRef, sealed); err != nil {
 		return nil, err
 	}
 	return s.openDataKey(ctx, u.ID, u.DataKey) // a concurrent copy may have been first
@@ -58,10 +55,7 @@ func (s *Service) completeEncrypted(ctx context.Context, c metadata.CompleteUplo
 // encryptParts replaces each unencrypted part that c lists with an encrypted one. After a failure, a retry continues
 // with the parts that are left. A part that the client sends again meanwhile stays, and the next commit checks it.
 func (s *Service) encryptParts(ctx context.Context, c metadata.CompleteUpload) error {
-	if s.optional.uploads == nil {
-		return s.registryLacks("Upload and Parts")
-	}
-	u, err := s.optional.uploads.Upload(ctx, c.UploadRef)
+	u, err := s.cfg.Registry.Upload(ctx, c.UploadRef)
 	if err != nil {
 		return err
 	}
@@ -69,7 +63,7 @@ func (s *Service) encryptParts(ctx context.Context, c metadata.CompleteUpload) e
 	if err != nil {
 		return err
 	}
-	page, err := s.optional.uploads.Parts(ctx, c.UploadRef, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
+	page, err := s.cfg.Registry.Parts(ctx, c.UploadRef, int(layout.MinPartNumber)-1, int(layout.MaxPartNumber)+1)
 	if err != nil {
 		return err
 	}
@@ -105,7 +99,7 @@ func (s *Service) encryptPart(ctx context.Context, ref metadata.UploadRef, part 
 	}
 	c := s.beginCommit(encrypted)
 	for c.prepare(ctx) {
-		c.settle(ctx, s.optional.uploads.ReplacePart(ctx, ref, part.Layout.Attempt, c.part.Part))
+		c.settle(ctx, s.cfg.Registry.ReplacePart(ctx, ref, part.Layout.Attempt, c.part.Part))
 	}
 	return c.err
 }

@@ -96,7 +96,7 @@ func (s *Service) explainKMSKey(ctx context.Context, x *Explanation, sim policy.
 	switch sim.Need.Action {
 	case GetObject:
 		var o metadata.Object
-		if o, err = s.versions().ObjectVersion(ctx, bucket, sim.Key, sim.Need.Version); isGone(err) || errors.Is(err, metadata.ErrInvalidVersionID) {
+		if o, err = s.cfg.Registry.ObjectVersion(ctx, bucket, sim.Key, sim.Need.Version); isGone(err) || errors.Is(err, metadata.ErrInvalidVersionID) {
 			return nil
 		}
 		m = sse.Of(o.DataKey)
@@ -104,7 +104,7 @@ func (s *Service) explainKMSKey(ctx context.Context, x *Explanation, sim policy.
 		algorithm, _, _ := sim.Who.Values.Value(policy.KeySSE) // the values of a simulation have no errors
 		m.KeyID, _, _ = sim.Who.Values.Value(policy.KeySSEKMSKeyID)
 		if m.Algorithm = sse.Algorithm(algorithm); !m.Encrypts() {
-			m, err = s.bucketSSE(ctx, bucket)
+			m, err = s.cfg.Registry.DefaultEncryption(ctx, bucket)
 		}
 	}
 	if err != nil || !m.IsKMS() {

@@ -18,11 +18,6 @@ import (
 // This file implements the read path. It looks up an object's part records, and opens byte ranges of single parts.
 // rangereader.go streams the data. In identifiers, "sealed" means encrypted.
 
-// Open opens the current version of an object for reading. It checks no permissions.
-func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error) {
-	return s.Read(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)})
-}
-
 // Read looks up an object and opens it for reading. For a client's request, pass the Judge that authorized it in
 // t.Judge: the lookup then runs those permission checks that depend on the object. No data is read until
 // Reader.Range is called, and neither is a long list of parts.
@@ -31,7 +26,7 @@ func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error)
 func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	var list metadata.PartList
 	info, claim, err := s.claimVersion(ctx, t, func() (o metadata.Object, err error) {
-		o, list, err = s.versions().VersionPartList(ctx, t.Bucket, t.Key, t.VersionID)
+		o, list, err = s.cfg.Registry.VersionPartList(ctx, t.Bucket, t.Key, t.VersionID)
 		return o, err
 	})
 	if err != nil {

@@ -72,13 +72,7 @@ func (s *Service) Hosts() Hosts { return s.inEffect().hosts }
 //     bucket.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	hosts := s.Hosts()
-	if s.optional.hosts == nil {
-		if hosts.Reserved(d.Name) || hosts.SiteLabel(d.Name) != "" {
-			return "", s.registryLacks("RecentDomain and LocalBucketRights")
-		}
-		return "", nil
-	}
-	bound, err := s.optional.hosts.LocalBucketRights(d.Bucket)
+	bound, err := s.cfg.Registry.LocalBucketRights(d.Bucket)
 	if err != nil {
 		return "", unlessNoBucket(err)
 	}
@@ -90,7 +84,7 @@ func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	if !iam.IsBucketName(name) {
 		return "", nil
 	}
-	named, err := s.optional.hosts.LocalBucketRights(name)
+	named, err := s.cfg.Registry.LocalBucketRights(name)
 	if err != nil || len(named.Website) == 0 || named.Owner == bound.Owner || label == "" && d.Created.Before(named.Created) {
 		return "", unlessNoBucket(err)
 	}
@@ -136,5 +130,5 @@ func (s *Service) removeConflictingBinding(ctx context.Context, was metadata.Dom
 	if err != nil || next.Owner != named.Owner {
 		return err
 	}
-	return s.editor().UnbindDomain(ctx, was.Bucket, was.Name)
+	return s.cfg.Registry.UnbindDomain(ctx, was.Bucket, was.Name)
 }

@@ -1,7 +1,6 @@
 package object
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"time"
@@ -76,19 +75,5 @@ func TestTheOwnerOfANameReplacesABindingThatHasNoEffect(t *testing.T) {
 	err := s.BindDomain(ctx, metadata.Domain{Name: host, Bucket: host})
 	if bound, _ := registry.DomainBucket(ctx, host); err != nil || bound != host {
 		t.Errorf("its owner binds the name: %v, and it is bound to %q", err, bound)
-	}
-}
-
-// allBound has a binding for every host name, and none of the optional methods.
-type allBound struct{ Registry }
-
-func (allBound) DomainBucket(context.Context, string) (string, error) { return "bound", nil }
-
-func TestABindingOfTheClustersNamesIsNotUsedUnchecked(t *testing.T) {
-	s := New(Config{Registry: allBound{}, Hosts: Hosts{Website: front.Domains{"web.test"}, Own: []string{"s3.test"}}})
-	for host, want := range map[string]error{"s3.test": errors.ErrUnsupported, "site.web.test": errors.ErrUnsupported, "other.test": nil} {
-		if bucket, err := s.BoundBucket(t.Context(), host, nil); !errors.Is(err, want) || (bucket == "bound") != (want == nil) {
-			t.Errorf("BoundBucket(%q) = %q, %v; want the error %v", host, bucket, err, want)
-		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/storage/schedule"
 )
 
@@ -33,19 +32,13 @@ type LifecycleRegistry interface {
 	ExpireObject(ctx context.Context, o metadata.Object) error
 	Uploads(ctx context.Context, bucket string, q metadata.ListQuery, afterID string) (metadata.UploadPage, error)
 	AbortUpload(ctx context.Context, ref metadata.UploadRef) error
-}
-
-// VersionedLifecycleRegistry is a LifecycleRegistry that supports object versions and batched deletes. If the
-// registry does not implement it, or the cluster version is below 7, a Lifecycle expires objects one at a time.
-type VersionedLifecycleRegistry interface {
-	LifecycleRegistry
 	Knows(metadata.Version) bool
 	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
 	ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error)
 	DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error)
+	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)
+	IdleHiddenUploads(ctx context.Context, before time.Time) ([]metadata.UploadRef, error)
 }
-
-var _ VersionedLifecycleRegistry = (*metadata.Raft)(nil)
 
 // Lifecycle is the worker that applies the lifecycle rules of all buckets, and aborts multipart uploads that have
 // been open for too long. It works in passes over all buckets, and is active only on the registry's leader.
@@ -196,11 +189,6 @@ type lifecyclePass struct {
 	*Lifecycle
 	first int // index of the first bucket to scan, modulo the number of buckets
 
-	// Each of these is Lifecycle.Registry, or nil if that does not implement the interface.
-	versions VersionedLifecycleRegistry
-	retained retainedDeleter
-	hidden   capability.HiddenUploads
-
 	now    time.Time     // the time that the nodes agreed on at the start
 	paused time.Duration // total time spent in the method wait
 	busy   time.Duration // how long the last batch of deletes took; the next call of wait pauses that long and clears it
@@ -209,11 +197,7 @@ type lifecyclePass struct {
 }
 
 func (w *Lifecycle) newPass(first int) *lifecyclePass {
-	p := &lifecyclePass{Lifecycle: w, first: first}
-	p.versions, _ = w.Registry.(VersionedLifecycleRegistry)
-	p.retained, _ = w.Registry.(retainedDeleter)
-	p.hidden, _ = w.Registry.(capability.HiddenUploads)
-	return p
+	return &lifecyclePass{Lifecycle: w, first: first}
 }
 
 func (p *lifecyclePass) run(ctx context.Context) (err error) {

@@ -26,6 +26,7 @@ func (b rulebook) Lifecycle(document []byte) ([]LifecycleRule, error) {
 
 // lifecycleRegistry is a fake LifecycleRegistry whose listings have two entries per page.
 type lifecycleRegistry struct {
+	LifecycleRegistry
 	documents map[string][]byte
 	objects   []metadata.Object // sorted by key
 	uploads   []metadata.Upload // sorted by key
@@ -230,4 +231,11 @@ func TestLifecycleStatus(t *testing.T) {
 	if got, want := w.Status(), (LifecycleStatus{Passed: now, Expired: 1}); got != want {
 		t.Errorf("after a whole pass: %+v, want %+v", got, want)
 	}
+}
+
+// Knows leaves the cluster version below 7, where objects are expired one at a time.
+func (*lifecycleRegistry) Knows(metadata.Version) bool { return false }
+
+func (*lifecycleRegistry) IdleHiddenUploads(context.Context, time.Time) ([]metadata.UploadRef, error) {
+	return nil, nil
 }

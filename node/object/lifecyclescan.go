@@ -23,15 +23,6 @@ const (
 // errRulesChanged ends the scan of a bucket whose rules were changed or removed during the pass.
 var errRulesChanged = errors.New("the lifecycle rules have changed")
 
-// retainedDeleter is the registry method that lifecycle rules need in a replica. A replica is a read-only bucket
-// that copies a source bucket in another cluster. When the source deletes a version, the replica retains its copy,
-// and records the time in Object.Retained. The rules of a replica apply only to such retained versions.
-type retainedDeleter interface {
-	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)
-}
-
-var _ retainedDeleter = (*metadata.Raft)(nil)
-
 // bucketScan applies all lifecycle rules of one bucket during one pass. It lists each key only once, however many
 // rules apply to it.
 type bucketScan struct {
@@ -41,10 +32,10 @@ type bucketScan struct {
 
 	started    bool
 	versioned  bool
-	replicated bool                       // the bucket is the source of a replication; updated by the method check
-	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
-	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // rule groups whose objects remain to be scanned; the first is in progress
+	replicated bool        // the bucket is the source of a replication; updated by the method check
+	batches    bool        // false below cluster version 7, when objects must be expired one at a time
+	replica    bool        // the bucket is a replica, whose rules apply only to the versions that it retains after its source deleted them
+	objects    []ruleGroup // rule groups whose objects remain to be scanned; the first is in progress
 	uploads    []ruleGroup
 	after      string // the last key that was fully scanned in objects[0]; the next turn continues after it
 
@@ -88,15 +79,13 @@ func (s *bucketScan) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r := s.versions; r != nil && r.Knows(metadata.Version7) {
+	if r := s.Registry; r.Knows(metadata.Version7) {
 		b, err := r.BucketRights(ctx, s.bucket)
 		if err != nil {
 			return err
 		}
-		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
-		if b.Replica && r.Knows(metadata.Version8) {
-			s.replica = s.retained // nil if the registry lacks DeleteRetained; s.check then ends the scan
-		}
+		s.batches, s.versioned = true, b.Versioning != metadata.Unversioned || b.Replica
+		s.replica = b.Replica && r.Knows(metadata.Version8)
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })
 	s.uploads = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.AbortDays > 0 })
@@ -106,15 +95,15 @@ func (s *bucketScan) start(ctx context.Context) error {
 // check returns an error if the scan must not continue. A pass can take hours, and when the bucket's owner removes
 // a rule, its deletes must stop promptly.
 func (s *bucketScan) check(ctx context.Context) error {
-	if err := s.checkLeader(ctx); err != nil || s.batches == nil {
+	if err := s.checkLeader(ctx); err != nil || !s.batches {
 		return err
 	}
-	switch b, err := s.batches.BucketRights(ctx, s.bucket); {
+	switch b, err := s.Registry.BucketRights(ctx, s.bucket); {
 	case err != nil:
 		return err
 	case b.Restoring:
 		return metadata.ErrBucketRestoring
-	case b.Replica != (s.replica != nil):
+	case b.Replica != (s.replica):
 		return metadata.ErrReplicaBucket
 	case b.Migrating: // the tags of objects that are not migrated yet may be unknown
 		return metadata.ErrMigrating
@@ -169,8 +158,8 @@ func (s *bucketScan) list(ctx context.Context, q metadata.VersionQuery) (metadat
 	if err := s.check(ctx); err != nil {
 		return metadata.VersionPage{}, err
 	}
-	if s.batches != nil {
-		return s.batches.ObjectVersions(ctx, s.bucket, q)
+	if s.batches {
+		return s.Registry.ObjectVersions(ctx, s.bucket, q)
 	}
 	objects, err := s.Registry.Objects(ctx, s.bucket, q.ListQuery)
 	page := metadata.VersionPage{NextKey: objects.Next}
@@ -186,7 +175,7 @@ func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 		return
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
-	if s.replica != nil && !o.DeleteMarker { // a retained version counts as noncurrent from the time the source deleted it
+	if s.replica && !o.DeleteMarker { // a retained version counts as noncurrent from the time the source deleted it
 		deleted := &metadata.ListedVersion{Object: *o, Superseded: o.Retained}
 		s.key.expired = s.key.expired || g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(deleted, 0, s.now) })
 	}
@@ -228,7 +217,7 @@ func (s *bucketScan) finishKey() {
 		if k.kept == 0 {
 			s.queue(k.current, metadata.DeleteIfLoneMarker)
 		}
-	case s.replica != nil: // a replica cannot add delete markers, so remove the version
+	case s.replica: // a replica cannot add delete markers, so remove the version
 		if !s.isLocked(k.current) {
 			s.queue(k.current, metadata.DeleteAlways)
 		}
@@ -245,7 +234,7 @@ func (s *bucketScan) finishKey() {
 
 // sourceHas reports whether the bucket is a replica and its source still has the version, which must then be kept.
 func (s *bucketScan) sourceHas(o *metadata.Object) bool {
-	return s.replica != nil && o.Retained.IsZero()
+	return s.replica && o.Retained.IsZero()
 }
 
 // isLocked reports whether object lock protects a version. This check only avoids commands that would be refused;
@@ -272,7 +261,7 @@ func (s *bucketScan) queue(o *metadata.Object, when metadata.DeleteWhen) {
 // registry keeps a version that has changed since then.
 func (s *bucketScan) flush(ctx context.Context) error {
 	pending, size, propose := s.pending, lifecycleBatch, s.deleteBatch
-	if s.pending = nil; s.batches == nil {
+	if s.pending = nil; !s.batches {
 		size, propose = 1, s.expireOne
 	}
 	for batch := range slices.Chunk(pending, size) {
@@ -298,10 +287,10 @@ func (s *bucketScan) expireOne(ctx context.Context, batch []metadata.VersionDele
 }
 
 func (s *bucketScan) deleteVersions(ctx context.Context, batch []metadata.VersionDelete) ([]metadata.DeleteOutcome, error) {
-	if s.replica != nil {
-		return s.replica.DeleteRetained(ctx, s.bucket, batch)
+	if s.replica {
+		return s.Registry.DeleteRetained(ctx, s.bucket, batch)
 	}
-	return s.batches.DeleteVersions(ctx, s.bucket, batch, false)
+	return s.Registry.DeleteVersions(ctx, s.bucket, batch, false)
 }
 
 func (s *bucketScan) deleteBatch(ctx context.Context, batch []metadata.VersionDelete) error {

@@ -64,10 +64,10 @@ func (s *Service) admitUpload(ctx context.Context, bucket string) (done func(), 
 }
 
 func (s *Service) countUploads(ctx context.Context, bucket string, most int) (int, error) {
-	if s.optional.counter == nil || s.cfg.Registry.Require(metadata.Version8) != nil { // no counter is kept
+	if s.cfg.Registry.Require(metadata.Version8) != nil { // no counter is kept
 		return s.cfg.Registry.OpenUploads(ctx, bucket, most)
 	}
-	n, err := s.optional.counter.RecentUploads(ctx, bucket, int64(most-nearUploadLimit))
+	n, err := s.cfg.Registry.RecentUploads(ctx, bucket, int64(most-nearUploadLimit))
 	return int(n), err
 }
 

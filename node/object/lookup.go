@@ -57,7 +57,7 @@ func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
 func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
 	var parts []metadata.Part
 	o, err := s.described(ctx, func() (o metadata.Object, err error) {
-		o, parts, err = s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
+		o, parts, err = s.cfg.Registry.VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
 		return o, err
 	})
 	if err := t.authorize(o, err); err != nil {

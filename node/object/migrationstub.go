@@ -36,6 +36,12 @@ type Source interface {
 	Fill(ctx context.Context, stub metadata.Object) error
 	// Queue requests that a stub be copied soon, because a client has read it. It does not block.
 	Queue(stub metadata.Object)
+	// PreviewStub returns the properties that the stub will have once it is copied.
+	PreviewStub(ctx context.Context, stub metadata.Object) (StubPreview, error)
+	// StubChecksum computes the checksum of a stub that has one part and is not empty.
+	StubChecksum(ctx context.Context, stub metadata.Object) (metadata.Checksum, error)
+	// StubSSE returns the encryption that the stub will have.
+	StubSSE(ctx context.Context, stub metadata.Object) (sse.Mode, error)
 }
 
 // SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
@@ -97,10 +103,10 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 			return stub, metadata.ErrStubGone
 		}
 	}
-	if err != nil || s.optional.stubs == nil {
-		return stub, cmp.Or(err, metadata.ErrStub)
+	if err != nil {
+		return stub, err
 	}
-	now, err := s.optional.stubs.DescribeStub(ctx, stub, d)
+	now, err := s.cfg.Registry.DescribeStub(ctx, stub, d)
 	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the registry refused the metadata, such as too many tags
 		err = s.sourceError(ctx, &stub, err)
 	}
@@ -115,29 +121,17 @@ type StubPreview struct {
 	SSE       sse.Mode          // the encryption of the copy
 }
 
-// previewSource is a Source that supports PreviewStub.
-type previewSource interface {
-	PreviewStub(ctx context.Context, stub metadata.Object) (StubPreview, error)
-}
-
 // PreviewStub asks the source for the properties that o will have once it is copied. It returns the zero value if
 // o is not a stub, or if the source does not tell. These properties are optional in a response, so a failure of the
 // source is no error.
 func (s *Service) PreviewStub(ctx context.Context, o metadata.Object) StubPreview {
 	if source := s.source.Load(); o.Stub != metadata.NoStub && source != nil {
-		if previewer, ok := (*source).(previewSource); ok {
-			if preview, err := previewer.PreviewStub(ctx, o); err == nil {
-				preview.SSE = requestedSSE(preview.SSE, preview.Encrypted)
-				return preview
-			}
+		if preview, err := (*source).PreviewStub(ctx, o); err == nil {
+			preview.SSE = requestedSSE(preview.SSE, preview.Encrypted)
+			return preview
 		}
 	}
 	return StubPreview{}
-}
-
-// checksumSource is a Source that can compute the checksum of a stub that has one part and is not empty.
-type checksumSource interface {
-	StubChecksum(ctx context.Context, stub metadata.Object) (metadata.Checksum, error)
 }
 
 // StubChecksum returns the checksum to send with a stub whose preview has one. MinIO may have stored a wrong one for
@@ -148,9 +142,7 @@ func (s *Service) StubChecksum(ctx context.Context, stub metadata.Object, previe
 		return preview.Checksum
 	}
 	_ = s.askSource(ctx, &stub, func(source Source) (err error) { // it logs the error
-		if summer, ok := source.(checksumSource); ok {
-			sum, err = summer.StubChecksum(ctx, stub)
-		}
+		sum, err = source.StubChecksum(ctx, stub)
 		return err
 	})
 	return sum
@@ -163,7 +155,7 @@ func (s *Service) StubChecksum(ctx context.Context, stub metadata.Object, previe
 func (s *Service) MigratedSSE(ctx context.Context, bucket string, source sse.Mode) (sse.Mode, error) {
 	switch {
 	case !source.Encrypts():
-		return s.bucketSSE(ctx, bucket)
+		return s.cfg.Registry.DefaultEncryption(ctx, bucket)
 	case !source.IsKMS() || s.cfg.KMS == nil || s.cfg.Registry.Require(metadata.Version9) != nil:
 		return sse.Mode{Algorithm: sse.S3}, nil
 	}
@@ -178,14 +170,9 @@ func (s *Service) MigratedSSE(ctx context.Context, bucket string, source sse.Mod
 			return source, err
 		}
 	}
-	byDefault, err := s.bucketSSE(ctx, bucket)
+	byDefault, err := s.cfg.Registry.DefaultEncryption(ctx, bucket)
 	source.KeyID = cmp.Or(byDefault.KeyID, s.cfg.KMS.DefaultKey())
 	return source, err
-}
-
-// encryptedSource is a Source that knows which encryption a stub will have.
-type encryptedSource interface {
-	StubSSE(ctx context.Context, stub metadata.Object) (sse.Mode, error)
 }
 
 // inheritedSSE returns the encryption that a copy inherits from o. A stub has no data key, so its source is asked.
@@ -194,9 +181,7 @@ func (s *Service) inheritedSSE(ctx context.Context, o metadata.Object) (m sse.Mo
 		return sse.Of(o.DataKey), nil
 	}
 	err = s.askSource(ctx, &o, func(source Source) (err error) {
-		if encrypted, ok := source.(encryptedSource); ok {
-			m, err = encrypted.StubSSE(ctx, o)
-		}
+		m, err = source.StubSSE(ctx, o)
 		return err
 	})
 	return m, err
@@ -204,7 +189,9 @@ func (s *Service) inheritedSSE(ctx context.Context, o metadata.Object) (m sse.Mo
 
 // lookup reads a version from the registry, and fetches its metadata if it is a stub. It checks no permissions.
 func (s *Service) lookup(ctx context.Context, t Target) (metadata.Object, error) {
-	return s.described(ctx, func() (metadata.Object, error) { return s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID) })
+	return s.described(ctx, func() (metadata.Object, error) {
+		return s.cfg.Registry.ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID)
+	})
 }
 
 // fill copies a stub's data now. On success it returns metadata.ErrObjectChanged, because the caller must look up

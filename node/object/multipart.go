@@ -85,7 +85,7 @@ func (s *Service) commitUpload(ctx context.Context, c metadata.CompleteUpload) (
 	if c.Modified.IsZero() {
 		c.Modified = s.cfg.Now()
 	}
-	o, err := s.editor().CompleteUpload(ctx, c)
+	o, err := s.cfg.Registry.CompleteUpload(ctx, c)
 	if err == nil {
 		s.cfg.Redundancy.ReinforceObject(ctx, o)
 	}
@@ -94,7 +94,7 @@ func (s *Service) commitUpload(ctx context.Context, c metadata.CompleteUpload) (
 
 // Abort discards a multipart upload. It also succeeds if the upload does not exist.
 func (s *Service) Abort(ctx context.Context, ref metadata.UploadRef) error {
-	return s.editor().AbortUpload(ctx, ref)
+	return s.cfg.Registry.AbortUpload(ctx, ref)
 }
 
 // UploadProperties returns the headers and the optional properties, such as tags, that an upload gives its object.

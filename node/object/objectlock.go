@@ -18,7 +18,7 @@ var (
 // SetObjectLock enables object lock in a bucket and replaces its default retention. A zero d removes the default
 // retention.
 func (s *Service) SetObjectLock(ctx context.Context, bucket string, d metadata.DefaultRetention) error {
-	return s.versions().ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, EnableLock: true, DefaultRetention: &d})
+	return s.cfg.Registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, EnableLock: true, DefaultRetention: &d})
 }
 
 // PutRetention replaces the retention of a version, and returns the version as it was before. A zero r removes the

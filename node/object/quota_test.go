@@ -35,9 +35,12 @@ func TestAWriteOverQuotaLeavesNothing(t *testing.T) {
 	ctx, draft := t.Context(), Draft{Bucket: "b", Key: "k", Attributes: Attributes{}}
 	upload := metadata.Upload{UploadRef: metadata.UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}}
 	for name, write := range map[string]func(*Service, Payload) error{
-		"put":    func(s *Service, p Payload) error { _, err := s.Put(ctx, draft, p); return err },
-		"append": func(s *Service, p Payload) error { _, err := s.Append(ctx, draft, 0, p); return err },
-		"part":   func(s *Service, p Payload) error { _, err := s.UploadPart(ctx, upload, 1, p); return err },
+		"put": func(s *Service, p Payload) error { _, err := s.Put(ctx, draft, p); return err },
+		"append": func(s *Service, p Payload) error {
+			_, err := s.Append(ctx, draft, 0, p, func(metadata.Object) error { return nil })
+			return err
+		},
+		"part": func(s *Service, p Payload) error { _, err := s.UploadPart(ctx, upload, 1, p); return err },
 	} {
 		for _, early := range []error{nil, &metadata.QuotaError{}} {
 			b := newDriveBench(t)
@@ -52,32 +55,5 @@ func TestAWriteOverQuotaLeavesNothing(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// basicRegistry implements none of the optional interfaces.
-type basicRegistry struct {
-	Registry
-	bucket metadata.Bucket
-}
-
-func (r basicRegistry) Bucket(context.Context, string) (metadata.Bucket, error) { return r.bucket, nil }
-
-func TestNoCheckIsSkippedForABasicRegistry(t *testing.T) {
-	ctx, r := t.Context(), &basicRegistry{}
-	s := New(Config{Registry: r})
-	if err := errors.Join(s.checkQuota(ctx, metadata.PlannedWrite{}), s.checkWritable(ctx, "b")); err != nil {
-		t.Errorf("an ordinary bucket: %v", err)
-	}
-	r.bucket.Quota.Bytes = 1
-	if err := s.checkQuota(ctx, metadata.PlannedWrite{}); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("a bucket with a quota: %v", err)
-	}
-	r.bucket.Restoring = true
-	if err := s.checkWritable(ctx, "b"); !errors.Is(err, metadata.ErrBucketRestoring) {
-		t.Errorf("a bucket that is being restored: %v", err)
-	}
-	if err := s.PutContent(ctx, ContentDraft{}, Payload{}, nil); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("content without a redundancy check: %v", err)
 	}
 }

@@ -17,10 +17,7 @@ import (
 // currentLayout returns the current layout of the part p. If the part has been deleted or replaced, or cannot be
 // looked up, it returns p.Layout.
 func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.Layout {
-	if s.optional.partRows == nil {
-		return p.Layout
-	}
-	rows, err := s.optional.partRows.PartRows(upload, int(p.Number)-1, 1)
+	rows, err := s.cfg.Registry.PartRows(upload, int(p.Number)-1, 1)
 	if err != nil || len(rows) == 0 {
 		return p.Layout
 	}

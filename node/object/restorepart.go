@@ -14,9 +14,6 @@ import (
 // needed is called once the data has been checked and is durable. If it returns false, or the record has changed, the
 // error is metadata.ErrPartChanged. The error wraps ErrBadDigest if the data is that of another part.
 func (s *Service) RestorePart(ctx context.Context, p metadata.OwnedPart, chunkLabel []byte, body io.Reader, needed func() bool) error {
-	if s.optional.restorer == nil {
-		return s.registryLacks("RestorePart")
-	}
 	l, err := decodeLabel(chunkLabel)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBadDigest, err)
@@ -42,7 +39,7 @@ func (s *Service) RestorePart(ctx context.Context, p metadata.OwnedPart, chunkLa
 			continue
 		}
 		restored := metadata.RestoredPart{PartRef: old, ID: p.BackupRef(p.Upload).ID, Layout: c.part.Layout}
-		c.settle(ctx, s.optional.restorer.RestorePart(ctx, restored))
+		c.settle(ctx, s.cfg.Registry.RestorePart(ctx, restored))
 	}
 	return c.err
 }

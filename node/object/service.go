@@ -11,7 +11,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/sealing"
 )
@@ -20,7 +19,6 @@ import (
 type Service struct {
 	cfg        Config
 	adjusted   atomic.Pointer[adjustable] // nil until Adjust is called
-	optional   optionalMethods
 	creations  uploadCreations
 	policies   policyCache[Policy]
 	cors       policyCache[CORS]
@@ -39,7 +37,7 @@ func New(cfg Config) *Service {
 	if cfg.Redundancy == nil {
 		cfg.Redundancy = fixedCluster{}
 	}
-	return &Service{cfg: cfg, optional: optionalMethodsOf(cfg.Registry)}
+	return &Service{cfg: cfg}
 }
 
 // Now returns the time on the service's clock.
@@ -48,7 +46,7 @@ func (s *Service) Now() time.Time { return s.cfg.Now() }
 // Config holds the dependencies and settings of a Service. Sealing, KMS, GiveUp, Busy, Split, SplitSize, Limits, Hosts and
 // DefaultEncryption are optional.
 type Config struct {
-	Registry Registry // must also implement Editor
+	Registry Registry
 	Settings Settings
 	Sealing  sealing.Ring // the key-encryption keys, needed for SSE-S3
 	KMS      *kms.Keys    // the named keys, needed for SSE-KMS
@@ -57,7 +55,7 @@ type Config struct {
 	Attempts *Attempts
 
 	// Redundancy checks every part before and after its commit. Leave it nil only if the drives and the scheme never change.
-	Redundancy capability.Redundancy
+	Redundancy Redundancy
 
 	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while.
 	//
@@ -101,4 +99,16 @@ type Config struct {
 
 	Now    func() time.Time // dates writes; on a node it is the cluster time, and may wait for a comparison of clocks
 	Logger *slog.Logger
+}
+
+// Redundancy decides whether a write is redundant enough to be acknowledged.
+type Redundancy interface {
+	// Outdated reports whether a part that has not been proposed yet must be placed again.
+	Outdated(layout.Layout) bool
+	// Confirm returns nil once a part that was just recorded may be acknowledged.
+	Confirm(context.Context, layout.UploadID, metadata.Part) error
+	// ReinforceObject re-encodes the weak parts of an object that was created from an upload.
+	ReinforceObject(context.Context, metadata.Object)
+	// ReinforceCopy does the same for an object that shares the parts of another.
+	ReinforceCopy(context.Context, metadata.Object)
 }

@@ -30,7 +30,7 @@ type Snapshot struct {
 func (s *Service) Snapshot(ctx context.Context, t Target) (*Snapshot, error) {
 	var parts []metadata.Part
 	o, claim, err := s.claimVersion(ctx, t, func() (o metadata.Object, err error) {
-		o, parts, err = s.versions().VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
+		o, parts, err = s.cfg.Registry.VersionParts(ctx, t.Bucket, t.Key, t.VersionID)
 		return o, err
 	})
 	if isGone(err) {

@@ -25,9 +25,6 @@ func (s *Service) maySplit(d Draft, size int64) bool {
 
 // putSplit completes Put for a payload that may need several parts.
 func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payload) (metadata.Object, error) {
-	if s.optional.putter == nil {
-		return metadata.Object{}, s.registryLacks("CreateHiddenUpload and PutParts")
-	}
 	if p.Size >= 0 { // splitting is certain, so check the cluster version before reading the body
 		if err := s.cfg.Registry.Require(metadata.Version9); err != nil {
 			return metadata.Object{}, err
@@ -54,11 +51,11 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 		return metadata.Object{}, err
 	}
 	var o metadata.Object
-	if err = s.optional.putter.CreateHiddenUpload(ctx, u); err != nil {
+	if err = s.cfg.Registry.CreateHiddenUpload(ctx, u); err != nil {
 		s.drop(ctx, first)
 	} else if err = s.storeRest(ctx, put, u.UploadRef, first, body); err == nil {
 		put.Checksum, put.DataKey = body.checksum(), nil
-		o, err = s.optional.putter.PutParts(ctx, metadata.PutParts{
+		o, err = s.cfg.Registry.PutParts(ctx, metadata.PutParts{
 			UploadRef: metadata.UploadRef{Bucket: put.Bucket, Key: put.Key, ID: put.ID}, Parts: body.parts, ETag: body.whole.hash.Sums().MD5,
 			Modified: s.cfg.Now(), Headers: put.Headers, Optional: put.Optional, If: put.If,
 		})

@@ -27,10 +27,7 @@ func (s *Service) CheckStrayHost(caller *iam.Credential, host, bucket string) er
 		if c != '.' || name == bucket || !iam.IsBucketName(name) {
 			continue
 		}
-		if s.optional.hosts == nil {
-			return s.registryLacks("LocalBucketRights")
-		}
-		b, err := s.optional.hosts.LocalBucketRights(name)
+		b, err := s.cfg.Registry.LocalBucketRights(name)
 		if unlessNoBucket(err) != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ var errCopyDiffers = errors.New("the copy differs from the bytes that the source
 
 // copyOf returns the version that a stub has become, or metadata.ErrStub if it has not been copied.
 func (s *Service) copyOf(ctx context.Context, stub metadata.Object) (*Reader, error) {
-	o, list, err := s.versions().VersionPartList(ctx, stub.Bucket, stub.Key, stub.Version())
+	o, list, err := s.cfg.Registry.VersionPartList(ctx, stub.Bucket, stub.Key, stub.Version())
 	if err != nil || o.Stub != metadata.NoStub || o.ETag != stub.ETag || o.Size != stub.Size || !o.Modified.Equal(stub.Modified) {
 		return nil, metadata.ErrStub
 	}

@@ -62,10 +62,10 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 	if ofBucket.TestsTags(b.Name, key, tags) || who.Identity != nil && who.Identity.Session.TestsTags(b.Name, key, tags) {
 		return true, nil
 	}
-	if j.service == nil || j.service.optional.mentions == nil { // a registry without Mentions has no identity policies or key scopes
+	if j.service == nil {
 		return false, nil
 	}
-	found, err := j.service.optional.mentions.Mentions(j.ctx, policy.ExistingTagWord)
+	found, err := j.service.cfg.Registry.Mentions(j.ctx, policy.ExistingTagWord)
 	if err != nil {
 		return false, err
 	}

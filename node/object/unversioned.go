@@ -8,11 +8,9 @@ import (
 )
 
 // unversioned implements Versions with the registry commands and queries that predate versioning. It treats every
-// object as having the single version "null". It is used for a Registry without versioning, and during an upgrade
-// from a release without it.
+// object as having the single version "null". It is used while the cluster version is below 7.
 type unversioned struct {
 	Registry
-	editor Editor
 }
 
 // onlyNull refuses every version ID other than "" and "null".
@@ -45,7 +43,7 @@ func (u unversioned) VersionPartList(ctx context.Context, bucket, key string, id
 }
 
 func (u unversioned) ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error) {
-	objects, err := u.editor.Objects(ctx, bucket, q.ListQuery)
+	objects, err := u.Registry.Objects(ctx, bucket, q.ListQuery)
 	page := metadata.VersionPage{CommonPrefixes: objects.CommonPrefixes, NextKey: objects.Next}
 	for _, o := range objects.Objects {
 		page.Versions = append(page.Versions, metadata.ListedVersion{Object: o, Latest: true})
@@ -57,7 +55,7 @@ func (u unversioned) DeleteCurrent(ctx context.Context, bucket, key string, seen
 	if seen != nil {
 		return metadata.Deleted{}, u.ExpireObject(ctx, *seen)
 	}
-	return metadata.Deleted{}, u.editor.DeleteObject(ctx, bucket, key)
+	return metadata.Deleted{}, u.Registry.DeleteObject(ctx, bucket, key)
 }
 
 func (u unversioned) DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, _ bool) ([]metadata.DeleteOutcome, error) {

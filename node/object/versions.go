@@ -54,14 +54,14 @@ func (s *Service) Versioning(ctx context.Context, bucket string) (metadata.Versi
 // SetVersioning enables or suspends versioning.
 func (s *Service) SetVersioning(ctx context.Context, bucket string, state metadata.VersioningState) error {
 	if state == metadata.VersioningSuspended && !s.hasVersions() {
-		return s.editor().ChangeSetting(ctx, bucket, metadata.SettingVersioning, []byte(suspendedDocument))
+		return s.cfg.Registry.ChangeSetting(ctx, bucket, metadata.SettingVersioning, []byte(suspendedDocument))
 	}
-	return s.versions().ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, Versioning: state})
+	return s.cfg.Registry.ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, Versioning: state})
 }
 
 // ListVersions returns a page of the versions and delete markers in a bucket.
 func (s *Service) ListVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error) {
-	return s.versions().ObjectVersions(ctx, bucket, q)
+	return s.cfg.Registry.ObjectVersions(ctx, bucket, q)
 }
 
 // isVersioned reports whether the registry keeps versions in a bucket, which it does once versioning has been
@@ -76,10 +76,8 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 // stale. If that copy accepts writes, the write goes ahead, because the registry checks again at commit. If it
 // does not, checkWritable confirms the refusal with a linearizable read.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
-	if s.optional.editor != nil {
-		if cached, err := s.optional.editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
-			return err
-		}
+	if cached, err := s.cfg.Registry.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
+		return err
 	}
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
 	return cmp.Or(err, b.Closed(), b.ReadOnly())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -48,7 +49,7 @@ func TestChangesAddNoVersion(t *testing.T) {
 	old, current := b.newVersion(), b.newVersion()
 	before := b.stat(old)
 	_, err := b.service.PutTags(t.Context(), b.target(old), metadata.Tags{"age": "old"})
-	b.must(errors.Join(err, b.service.SetTags(t.Context(), "bucket", "key", metadata.Tags{"age": "new"})))
+	b.must(errors.Join(err, errorOf(b.service.PutTags(t.Context(), object.Target{Bucket: "bucket", Key: "key", Judge: b.service.NewJudge(t.Context())}, metadata.Tags{"age": "new"}))))
 	_, err = b.service.PutACL(t.Context(), b.target(old), true)
 	b.must(err)
 	if o := b.stat(old); o.Tags["age"] != "old" || !o.PublicRead || !o.Modified.Equal(before.Modified) {
@@ -100,8 +101,8 @@ func TestConditionalDeletesOfVersions(t *testing.T) {
 			t.Errorf("delete by ID = %+v, %v", d, err)
 		}
 	}
-	b.must(b.service.DeleteIf(t.Context(), "bucket", "key", always))
-	if err := b.service.DeleteIf(t.Context(), "bucket", "key", always); !errors.Is(err, metadata.ErrObjectNotFound) || len(b.versions()) != 3 {
+	b.must(errorOf(b.service.Delete(t.Context(), object.Delete{Target: object.Target{Bucket: "bucket", Key: "key"}, If: always})))
+	if err := errorOf(b.service.Delete(t.Context(), object.Delete{Target: object.Target{Bucket: "bucket", Key: "key"}, If: always})); !errors.Is(err, metadata.ErrObjectNotFound) || len(b.versions()) != 3 {
 		t.Errorf("conditional delete of a marker = %v, leaving %d versions", err, len(b.versions()))
 	}
 }
@@ -141,7 +142,7 @@ func TestCopiesDoNotInheritLocks(t *testing.T) {
 	source := func(ctx context.Context) (metadata.Object, error) { return b.service.Stat(ctx, b.target("")) }
 	copied, err := b.service.Copy(t.Context(), object.Copy{Bucket: "bucket", Key: "copy", Source: source})
 	b.must(err)
-	moved, err := b.service.Move(t.Context(), "plain", "moved", source)
+	moved, err := b.service.Move(t.Context(), object.Target{Bucket: "plain", Key: "moved"}, metadata.Condition{}, source)
 	b.must(err)
 	if copied.Lock != (metadata.Lock{}) || moved.Lock != (metadata.Lock{}) || moved.VersionID != "" {
 		t.Errorf("copied %+v, moved %+v", copied, moved)
@@ -151,7 +152,7 @@ func TestCopiesDoNotInheritLocks(t *testing.T) {
 // The service of this test has no drives, so it would panic if it tried to store the payload.
 func TestABadLockIsRefusedBeforeThePayload(t *testing.T) {
 	b := newVersionedBench(t)
-	b.must(b.service.CreateLockedBucket(t.Context(), "locked", "usr-root"))
+	b.must(b.service.CreateBucketAs(t.Context(), &iam.Credential{Owner: "usr-root"}, "locked", true))
 	for bucket, want := range map[string]error{"bucket": metadata.ErrLockNotEnabled, "locked": metadata.ErrRetentionPast} {
 		d := object.Draft{Bucket: bucket, Key: "key", Attributes: object.Attributes{}}
 		d.Lock.Retention = metadata.Retention{Mode: metadata.Compliance, Until: time.Now().Add(-time.Hour)}
@@ -184,7 +185,7 @@ func TestVersionRequestsDuringAnUpgrade(t *testing.T) {
 	for what, err := range map[string]error{
 		"enable versioning": b.service.SetVersioning(ctx, "bucket", metadata.VersioningEnabled),
 		"enable lock":       b.service.SetObjectLock(ctx, "bucket", metadata.DefaultRetention{}),
-		"create with lock":  b.service.CreateLockedBucket(ctx, "locked", "usr-root"),
+		"create with lock":  b.service.CreateBucketAs(ctx, &iam.Credential{Owner: "usr-root"}, "locked", true),
 	} {
 		if !errors.Is(err, metadata.ErrNotYet) {
 			t.Errorf("%s = %v", what, err)

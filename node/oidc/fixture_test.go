@@ -157,7 +157,7 @@ func (f *fixture) tokenOf(s signer) string { return s.sign(f.t, f.payload(nil), 
 
 func (f *fixture) verify(token, role string, want error) WebIdentity {
 	f.t.Helper()
-	who, err := f.verifier.Verify(f.t.Context(), token, role)
+	who, err := f.verifier.Verify(f.t.Context(), token, "", role)
 	if !errors.Is(err, want) {
 		f.t.Errorf("got the error %v, want %v; log:\n%s", err, want, &f.log)
 	}

@@ -89,19 +89,19 @@ func TestRequestsShareOneFetchThatOutlivesItsCaller(t *testing.T) {
 	arrived, release := f.hold()
 	var wg sync.WaitGroup
 	first, disconnect := context.WithCancel(t.Context())
-	wg.Go(func() { f.verifier.Verify(first, token, "") })
+	wg.Go(func() { f.verifier.Verify(first, token, "", "") })
 	<-arrived
 	disconnect()
 	for range 10 {
 		wg.Go(func() {
-			if _, err := f.verifier.Verify(t.Context(), token, ""); err != nil {
+			if _, err := f.verifier.Verify(t.Context(), token, "", ""); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	shortCtx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := f.verifier.Verify(shortCtx, token, ""); err == nil {
+	if _, err := f.verifier.Verify(shortCtx, token, "", ""); err == nil {
 		t.Error("a token was accepted before the keys arrived")
 	}
 	close(release)
@@ -120,11 +120,11 @@ func TestOnlyOneRequestWaitsForAProviderThatIsDown(t *testing.T) {
 	arrived, release := f.hold()
 	f.wait(30 * time.Second)
 	var wg sync.WaitGroup
-	wg.Go(func() { f.verifier.Verify(t.Context(), token, "") })
+	wg.Go(func() { f.verifier.Verify(t.Context(), token, "", "") })
 	<-arrived
 	ctx, cancel := context.WithTimeout(t.Context(), fetchTimeout/2)
 	defer cancel()
-	if _, err := f.verifier.Verify(ctx, token, ""); err != nil {
+	if _, err := f.verifier.Verify(ctx, token, "", ""); err != nil {
 		t.Error(err)
 	}
 	close(release)

@@ -76,7 +76,7 @@ func TestUserInfoForSTS(t *testing.T) {
 		{nil, "", errNotTrusted},
 		{claims{"sub": "bob"}, "hunter2", errUnreachable},
 	} {
-		if _, err := f.verifier.VerifyWithUserInfo(t.Context(), f.token(c.changes), c.access, "app"); !errors.Is(err, c.want) {
+		if _, err := f.verifier.Verify(t.Context(), f.token(c.changes), c.access, "app"); !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}

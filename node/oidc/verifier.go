@@ -61,14 +61,9 @@ func NewVerifier(registry Registry, clock func() (time.Time, error), log *slog.L
 	}
 }
 
-// Verify implements sts.Verifier.
-func (v *Verifier) Verify(ctx context.Context, token, roleName string) (WebIdentity, error) {
-	return v.VerifyWithUserInfo(ctx, token, "", roleName)
-}
-
-// VerifyWithUserInfo is Verify with an optional access token, with which it asks the provider for claims
+// Verify implements sts.Verifier. With the optional access token, it asks the provider for claims
 // that the token lacks.
-func (v *Verifier) VerifyWithUserInfo(ctx context.Context, token, accessToken, roleName string) (WebIdentity, error) {
+func (v *Verifier) Verify(ctx context.Context, token, accessToken, roleName string) (WebIdentity, error) {
 	signed, c, err := parseToken(token) // until authenticate succeeds, the claims only select the provider
 	if err != nil {
 		return WebIdentity{}, v.invalid(ctx, "", err.Error())

@@ -199,10 +199,10 @@ func FuzzToken(f *testing.F) {
 	f.Add(unsigned(`{"alg":"ES256","crit":["b64"],"b64":false,"jwk":{"kty":"EC"},"x5c":["AA=="]}`, payload))
 	f.Fuzz(func(t *testing.T, input string) {
 		x.log.Reset()
-		if _, err := x.verifier.Verify(t.Context(), input, ""); !errors.Is(err, errInvalid) {
+		if _, err := x.verifier.Verify(t.Context(), input, "", ""); !errors.Is(err, errInvalid) {
 			t.Fatalf("a token that the provider did not sign: %v", err)
 		}
-		who, err := x.verifier.Verify(t.Context(), x.signer.sign(t, []byte(input), nil), "")
+		who, err := x.verifier.Verify(t.Context(), x.signer.sign(t, []byte(input), nil), "", "")
 		switch {
 		case err == nil && (who.Subject != "alice" || who.Audience != "partstore" || who.Role.ID != "usr-app"):
 			t.Fatalf("accepted %+v", who)

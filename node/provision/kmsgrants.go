@@ -37,8 +37,8 @@ func (r review) grantState(state map[metadata.ProvisionID]metadata.Provisioned) 
 	for _, p := range state {
 		planned = append(planned, p.Item)
 	}
-	if r.grants != nil {
-		return kmsgrants.Load(r.grants, planned...)
+	if r.registry != nil {
+		return kmsgrants.Load(r.registry, planned...)
 	}
 	return kmsgrants.Planned(planned...), nil
 }

@@ -6,15 +6,13 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
 )
 
 // review checks policies and keys against the cluster version, and collects their likely mistakes.
 type review struct {
-	registry Registry           // nil while the document is compiled
-	grants   kmsgrants.Registry // registry, if it is one
+	registry Registry // nil while the document is compiled
 	warnings *[]string
 }
 

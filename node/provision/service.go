@@ -11,16 +11,19 @@ import (
 	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 )
 
 // Registry is the part of the registry that provisioning uses.
 type Registry interface {
+	kmsgrants.Registry
 	Require(v metadata.Version) error
 	Providers(ctx context.Context) ([]metadata.Provider, error)
 	Provisioned(ctx context.Context, ids ...metadata.ProvisionID) (map[metadata.ProvisionID]metadata.Provisioned, error)
 	Provision(ctx context.Context, was metadata.Provisioned, revision uint64, item metadata.ProvisionItem) error
+
+	// CheckBucketName returns admin.ErrRefused if a new bucket cannot have its name.
+	CheckBucketName(context.Context, metadata.Bucket) error
 }
 
 // Service applies plans. Without a Record, it is safe for concurrent use. Several nodes can apply plans at once.
@@ -82,7 +85,6 @@ const skipped = "skipped"
 // run is one pass over a plan.
 type run struct {
 	Service
-	names     capability.NameChecker // Registry, if it is one
 	review    review
 	mode      mode
 	state     map[metadata.ProvisionID]metadata.Provisioned // includes what a preview would write
@@ -97,9 +99,7 @@ type run struct {
 
 func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 	r := &run{Service: s, mode: m, conflicts: map[metadata.ProvisionID]bool{}}
-	r.names, _ = s.Registry.(capability.NameChecker)
 	r.review = review{registry: s.Registry, warnings: &r.result.Warnings}
-	r.review.grants, _ = s.Registry.(kmsgrants.Registry)
 	r.result = admin.Provisioned{Revision: p.Revision, Applied: m != preview, Items: []admin.ProvisionedItem{}}
 	if err := r.load(ctx, p); err != nil {
 		return r, err
@@ -144,8 +144,8 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 	for {
 		was := r.state[it.id]
 		row, outcome := r.decide(it)
-		if b, ok := row.(*metadata.BucketSettings); ok && was.Item == nil && r.names != nil {
-			if err := r.names.CheckBucketName(ctx, b.Bucket); errors.Is(err, admin.ErrRefused) {
+		if b, ok := row.(*metadata.BucketSettings); ok && was.Item == nil {
+			if err := r.Registry.CheckBucketName(ctx, b.Bucket); errors.Is(err, admin.ErrRefused) {
 				return conflict(it, err), nil
 			} else if err != nil {
 				return outcome, err

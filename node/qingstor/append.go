@@ -27,7 +27,7 @@ func (c *call) appendObject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o, err := c.Objects.AppendAuthorized(ctx, c.draft(c.addr.key, attributes), position, payload, c.authorizeAppend)
+	o, err := c.Objects.Append(ctx, c.draft(c.addr.key, attributes), position, payload, c.authorizeAppend)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (c *call) moveObject(ctx context.Context) error {
 		}
 		return o, err
 	}
-	return c.created(c.Objects.MoveIf(ctx, object.Target{Bucket: c.bucket.Name, Key: c.addr.key}, writeCondition(c.r.Header), source))
+	return c.created(c.Objects.Move(ctx, object.Target{Bucket: c.bucket.Name, Key: c.addr.key}, writeCondition(c.r.Header), source))
 }
 
 // source returns a function that finds the source object given in a header, and evaluates the request's conditions

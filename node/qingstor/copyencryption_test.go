@@ -55,7 +55,7 @@ func TestPartsOfAnUploadThatIsEncryptedMeanwhile(t *testing.T) {
 	objects := b.qs.(*handler).Objects
 	stale, err := objects.CreateUpload(ctx, object.Draft{Bucket: testBucket, Key: "k", Attributes: object.Attributes{}}, nil)
 	b.registry.check(err)
-	source, err := objects.Open(ctx, testBucket, "source")
+	source, err := objects.Read(ctx, object.Target{Bucket: testBucket, Key: "source", Judge: objects.NewJudge(ctx)})
 	b.registry.check(err)
 	for number := range layout.PartNumber(2) {
 		part, _, err := objects.UploadPartCopy(ctx, stale, number, source, "", nil)

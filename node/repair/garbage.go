@@ -16,7 +16,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/capability"
 )
 
 // This file implements the Collector, which deletes the chunks of the entries in the registry's garbage queue. One
@@ -32,6 +31,8 @@ type Queue interface {
 	GarbageParts(g metadata.Garbage, after, limit int) ([]metadata.Part, error)
 	StillNamed(ctx context.Context, entries []metadata.Garbage) ([]bool, error)
 	FreeGarbage(ctx context.Context, freed []metadata.FreedGarbage) error
+	IndexStatus() (metadata.IndexStatus, error)
+	GarbageCount() (int64, error)
 }
 
 // Stores gives access to the chunks on all drives of the cluster.
@@ -81,9 +82,6 @@ type Collector struct {
 	cfg  CollectorConfig
 	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
 
-	index   capability.IndexedQueue // cfg.Queue, if it is one
-	counter capability.CountedQueue // likewise
-
 	// gone maps the attempt ID of a part that is still in the queue to a bit mask of its deleted chunks. A part
 	// stays in the queue while one of its drives is unreachable. The mask keeps later sweeps from repeating the
 	// deletes on the part's other drives. Guarded by `turn`.
@@ -103,10 +101,7 @@ type Collector struct {
 
 // NewCollector returns a Collector. It does nothing until Run or Sweep is called.
 func NewCollector(cfg CollectorConfig) *Collector {
-	c := &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
-	c.index, _ = cfg.Queue.(capability.IndexedQueue)
-	c.counter, _ = cfg.Queue.(capability.CountedQueue)
-	return c
+	return &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
 }
 
 // Limits on what a sweep holds in memory or does concurrently.

@@ -205,3 +205,9 @@ func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 		})
 	})
 }
+
+func (q *timedQueue) GarbageCount() (int64, error) {
+	q.lock.Lock()
+	defer q.lock.Unlock()
+	return q.fakeCluster.GarbageCount()
+}

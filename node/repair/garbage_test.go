@@ -292,3 +292,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		t.Errorf("%d chunks and %d entries left", f.left(), len(f.queue))
 	}
 }
+
+func (*fakeCluster) IndexStatus() (metadata.IndexStatus, error) { return metadata.IndexStatus{}, nil }
+
+func (f *fakeCluster) GarbageCount() (int64, error) { return int64(len(f.queue)), nil }

@@ -48,13 +48,11 @@ type checked struct {
 // stillNamed calls Queue.StillNamed even if all results are cached. That call fails while the registry forbids all
 // freeing, for example after a restore from a backup, and its error is what stops the caller from deleting chunks.
 func (c *Collector) stillNamed(ctx context.Context, page []metadata.Garbage) ([]bool, error) {
-	if c.index != nil {
-		if index, err := c.index.IndexStatus(); err != nil {
-			return nil, err
-		} else if index.Complete {
-			c.checked = checked{}
-			return c.cfg.Queue.StillNamed(ctx, page)
-		}
+	if index, err := c.cfg.Queue.IndexStatus(); err != nil {
+		return nil, err
+	} else if index.Complete {
+		c.checked = checked{}
+		return c.cfg.Queue.StillNamed(ctx, page)
 	}
 	return c.checked.checkAhead(ctx, c.cfg.Queue, page)
 }

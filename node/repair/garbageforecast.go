@@ -33,8 +33,8 @@ func (c *Collector) Forecast(blocked bool) (Forecast, error) {
 	if err != nil {
 		return Forecast{}, err
 	}
-	if c.counter != nil && !blocked && v.Entries < len(page) {
-		entries, err := c.counter.GarbageCount()
+	if !blocked && v.Entries < len(page) {
+		entries, err := c.cfg.Queue.GarbageCount()
 		if err != nil {
 			return Forecast{}, err
 		}

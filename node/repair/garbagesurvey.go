@@ -82,9 +82,6 @@ const (
 
 // estimate surveys the oldest entries, and assumes that the others are like them.
 func (c *Collector) estimate() (Survey, error) {
-	if c.counter == nil {
-		return c.Survey(context.Background())
-	}
 	v := Survey{Stores: map[layout.StoreID]*Amount{}}
 	now := c.cfg.Queue.Now()
 	page, err := c.cfg.Queue.Garbage(nil, sampleEntries+1)
@@ -99,7 +96,7 @@ func (c *Collector) estimate() (Survey, error) {
 	if v.Entries == len(page) {
 		return v, nil
 	}
-	entries, err := c.counter.GarbageCount()
+	entries, err := c.cfg.Queue.GarbageCount()
 	v.scale(max(int(entries), len(page)), due > v.Entries)
 	return v, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/object"
 )
 
 // A Healer works in passes. A pass reads part records, and heals the chunks that they place on the Healer's drive.
@@ -27,7 +28,7 @@ import (
 // whether the cluster version is at least v.
 type PartRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
-	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
+	object.GarbageLister
 	PartRows(id layout.UploadID, after, limit int) ([]metadata.Part, error)
 	RecordDurable(ctx context.Context, chunks []metadata.DurableChunk) ([]bool, error)
 	SettleSlot(ctx context.Context, s metadata.SettledSlot) error
@@ -36,6 +37,8 @@ type PartRecords interface {
 	Reencode(ctx context.Context, w metadata.WidenedPart) error
 	Knows(v metadata.Version) bool
 	RepairPolicy() (metadata.RepairPolicy, error)
+	IndexStatus() (metadata.IndexStatus, error)
+	PartTallies(context.Context) ([]layout.Tally, error)
 }
 
 // HealerConfig configures the Healer of one drive. All fields are required unless their comment says otherwise.

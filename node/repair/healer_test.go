@@ -598,3 +598,12 @@ func TestPassesThatGetNoFurtherBecomeRare(t *testing.T) {
 		t.Errorf("a pause of %s after a pass that got further", pause)
 	}
 }
+
+// DiscardedParts answers as a registry whose index is incomplete.
+func (*healBench) DiscardedParts([]metadata.OwnedPart) ([]bool, bool, error) { return nil, false, nil }
+
+func (*healBench) IndexStatus() (metadata.IndexStatus, error) { return metadata.IndexStatus{}, nil }
+
+func (*healBench) PartTallies(context.Context) ([]layout.Tally, error) {
+	return nil, errors.ErrUnsupported
+}

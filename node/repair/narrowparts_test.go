@@ -129,7 +129,7 @@ func TestNarrowPartsAreReencoded(t *testing.T) {
 	for i := range b.stores {
 		mine := 0
 		for _, p := range was {
-			if p.Layout.Narrow(b.scheme) && p.Layout.Slots[0] == uint8(i) {
+			if p.Layout.NarrowIn(layout.Purpose{Scheme: b.scheme}) && p.Layout.Slots[0] == uint8(i) {
 				mine++
 			}
 		}
@@ -142,7 +142,7 @@ func TestNarrowPartsAreReencoded(t *testing.T) {
 		t.Errorf("%d parts are widened of %d, told: %q", widened, want, b.told)
 	}
 	for i, p := range b.parts {
-		if p.Layout.Narrow(b.scheme) || p.Layout.Attempt != was[i].Layout.Attempt && p.Layout.Scheme != b.scheme.ForPart(p.Layout.Size) {
+		if p.Layout.NarrowIn(layout.Purpose{Scheme: b.scheme}) || p.Layout.Attempt != was[i].Layout.Attempt && p.Layout.Scheme != (layout.Purpose{Scheme: b.scheme}).ForPart(p.Layout.Size) {
 			t.Errorf("a part of %d bytes has scheme %s, before %s", p.Size, p.Layout.Scheme, was[i].Layout.Scheme)
 		}
 		info, err := b.stores[p.Layout.Slots[0]].Stat(t.Context(), p.Layout.Chunk(0))

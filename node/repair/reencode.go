@@ -52,8 +52,7 @@ type ReencoderState struct {
 // any point, because the next pass derives what is left from the records. It is safe for concurrent use.
 type Reencoder struct {
 	cfg       ReencoderConfig
-	tallied   talliedRecords // the Healer's Records, if they implement it
-	turn      sync.Mutex     // held during a pass, so that only one runs at a time
+	turn      sync.Mutex // held during a pass, so that only one runs at a time
 	rewriters chan *rewriter
 
 	mu  sync.Mutex
@@ -64,7 +63,6 @@ type Reencoder struct {
 func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	h := cfg.Healer
 	r := &Reencoder{cfg: cfg, now: from, rewriters: make(chan *rewriter, h.cfg.AtOnce*largeChunkWeight)}
-	r.tallied, _ = h.cfg.Records.(talliedRecords)
 	for range cap(r.rewriters) {
 		r.rewriters <- &rewriter{Healer: h, swap: h.cfg.Records.Reencode}
 	}
@@ -109,26 +107,14 @@ func (r *Reencoder) Run(ctx context.Context) error {
 	return nil
 }
 
-// talliedRecords is implemented by PartRecords that can count the parts in each group without reading their
-// records. The counts come from the registry's index, which is incomplete while it is being built.
-type talliedRecords interface {
-	IndexStatus() (metadata.IndexStatus, error)
-	PartTallies(context.Context) ([]layout.Tally, error)
-}
-
-var _ talliedRecords = (*metadata.Raft)(nil)
-
 // areEmpty reports whether the registry's index shows no parts in the given groups, which must be in ascending
 // order. If the index wrongly shows a group as empty, Run skips a pass, but no data is lost: the leader reads the
 // part records themselves before it ends a group.
 func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool {
-	if r.tallied == nil {
+	if index, err := r.cfg.Healer.cfg.Records.IndexStatus(); err != nil || !index.Complete {
 		return false
 	}
-	if index, err := r.tallied.IndexStatus(); err != nil || !index.Complete {
-		return false
-	}
-	tallies, err := r.tallied.PartTallies(ctx)
+	tallies, err := r.cfg.Healer.cfg.Records.PartTallies(ctx)
 	empty, all := err == nil, r.cfg.Healer.cfg.View().Groups
 	for _, t := range tallies {
 		t.Current(all, func(g layout.Group, _ layout.Tally) {

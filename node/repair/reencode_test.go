@@ -70,14 +70,14 @@ func TestOldPartsAreReencoded(t *testing.T) {
 	b := newSchemeBench(t, r, 20)
 	must := int64(0)
 	for _, p := range b.parts {
-		must += p.Size + 6*b.scheme.ForPart(p.Size).ChunkSize(p.Size)
+		must += p.Size + 6*(layout.Purpose{Scheme: b.scheme}).ForPart(p.Size).ChunkSize(p.Size)
 	}
 	if sum := b.reencodeAll(); sum != (ReencoderState{Moved: must, Parts: 20}) {
 		t.Errorf("%+v, want %d bytes of 20 parts", sum, must)
 	}
 	b.free()
 	for _, p := range b.parts {
-		if p.Layout.Group != 1 || p.Layout.Scheme != b.scheme.ForPart(p.Size) {
+		if p.Layout.Group != 1 || p.Layout.Scheme != (layout.Purpose{Scheme: b.scheme}).ForPart(p.Size) {
 			t.Errorf("a part of %d bytes is in group %d with scheme %s", p.Size, p.Layout.Group, p.Layout.Scheme)
 		}
 	}

@@ -552,3 +552,8 @@ func BenchmarkWalk(b *testing.B) {
 	}
 	b.ReportMetric(float64(worked.Nanoseconds())/float64(b.N**walkParts), "work-ns/part")
 }
+
+// DiscardedParts answers as a registry whose index is incomplete.
+func (*slowRecords) DiscardedParts([]metadata.OwnedPart) ([]bool, bool, error) {
+	return nil, false, nil
+}

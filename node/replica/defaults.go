@@ -7,18 +7,16 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/capability"
 )
 
 // newDefaults returns the defaults of a consumer's bucket, if the replica takes them and has others.
 // Replication does not depend on them, so after an error they are left to the next report.
 func (s *Sender) newDefaults(ctx context.Context, c metadata.Consumer, status Status) (none metadata.SourceDefaults) {
-	registry, ok := s.Registry.(capability.BucketDefaults)
-	if !ok || !status.TakesDefaults || !c.Deleted.IsZero() {
+	if !status.TakesDefaults || !c.Deleted.IsZero() {
 		return none
 	}
-	encryption, settingErr := registry.Setting(ctx, c.Bucket, metadata.SettingEncryption)
-	b, err := registry.Bucket(ctx, c.Bucket)
+	encryption, settingErr := s.Registry.Setting(ctx, c.Bucket, metadata.SettingEncryption)
+	b, err := s.Registry.Bucket(ctx, c.Bucket)
 	d := metadata.SourceDefaults{Known: true, Retention: b.DefaultRetention, Encryption: len(encryption) > 0}
 	if m := metadata.ReadEncryption(encryption); m.IsKMS() {
 		d.KMSKey = cmp.Or(m.KeyID, sse.DefaultKey)

@@ -57,9 +57,9 @@ func (x *exchange) keyStateOf(ctx context.Context, o *metadata.Object) (keyState
 
 // markDamaged lets the registry replace the data of a version whose key is lost. It updates o to match.
 func (x *exchange) markDamaged(ctx context.Context, o *metadata.Object) error {
-	if x.guard == nil {
+	if !x.guarded {
 		return errUnknownRequest
 	}
 	o.Damaged = true
-	return x.guard.MarkVersionDamaged(ctx, o)
+	return x.Registry.MarkVersionDamaged(ctx, o)
 }

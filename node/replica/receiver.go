@@ -14,7 +14,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -23,6 +22,10 @@ type Registry interface {
 	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
 	WriteReplica(ctx context.Context, w metadata.ReplicaWrite) error
+	Knows(metadata.Version) bool
+	ReplicaState(ctx context.Context, bucket string) (metadata.Bucket, metadata.ReplicaState, error)
+	ReportToReplica(ctx context.Context, r metadata.ReplicaReport) error
+	MarkVersionDamaged(ctx context.Context, o *metadata.Object) error
 }
 
 // Receiver is the replica's end of the protocol.
@@ -55,12 +58,12 @@ type Request struct {
 type exchange struct {
 	Receiver
 	Request
-	w      http.ResponseWriter
-	key    string
-	source metadata.FeedID
-	bucket metadata.Bucket
-	guard  capability.ReplicaGuard // nil below cluster version 8
-	keys   map[sse.VersionID]keyState
+	w       http.ResponseWriter
+	key     string
+	source  metadata.FeedID
+	bucket  metadata.Bucket
+	guarded bool // false below cluster version 8
+	keys    map[sse.VersionID]keyState
 }
 
 var operations = map[[2]string]func(*exchange, context.Context) error{
@@ -74,9 +77,7 @@ var operations = map[[2]string]func(*exchange, context.Context) error{
 // Serve answers a request. Its errors are those of the object service, for the caller to report.
 func (r Receiver) Serve(ctx context.Context, w http.ResponseWriter, req Request) error {
 	x := &exchange{Receiver: r, Request: req, w: w, key: req.Query[KeyParameter], keys: map[sse.VersionID]keyState{}}
-	if guard, ok := r.Registry.(capability.ReplicaGuard); ok && guard.Knows(metadata.Version8) {
-		x.guard = guard
-	}
+	x.guarded = r.Registry.Knows(metadata.Version8)
 	if err := x.tellStatus(ctx); err != nil {
 		return err
 	}
@@ -101,17 +102,17 @@ var errUnknownRequest = object.Refuse(object.ErrInvalid, "This is not a replicat
 // tellStatus reads the bucket, and sets the headers that describe a replica.
 func (x *exchange) tellStatus(ctx context.Context) (err error) {
 	var state metadata.ReplicaState
-	if x.guard != nil {
-		x.bucket, state, err = x.guard.ReplicaState(ctx, x.Bucket)
+	if x.guarded {
+		x.bucket, state, err = x.Registry.ReplicaState(ctx, x.Bucket)
 	} else {
 		x.bucket, err = x.Registry.Bucket(ctx, x.Bucket)
 	}
 	if err != nil || !x.bucket.Replica {
 		return err
 	}
-	if x.w.Header().Set(modeHeader, "1"); x.guard != nil {
+	if x.w.Header().Set(modeHeader, "1"); x.guarded {
 		status := statusOf(&x.bucket, &state, x.Objects.Now())
-		status.TakesDefaults = x.guard.Knows(metadata.Version9)
+		status.TakesDefaults = x.Registry.Knows(metadata.Version9)
 		x.w.Header().Set(statusHeader, status.encode())
 	}
 	return nil
@@ -137,12 +138,12 @@ func (x *exchange) report(ctx context.Context) error {
 		NewCopy: f.Has("new-copy"), Complete: f.Has("complete"), Versioning: f.versioning(), Defaults: f.defaults(),
 	}
 	switch {
-	case x.guard == nil || x.key != "": // a request with a key was authorized for that key only
+	case !x.guarded || x.key != "": // a request with a key was authorized for that key only
 		return errUnknownRequest
 	case f.err != nil:
 		return invalidQuery(f.err)
 	}
-	return x.changed(ctx, x.guard.ReportToReplica(ctx, r))
+	return x.changed(ctx, x.Registry.ReportToReplica(ctx, r))
 }
 
 // describe responds with a version in a header, and with one line for each of its parts.
@@ -253,7 +254,7 @@ func (x *exchange) described() (version, error) {
 	if err == nil && object.Attributes(v.Headers).Encrypted() {
 		err = errors.New("it is encrypted with SSE-C")
 	}
-	if err == nil && v.SSE.IsKMS() && (x.guard == nil || !x.guard.Knows(metadata.Version9)) { // a 503 would hold back the other keys
+	if err == nil && v.SSE.IsKMS() && !x.Registry.Knows(metadata.Version9) { // a 503 would hold back the other keys
 		err = errors.New("it is encrypted with SSE-KMS; finish the upgrade of the replica's cluster")
 	}
 	if err != nil {
@@ -402,7 +403,7 @@ func (x *exchange) abort(ctx context.Context) error {
 
 // changed is done for a request that has changed the replica's status.
 func (x *exchange) changed(ctx context.Context, err error) error {
-	if err == nil && x.guard != nil {
+	if err == nil && x.guarded {
 		err = x.tellStatus(ctx)
 	}
 	return x.done(err)

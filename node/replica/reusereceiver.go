@@ -12,7 +12,7 @@ import (
 )
 
 // reuses reports whether this cluster supports opAppend and opLink.
-func (x *exchange) reuses() bool { return x.guard != nil && x.guard.Knows(metadata.Version9) }
+func (x *exchange) reuses() bool { return x.Registry.Knows(metadata.Version9) }
 
 // reusable returns a version and its data key, if it consists of the parts that the request expects.
 func (x *exchange) reusable(ctx context.Context, key string, id metadata.VersionID, v *version) (metadata.Object, []byte, error) {

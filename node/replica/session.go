@@ -30,6 +30,8 @@ type sourceRegistry interface {
 	SaveCheckpoint(ctx context.Context, id metadata.ConsumerID, to metadata.Checkpoint, keep layout.RequestID) error
 	LastCheckpoint(ctx context.Context, id metadata.ConsumerID, link layout.RequestID) (metadata.Checkpoint, error)
 	WriteReplica(ctx context.Context, w metadata.ReplicaWrite) error
+	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
+	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
 }
 
 // A Session is one process's work for one replica. It is safe for concurrent use.

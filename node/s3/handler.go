@@ -14,7 +14,6 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/notify"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/replica"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -87,8 +86,7 @@ type Config struct {
 // handler serves every operation of the S3 API.
 type handler struct {
 	Config
-	bases    front.Domains    // BaseDomains
-	replicas replica.Registry // Registry, if it is one
+	bases    front.Domains // BaseDomains
 	verifier signature.Verifier
 }
 
@@ -115,9 +113,8 @@ func newHandler(cfg Config) *handler {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	replicas, _ := cfg.Registry.(replica.Registry)
 	return &handler{
-		Config: cfg, bases: front.NewDomains(cfg.BaseDomains), replicas: replicas,
+		Config: cfg, bases: front.NewDomains(cfg.BaseDomains),
 		verifier: signature.Verifier{Now: cfg.Now, RefuseVersion2: cfg.RefuseSignatureV2, AllowSessionToken: true},
 	}
 }

@@ -40,9 +40,6 @@ func MigratedCORS(document []byte) ([]byte, error) {
 	return migratedXML(d)
 }
 
-// MigratedEncryption returns the stored form of the default encryption SSE-S3.
-func MigratedEncryption() ([]byte, error) { return MigratedSSE(sse.Mode{Algorithm: sse.S3}) }
-
 // MigratedSSE returns the stored form of the default encryption m.
 func MigratedSSE(m sse.Mode) ([]byte, error) {
 	return migratedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}))

@@ -7,20 +7,16 @@ import (
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/replica"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // serveReplica serves the requests with which another cluster writes to a bucket in replica mode.
 func (c *call) serveReplica(ctx context.Context) error {
-	if c.replicas == nil {
-		return signature.NotImplemented
-	}
 	key := c.query[replica.KeyParameter]
 	if c.caller == nil {
 		return object.ErrDenied
 	}
 	payload := func() (object.Payload, error) { return c.payload(metadata.MaxPartSize) }
-	return replica.Receiver{Registry: c.replicas, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
+	return replica.Receiver{Registry: c.Registry, Objects: c.Objects}.Serve(ctx, c.w, replica.Request{
 		Method: c.r.Method, Bucket: c.bucket.Name, Query: c.query, Header: c.r.Header, Payload: payload,
 		Bypass:     c.check(c, object.BypassNeed, c.bucket, key) == nil,
 		MayDestroy: func() error { return c.check(c, c.need().UnlessDenied(policy.S3ReplicateDelete), c.bucket, key) },

@@ -61,7 +61,7 @@ func TestConsoleTokensExpire(t *testing.T) {
 func TestNothingOutlivesTheConsoleSessionOfAWebIdentity(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	f.addRole(map[string]string{"sub": "pod"})
-	who, err := f.service.WebIdentity.Verify(ctx, "good", "")
+	who, err := f.service.WebIdentity.Verify(ctx, "good", "", "")
 	f.must(err)
 	if _, c := f.openConsole(f.service.SignInWebIdentity(ctx, who)); !c.Expires.Equal(f.now.Add(who.MaxDuration)) {
 		t.Errorf("the session ends at %v, not after the role's maximum", c.Expires)
@@ -86,7 +86,7 @@ func TestNothingOutlivesTheConsoleSessionOfAWebIdentity(t *testing.T) {
 func TestSingleSignOnTokensAreShortLivedAndNotSessions(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	f.addRole(map[string]string{"sub": "pod"})
-	who, err := f.service.WebIdentity.Verify(ctx, "good", "")
+	who, err := f.service.WebIdentity.Verify(ctx, "good", "", "")
 	f.must(err)
 	session, _ := f.openConsole(f.service.SignInWebIdentity(ctx, who))
 	pending, err := f.service.SealSignIn(oidc.PendingSignIn{State: "state"})

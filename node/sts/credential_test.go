@@ -170,7 +170,7 @@ func TestListClaimsNeedVersion8(t *testing.T) {
 		f.addRole(map[string]string{"sub": "pod"})
 		plain := f.service.WebIdentity
 		f.service.WebIdentity = verifierFunc(func(ctx context.Context, token, role string) (oidc.WebIdentity, error) {
-			who, err := plain.Verify(ctx, token, role)
+			who, err := plain.Verify(ctx, token, "", role)
 			who.Lists = map[string][]string{"groups": {"staff", "interns"}}
 			return who, err
 		})

@@ -115,7 +115,7 @@ func (f *fixture) addRole(claims map[string]string) {
 
 type verifierFunc func(ctx context.Context, token, role string) (oidc.WebIdentity, error)
 
-func (v verifierFunc) Verify(ctx context.Context, token, role string) (oidc.WebIdentity, error) {
+func (v verifierFunc) Verify(ctx context.Context, token, _, role string) (oidc.WebIdentity, error) {
 	return v(ctx, token, role)
 }
 

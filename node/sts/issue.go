@@ -75,7 +75,7 @@ func (s *Service) assumeRoleWithWebIdentity(ctx context.Context, r request) (gra
 	if _, err := s.Principals.Now(); err != nil { // before a wrong clock makes the token look expired
 		return grant{}, oidc.WebIdentity{}, err
 	}
-	who, err := s.verifyWebIdentity(ctx, r)
+	who, err := s.WebIdentity.Verify(ctx, r.identityToken, r.accessToken, r.role)
 	if err != nil {
 		return grant{}, who, err
 	}

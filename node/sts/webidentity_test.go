@@ -10,11 +10,11 @@ import (
 
 type needsAccessToken struct{ Verifier }
 
-func (v needsAccessToken) VerifyWithUserInfo(ctx context.Context, token, accessToken, role string) (oidc.WebIdentity, error) {
+func (v needsAccessToken) Verify(ctx context.Context, token, accessToken, role string) (oidc.WebIdentity, error) {
 	if accessToken != "access" {
 		return oidc.WebIdentity{}, oidc.ErrAccessDenied
 	}
-	return v.Verify(ctx, token, role)
+	return v.Verifier.Verify(ctx, token, "", role)
 }
 
 func TestAccessTokenReachesTheVerifier(t *testing.T) {
@@ -23,7 +23,6 @@ func TestAccessTokenReachesTheVerifier(t *testing.T) {
 	ask := func(accessToken string) reply {
 		return f.send(post(form(assumeRoleWithWebIdentity, "WebIdentityToken", "good", "WebIdentityAccessToken", accessToken)))
 	}
-	f.refused(ask("access"), validationError)
 	f.service.WebIdentity = needsAccessToken{f.service.WebIdentity}
 	f.granted(ask("access\n"))
 	f.refused(ask("other"), accessDenied)

@@ -42,8 +42,7 @@ func (d *Directory) store(t *metadata.Target, c credentials, sealPath bool) (err
 
 // sealsPaths reports whether the cluster version allows encrypted paths.
 func (d *Directory) sealsPaths() bool {
-	r, ok := d.Registry.(versionRegistry)
-	return ok && r.Knows(metadata.Version12)
+	return d.Registry.Knows(metadata.Version12)
 }
 
 // seal returns nil if there are no credentials, so that such targets need no key.

@@ -48,6 +48,8 @@ type Registry interface {
 	Targets(ctx context.Context) ([]metadata.Target, error)
 	CreateTarget(ctx context.Context, t metadata.Target) error
 	ChangeTarget(ctx context.Context, was, t metadata.Target) error
+	Knows(metadata.Version) bool
+	Members(context.Context) (metadata.Members, error)
 }
 
 // Message is one notification.

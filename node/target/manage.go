@@ -23,7 +23,7 @@ func (d *Directory) Add(ctx context.Context, name string, kind metadata.TargetTy
 		return t, err
 	}
 	if kind == metadata.TargetS3 && t.Bucket == "" {
-		if r, ok := d.Registry.(versionRegistry); !ok || !r.Knows(metadata.Version8) {
+		if !d.Registry.Knows(metadata.Version8) {
 			return t, invalid("an s3 target needs a bucket until the upgrade is finished; see partctl upgrade status")
 		}
 	}

@@ -47,30 +47,16 @@ func checkVolume(t *metadata.Target, c *credentials) error {
 	return nil
 }
 
-// versionRegistry is a Registry that knows the cluster version. With any other, newer kinds of target are refused.
-type versionRegistry interface {
-	Knows(metadata.Version) bool
-}
-
-// clusterRegistry is what admitVolume needs of the registry besides Registry.
-type clusterRegistry interface {
-	versionRegistry
-	Members(context.Context) (metadata.Members, error)
-}
-
-var _ clusterRegistry = (*metadata.Raft)(nil)
-
 // admitVolume returns an error if t is a volume that this cluster cannot use. Any node may have to read
 // a migration's source, and the same path on another machine could hold another volume.
 func (d *Directory) admitVolume(ctx context.Context, t metadata.Target) error {
 	if !isVolume(t.URL) {
 		return nil
 	}
-	r, ok := d.Registry.(clusterRegistry)
-	if !ok || !r.Knows(metadata.Version9) {
+	if !d.Registry.Knows(metadata.Version9) {
 		return invalid("a file:// target cannot be used until the upgrade is finished; see partctl upgrade status")
 	}
-	members, err := r.Members(ctx)
+	members, err := d.Registry.Members(ctx)
 	if err == nil && len(members.Members) > 1 {
 		return invalid(`a file:// target needs a cluster of one node; run "partctl migrate serve-volume" on the machine that has the volume, and add the target that it prints`)
 	}

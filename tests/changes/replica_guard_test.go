@@ -201,7 +201,7 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 		second.Must(err)
 		dir, err := datadir.Open(second.Dir(1), "")
 		second.Must(err)
-		_, err = dir.Restore(report.BackupInfo, &backup, func(int) {})
+		_, err = dir.Restore(report.BackupInfo, &backup, metadata.Credentials{}, func(int) {})
 		second.Must(errors.Join(err, dir.Close()))
 	})
 	source.ok("PUT", "in order", "", "older")

@@ -81,7 +81,7 @@ func healRate(b *testing.B, size, count int) float64 {
 // their own, each after so many others have been read as it takes to compute it. None
 // of those has been read before, as in a heal.
 func driveRate(b *testing.B, size int64) float64 {
-	full := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeOf(scheme, size)
+	full := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeIn(layout.Purpose{Scheme: scheme}, size)
 	chunk, k := full.ChunkSize(size), int64(full.Data)
 	count := max(100, min(4000, 256<<20/chunk))
 	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(b.TempDir(), "store"), Cluster: layout.NewClusterID()})

@@ -173,7 +173,7 @@ func TestNodesRejoinARestoredClusterWithTheirDisks(t *testing.T) {
 	c.Must(err)
 	d, err := datadir.Open(c.Dir(1), "")
 	c.Must(err)
-	restored, err := d.Restore(info.BackupInfo, &backup, func(int) {})
+	restored, err := d.Restore(info.BackupInfo, &backup, metadata.Credentials{}, func(int) {})
 	c.Must(errors.Join(err, d.Close(), c.Start(1)))
 	for i := 2; i <= 3; i++ {
 		if id := awaitIdentity(c, i); id.Cluster != restored.Cluster || !id.RestoreHold || !slices.Contains(id.Predecessors, info.Cluster) {

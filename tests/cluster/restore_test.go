@@ -47,7 +47,7 @@ func succeed(c *testcluster.Cluster, backup []byte) {
 		d, err := datadir.Open(c.Dir(i), "")
 		c.Must(err)
 		if i == 1 {
-			s, err := d.Restore(info.BackupInfo, bytes.NewReader(backup), func(int) {})
+			s, err := d.Restore(info.BackupInfo, bytes.NewReader(backup), metadata.Credentials{}, func(int) {})
 			c.Must(err)
 			successor = s.Cluster
 		} else {

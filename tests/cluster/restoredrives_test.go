@@ -121,7 +121,7 @@ func restoreOntoDrives(c *testcluster.Cluster, backup []byte, drives ...string) 
 	c.Must(err)
 	d, err := datadir.OpenForRestore(c.Dir(1), "", drives, nodes)
 	c.Must(err)
-	_, err = d.Restore(report.BackupInfo, bytes.NewReader(backup), func(int) {})
+	_, err = d.Restore(report.BackupInfo, bytes.NewReader(backup), metadata.Credentials{}, func(int) {})
 	c.Must(errors.Join(err, d.Close()))
 }
 

@@ -102,8 +102,8 @@ func TestSmallPartsOfBothFormsLiveSideBySide(t *testing.T) {
 	for key := range objects {
 		c.Await(key+" is re-encoded", func() error {
 			p := onlyPart(c, key)
-			want := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeOf(next, p.Size)
-			if p.Scheme != want && p.Scheme != next.ForPart(p.Size) { // node 1 may have done it
+			want := (&layout.View{CopyLimit: layout.DefaultCopyLimit}).SchemeIn(layout.Purpose{Scheme: next}, p.Size)
+			if p.Scheme != want && p.Scheme != (layout.Purpose{Scheme: next}).ForPart(p.Size) { // node 1 may have done it
 				return fmt.Errorf("it has scheme %s", p.Scheme)
 			}
 			return nil

@@ -122,7 +122,7 @@ func (s *narrowParts) parts(key string) []admin.PartReport {
 }
 
 func isNarrow(p admin.PartReport) bool {
-	return (layout.Layout{Scheme: p.Scheme, Size: p.Size}).Narrow(scheme)
+	return (layout.Layout{Scheme: p.Scheme, Size: p.Size}).NarrowIn(layout.Purpose{Scheme: scheme})
 }
 
 // heals adds up what the nodes say of narrow parts.

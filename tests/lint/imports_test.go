@@ -28,7 +28,7 @@ var layers = []struct{ name, prefixes string }{
 		node/internal/ops/configured node/internal/ops/status node/internal/ops/operator`},
 	{"node", "node$"},
 	{"programs", "cmd/ internal/embedded internal/load internal/minio/miniocompat"},
-	{"test support", `tests/ internal/test/ partstoretest chunkstore/chunkstoretest metadata/metadatatest node/object/objecttest
+	{"test support", `tests/ internal/test/ partstoretest chunkstore/chunkstoretest metadata/metadatatest
 		internal/minio/miniovolume/volumetest internal/transit/transittest`},
 }
 

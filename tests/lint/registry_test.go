@@ -23,9 +23,6 @@ var apiPackages = []string{"node/s3", "node/qingstor"}
 // not among them, because the service authorizes the row that it returns.
 var registryReads = []string{"Bucket", "BucketRights", "Buckets", "Domains", "Objects", "Parts", "Setting", "Upload", "UploadOpen", "Uploads", "Usage"}
 
-// unauthorizedLookups are the methods of object.Service that take no object.Target.
-var unauthorizedLookups = []string{"DeleteIf", "Open", "SetTags"}
-
 func TestAPIsWriteThroughTheObjectService(t *testing.T) {
 	testtier.Gate(t)
 	c := newRegistryCheck(t)
@@ -51,12 +48,12 @@ import ("context"; "`+module+`metadata"; "`+module+`node/object")
 type wrapper struct{ *metadata.Raft }
 type narrow interface{ DeleteObject(context.Context, string, string) error }
 func _(w wrapper, n narrow, s *object.Service) {
-	_, _, _, _ = w.PutObject, n.DeleteObject, w.Object, s.Open
+	_, _, _ = w.PutObject, n.DeleteObject, w.Object
 	_, _, _ = w.Objects, s.BindDomain, s.Stat
 }`)) {
 		found = append(found, use.Name)
 	}
-	if want := []string{"PutObject", "DeleteObject", "Object", "Open"}; !slices.Equal(found, want) {
+	if want := []string{"PutObject", "DeleteObject", "Object"}; !slices.Equal(found, want) {
 		t.Errorf("the check found %v in the example, want %v", found, want)
 	}
 }
@@ -120,13 +117,11 @@ func (c registryCheck) forbidden(t *testing.T, files ...*ast.File) (uses []*ast.
 		if !ok || method.Signature().Params().Len() == 0 || method.Signature().Params().At(0).Type().String() != "context.Context" {
 			continue
 		}
-		var bad bool
 		if types.Identical(method.Signature().Recv().Type(), service) {
-			bad = slices.Contains(unauthorizedLookups, method.Name())
-		} else if same := registry.Lookup(method.Pkg(), method.Name()); same != nil {
-			bad = types.Identical(same.Obj().Type(), method.Type()) && !slices.Contains(registryReads, method.Name())
+			continue
 		}
-		if bad {
+		same := registry.Lookup(method.Pkg(), method.Name())
+		if same != nil && types.Identical(same.Obj().Type(), method.Type()) && !slices.Contains(registryReads, method.Name()) {
 			uses = append(uses, expr.Sel)
 		}
 	}

@@ -304,7 +304,7 @@ func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, e
 		return cluster, err
 	}
 	err = r.from.readRegistry(ctx, r.manifest, func(backup io.Reader) error {
-		_, err := d.RestoreAmended(r.Report.BackupInfo, backup, r.revoked.Amended, func(int) {})
+		_, err := d.Restore(r.Report.BackupInfo, backup, r.revoked.Amended, func(int) {})
 		return err
 	})
 	if err := errors.Join(err, d.Close()); err != nil {

@@ -209,7 +209,9 @@ func (b *bench) reencoding(r *rand.Rand, attempt layout.AttemptID) *try {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	parts = slices.DeleteFunc(parts, func(p maintenance.OwnedPart) bool { return !p.Layout.Narrow(layout.Scheme{Data: 4, Parity: 2}) })
+	parts = slices.DeleteFunc(parts, func(p maintenance.OwnedPart) bool {
+		return !p.Layout.NarrowIn(layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}})
+	})
 	if len(parts) == 0 {
 		return nil
 	}

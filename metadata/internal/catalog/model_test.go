@@ -445,7 +445,7 @@ func (m *model) reencode(x maintenance.WidenedPart, any bool) error {
 	case !found || p.Layout.Attempt != x.Attempt:
 		return txn.ErrPartChanged
 	case p.Size == 0, p.Size <= layout.SmallPartSize && m.version < txn.Version7, any && m.slots.purposes[x.Layout.Group].Scheme != m.slots.class.Scheme,
-		!any && !p.Layout.Narrow(m.slots.purposes[p.Layout.Group].Scheme):
+		!any && !p.Layout.NarrowIn(layout.Purpose{Scheme: m.slots.purposes[p.Layout.Group].Scheme}):
 		return txn.ErrInvalid
 	case m.slots.forget(x.Layout).Durable != x.Layout.Durable, m.refused[x.Layout.Attempt.String()] != nil:
 		m.refused[x.Layout.Attempt.String()] = txn.ErrSlotsMoved // even if the group becomes current again

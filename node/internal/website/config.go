@@ -85,9 +85,6 @@ func New(index, errorKey string, singlePage bool) Config {
 // Rules returns the routing rules.
 func (c Config) Rules() []Rule { return orZero(c.Routing).Rules }
 
-// SinglePage reports whether a rule serves an object in place of missing ones.
-func (c Config) SinglePage() bool { return slices.ContainsFunc(c.Rules(), Rule.Rewrites) }
-
 // Rewrites reports whether the rule serves another object instead of redirecting.
 func (r Rule) Rewrites() bool { return r.Redirect.Status == http.StatusOK }
 

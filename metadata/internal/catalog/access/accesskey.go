@@ -285,16 +285,6 @@ func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
 	return k, err
 }
 
-// KeyDisabled reports whether a key with this ID is stored and disabled. The result may be stale by up to
-// txn.RightsAge.
-func (r *Catalog) KeyDisabled(ctx context.Context, id string) (bool, error) {
-	var k AccessKey
-	err := r.db.Recent(ctx, nil, func(rows pebble.Reader) error {
-		return txn.Find(rows, AccessKeyKey(id), k.Code, nil)
-	})
-	return k.Disabled, err
-}
-
 // KeyExpiry is the expiration time of an access key.
 type KeyExpiry struct {
 	ID      string

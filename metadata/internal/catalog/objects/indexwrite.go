@@ -102,10 +102,6 @@ func (m *Machine) deriveStored(key []byte) (Derived, error) {
 	return Derive(key, value, m.PurposeOf)
 }
 
-// SchemeOf returns the erasure coding scheme of a placement group. It remains only because it is part of a
-// released API.
-func (m *Machine) SchemeOf(id layout.GroupID) layout.Scheme { return m.PurposeOf(id).Scheme }
-
 func (m *Machine) PurposeOf(id layout.GroupID) layout.Purpose {
 	if int64(id) >= int64(len(m.Groups)) {
 		return layout.Purpose{}

@@ -6,9 +6,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/grants"
-	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -20,12 +18,6 @@ type NamingRegistry struct {
 	grants.Registry
 	Hosts func() object.Hosts
 }
-
-// Package provision finds these by type assertion.
-var _ interface {
-	capability.NameChecker
-	kmsgrants.Registry
-} = NamingRegistry{}
 
 // CheckBucketName returns an error if the name of the new bucket b is a host name that is bound to a bucket of
 // another user.

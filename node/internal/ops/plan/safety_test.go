@@ -234,3 +234,6 @@ func TestADriveThatReturnsDuringALookStillCountsAsDown(t *testing.T) {
 		t.Errorf("drives %+v; the original view has %+v", v.Stores, later.Stores)
 	}
 }
+
+// DiscardedParts answers as a registry whose index is incomplete.
+func (*bench) DiscardedParts([]metadata.OwnedPart) ([]bool, bool, error) { return nil, false, nil }

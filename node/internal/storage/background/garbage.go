@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/capability"
 	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/internal/storage/drives"
 	"github.com/partstore/partstore/node/internal/storage/holds"
@@ -147,12 +146,6 @@ func (w *Work) GarbageWith(grace time.Duration) (repair.Survey, error) {
 // the grace period that must pass before garbage is deleted. The registry's own Now advances only with writes, so
 // the period would never expire in an idle cluster. RunningTime also advances while there are no writes.
 type garbageQueue struct{ *metadata.Raft }
-
-// repair.NewCollector finds these by type assertion.
-var _ interface {
-	capability.IndexedQueue
-	capability.CountedQueue
-} = garbageQueue{}
 
 func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }
 

@@ -27,7 +27,7 @@ const (
 // weakness reports whether a recorded part must be re-encoded.
 type weakness func(*layout.View, layout.Layout) bool
 
-// Guard implements capability.Redundancy.
+// Guard implements object.Redundancy.
 type Guard struct {
 	Registry     *metadata.Raft
 	Healer       repair.HealerConfig     // re-encodes weak parts; the checks use its View

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/erasure"
@@ -245,3 +246,13 @@ func (l *stubLab) expect(all ...stubExchange) {
 		}
 	}
 }
+
+func (*stubLab) PreviewStub(context.Context, metadata.Object) (object.StubPreview, error) {
+	return object.StubPreview{}, nil
+}
+
+func (*stubLab) StubChecksum(context.Context, metadata.Object) (metadata.Checksum, error) {
+	return metadata.Checksum{}, nil
+}
+
+func (*stubLab) StubSSE(context.Context, metadata.Object) (sse.Mode, error) { return sse.Mode{}, nil }
