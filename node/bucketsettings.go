@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -19,7 +20,7 @@ func parserFor(document []byte) object.Settings {
 	return qingstor.Settings{}
 }
 
-func (settingsParser) Policy(d []byte) (object.Policy, error) { return parserFor(d).Policy(d) }
+func (settingsParser) Policy(d []byte) (policy.Policy, error) { return parserFor(d).Policy(d) }
 
 func (settingsParser) ACL(d []byte) (object.ACL, error) { return parserFor(d).ACL(d) }
 

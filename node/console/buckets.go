@@ -73,12 +73,12 @@ func (h *handler) getBuckets(w http.ResponseWriter, r *http.Request, s *sts.Cons
 }
 
 // subject is the user as policy conditions see them in a request to /api/s3.
-func (h *handler) subject(r *http.Request, s *sts.ConsoleSession) object.Subject {
+func (h *handler) subject(r *http.Request, s *sts.ConsoleSession) policy.Subject {
 	return h.subjectWith(r, s, func(*dialect.Operation) {})
 }
 
 // subjectWith is subject for an operation that has values of its own.
-func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe func(*dialect.Operation)) object.Subject {
+func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe func(*dialect.Operation)) policy.Subject {
 	op := dialect.NewOperation(r)
 	describe(op)
 	op.Set(policy.KeyRequestedRegion, h.Region)
@@ -91,7 +91,7 @@ func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe f
 	return who
 }
 
-func (h *handler) summarize(ctx context.Context, who object.Subject, name string) (bucketSummary, error) {
+func (h *handler) summarize(ctx context.Context, who policy.Subject, name string) (bucketSummary, error) {
 	ctx = metadata.PinBuckets(ctx, who.At)
 	summary, authorizer := bucketSummary{Name: name}, h.Objects.NewJudge(ctx)
 	b, err := h.Objects.BucketRights(ctx, name)
@@ -101,14 +101,14 @@ func (h *handler) summarize(ctx context.Context, who object.Subject, name string
 	if h.WebsiteURL != nil {
 		summary.WebsiteURL = h.WebsiteURL(name)
 	}
-	if err = authorizer.Check(who, object.ReadStats.Need(), b, ""); err == nil {
+	if err = authorizer.Check(who, policy.ReadStats.Need(), b, ""); err == nil {
 		summary.Replica = b.Replica
 		summary.Usage, err = h.usage(ctx, name)
 	}
 	if err != nil && !errors.Is(err, object.ErrDenied) {
 		return summary, err
 	}
-	if err = authorizer.Check(who, policy.Needs(object.ManageBucket, policy.S3GetBucketPolicyStatus), b, ""); err == nil {
+	if err = authorizer.Check(who, policy.Needs(policy.ManageBucket, policy.S3GetBucketPolicyStatus), b, ""); err == nil {
 		summary.Public = new(bool)
 		*summary.Public, err = isPublic(authorizer, b)
 	}
@@ -140,6 +140,6 @@ func isPublic(authorizer *object.Judge, b metadata.BucketRights) (bool, error) {
 	}
 	acl, err := authorizer.ACL(b.ACL)
 	return !block.IgnoreACLs && slices.ContainsFunc(acl, func(g object.Grant) bool {
-		return g.User == object.Everybody && (g.Read || g.Write || object.HonorsPublicRead(b))
+		return g.User == policy.Everybody && (g.Read || g.Write || object.HonorsPublicRead(b))
 	}), err
 }

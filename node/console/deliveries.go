@@ -75,7 +75,7 @@ func (h *handler) serveDelivery(w http.ResponseWriter, r *http.Request, s *sts.C
 	return writeJSON(w, http.StatusOK, response)
 }
 
-func (h *handler) openDelivery(ctx context.Context, who object.Subject, b metadata.Bucket, kind string) (deliverySetting, error) {
+func (h *handler) openDelivery(ctx context.Context, who policy.Subject, b metadata.Bucket, kind string) (deliverySetting, error) {
 	setting := deliverySetting{bucket: b.Name, kind: kind, Targets: []usableTarget{}}
 	get, put, fits := policy.S3GetBucketNotification, policy.S3PutBucketNotification, receivesMessages
 	if kind == admin.FeedReplication {
@@ -91,10 +91,10 @@ func (h *handler) openDelivery(ctx context.Context, who object.Subject, b metada
 		return setting, metadata.ErrBucketNotFound
 	}
 	authorizer := h.Objects.NewJudge(ctx)
-	if err := authorizer.Check(who, policy.Needs(object.ManageBucket, get), rights, ""); err != nil {
+	if err := authorizer.Check(who, policy.Needs(policy.ManageBucket, get), rights, ""); err != nil {
 		return setting, err
 	}
-	if err := authorizer.Check(who, policy.Needs(object.ManageBucket, put), rights, ""); errors.Is(err, object.ErrDenied) {
+	if err := authorizer.Check(who, policy.Needs(policy.ManageBucket, put), rights, ""); errors.Is(err, object.ErrDenied) {
 		return setting, nil
 	} else if err != nil {
 		return setting, err

@@ -46,7 +46,7 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 		return err
 	}
 	authorizer, who := h.Objects.NewJudge(r.Context()), h.subject(r, s)
-	offer := func(who object.Subject, need policy.Need) bool {
+	offer := func(who policy.Subject, need policy.Need) bool {
 		return !errors.Is(authorizer.ProbePrefix(who, need, b, folder), object.ErrDenied)
 	}
 	uploader := h.subjectWith(r, s, func(op *dialect.Operation) {
@@ -54,15 +54,15 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 		op.SetCondition(metadata.Condition{Kind: metadata.IfAbsent})
 	})
 	may := folderPermissions{
-		Write:          offer(uploader, object.CreateObject.Need()),
-		DeleteVersions: offer(who, policy.Needs(object.DeleteObject, policy.S3DeleteObjectVersion)),
-		Tag:            offer(who, object.WriteTags.Need()) || offer(who, policy.Needs(object.WriteTags, policy.S3PutObjectVersionTagging)),
+		Write:          offer(uploader, policy.CreateObject.Need()),
+		DeleteVersions: offer(who, policy.Needs(policy.DeleteObject, policy.S3DeleteObjectVersion)),
+		Tag:            offer(who, policy.WriteTags.Need()) || offer(who, policy.Needs(policy.WriteTags, policy.S3PutObjectVersionTagging)),
 	}
-	may.Delete = may.DeleteVersions || offer(who, object.DeleteObject.Need())
+	may.Delete = may.DeleteVersions || offer(who, policy.DeleteObject.Need())
 	if b.Replica {
 		may = folderPermissions{Replica: may.Write || may.Delete || may.Tag}
 	}
-	may.Abort = offer(who, object.AbortUpload.Need())
+	may.Abort = offer(who, policy.AbortUpload.Need())
 	may.Prefixes = []string{}
 	for _, prefix := range who.NamedPrefixes(bucket) {
 		if prefix == folder || !strings.HasPrefix(prefix, folder) || len(may.Prefixes) == maxNamedPrefixes {
@@ -72,7 +72,7 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 			op.Set(policy.KeyPrefix, prefix)
 			op.Set(policy.KeyDelimiter, "/")
 		})
-		if authorizer.May(lister, object.ListObjects, b, prefix) == nil || authorizer.CheckPrefix(uploader, object.CreateObject.Need(), b, prefix) == nil {
+		if authorizer.May(lister, policy.ListObjects, b, prefix) == nil || authorizer.CheckPrefix(uploader, policy.CreateObject.Need(), b, prefix) == nil {
 			may.Prefixes = append(may.Prefixes, prefix)
 		}
 	}

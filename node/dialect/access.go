@@ -6,6 +6,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/traffic"
 )
 
@@ -30,8 +31,8 @@ func (a *Access) SetDecision(j *object.Judge) {
 
 // Subject is who sends a request, as far as its connection and its usual headers tell. The
 // caller is nil if nobody knows him.
-func Subject(r *http.Request, caller *iam.Credential, proxies front.Proxies) object.Subject {
-	who := object.Subject{
+func Subject(r *http.Request, caller *iam.Credential, proxies front.Proxies) policy.Subject {
+	who := policy.Subject{
 		From:  proxies.Source(r.RemoteAddr, r.Header["X-Forwarded-For"]),
 		Agent: r.UserAgent(), Secure: proxies.Secure(r), Forwarded: proxies.Untrusted(r),
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -42,8 +43,8 @@ const listingMemory = 1 << 20
 
 // ReserveListing waits for memory before a listing is built, or each request in the queue would hold a
 // page. It does nothing for other actions.
-func ReserveListing(ctx context.Context, action object.Action, body *front.Body, memory *shares.Pool) error {
-	if action != object.ListObjects && action != object.ListVersions && action != object.ListUploads && action != object.ListParts {
+func ReserveListing(ctx context.Context, action policy.Action, body *front.Body, memory *shares.Pool) error {
+	if action != policy.ListObjects && action != policy.ListVersions && action != policy.ListUploads && action != policy.ListParts {
 		return nil
 	}
 	return body.Reserve(ctx, memory, listingMemory)

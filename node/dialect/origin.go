@@ -4,18 +4,18 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // WithOrigin returns a context whose changes the change feed attributes to a request. Actions
 // that change no object get ctx back, so they cost nothing.
-func WithOrigin(ctx context.Context, do object.Action, who *object.Subject, requestID string) context.Context {
+func WithOrigin(ctx context.Context, do policy.Action, who *policy.Subject, requestID string) context.Context {
 	origin := metadata.Origin{User: who.User, RequestID: requestID, UserAgent: who.Agent}
 	switch do {
-	case object.Public: // the only such request that writes
+	case policy.Public: // the only such request that writes
 		origin.Cause = metadata.CauseForm
-	case object.CreateObject, object.MoveObject, object.FetchObject, object.CompleteUpload, object.AbortUpload,
-		object.DeleteObject, object.DeleteObjects, object.WriteTags:
+	case policy.CreateObject, policy.MoveObject, policy.FetchObject, policy.CompleteUpload, policy.AbortUpload,
+		policy.DeleteObject, policy.DeleteObjects, policy.WriteTags:
 	default:
 		return ctx
 	}

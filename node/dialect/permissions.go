@@ -16,9 +16,9 @@ type Checker func(values policy.Values, need policy.Need, b metadata.BucketRight
 // HeadBucket accepts GetBucketLocation instead of ListBucket, so that users who may list only a
 // prefix pass the start-up checks of their clients.
 func (check Checker) HeadBucket(values policy.Values, b metadata.BucketRights) error {
-	err := check(values, policy.Needs(object.HeadBucket, policy.S3ListBucket), b, "")
+	err := check(values, policy.Needs(policy.HeadBucket, policy.S3ListBucket), b, "")
 	if errors.Is(err, object.ErrDenied) {
-		err = check(values, object.HeadBucket.Need(), b, "") // each layer may allow another of the two
+		err = check(values, policy.HeadBucket.Need(), b, "") // each layer may allow another of the two
 	}
 	return err
 }
@@ -26,7 +26,7 @@ func (check Checker) HeadBucket(values policy.Values, b metadata.BucketRights) e
 // Lock checks that the caller may give a new object the retention and legal hold that it asks for.
 // A permission to write is not enough, because a lock binds the bucket's owner too.
 func (check Checker) Lock(values policy.Values, l metadata.Lock, b metadata.BucketRights, key string) error {
-	need := policy.Needs(object.ManageBucket)
+	need := policy.Needs(policy.ManageBucket)
 	if l.Mode != 0 {
 		need.All = need.All.With(policy.S3PutObjectRetention)
 	}

@@ -23,7 +23,7 @@ func allows(c iam.Credential, need policy.Need, bucket, key string) bool {
 	if need.Action == policy.ListObjects {
 		who.Words, key = listing(key), ""
 	}
-	authorizer := object.Judge{Effort: *object.NewEffort()}
+	authorizer := object.Judge{Effort: *policy.NewEffort()}
 	return authorizer.Check(who, need, metadata.BucketRights{Bucket: metadata.Bucket{Name: bucket, Owner: iam.Root}}, key) == nil
 }
 

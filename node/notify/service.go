@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/target"
 )
@@ -70,13 +71,13 @@ func (s *Service) SetLocation(zone, region string) { s.location.Store(&location{
 
 // Configure is ConfigureAs for the bucket's owner.
 func (s *Service) Configure(ctx context.Context, b metadata.Bucket, rules []Rule) error {
-	return s.ConfigureAs(ctx, object.Subject{User: b.Owner}, b, rules)
+	return s.ConfigureAs(ctx, policy.Subject{User: b.Owner}, b, rules)
 }
 
 // ConfigureAs validates rules and replaces those of a bucket with them. Each target must be granted to
 // the caller and to the bucket's owner. One that both the old and the new rules name keeps its
 // backlog. Invalid rules are refused with ErrInvalid.
-func (s *Service) ConfigureAs(ctx context.Context, by object.Subject, b metadata.Bucket, given []Rule) error {
+func (s *Service) ConfigureAs(ctx context.Context, by policy.Subject, b metadata.Bucket, given []Rule) error {
 	rules, err := normalize(given)
 	if err != nil {
 		return err

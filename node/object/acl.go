@@ -20,9 +20,9 @@ type Grant struct {
 
 // allows reports whether the ACL grants the required permission, `needs`, to the caller, `who`. If who.Alone is
 // set, grants to the public do not apply to the caller.
-func (l ACL) allows(who Subject, needs permission) bool {
+func (l ACL) allows(who policy.Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {
-		applies := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
+		applies := g.User == policy.Everybody && !who.Alone || who.User != "" && g.User == who.User
 		return applies && (needs == reader && g.Read || needs == writer && g.Write)
 	})
 }
@@ -35,16 +35,16 @@ func HonorsPublicRead(b metadata.BucketRights) bool {
 
 // The actions that public-read allows, on an object and on a bucket.
 var (
-	objectReads = Of(GetObject, HeadObject, ReadAttributes)
-	listings    = Of(HeadBucket, ListObjects, ListVersions, ListUploads)
+	objectReads = policy.Of(policy.GetObject, policy.HeadObject, policy.ReadAttributes)
+	listings    = policy.Of(policy.HeadBucket, policy.ListObjects, policy.ListVersions, policy.ListUploads)
 )
 
 // listsPublicly reports whether the bucket b has the ACL public-read, and that ACL allows the listing request that
 // `need` describes. An ACL that cannot be parsed allows nothing.
-func (j *Judge) listsPublicly(who Subject, need policy.Need, b metadata.BucketRights) bool {
+func (j *Judge) listsPublicly(who policy.Subject, need policy.Need, b metadata.BucketRights) bool {
 	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false
 	}
 	list, err := j.ACL(b.ACL)
-	return err == nil && slices.Contains(list, Grant{User: Everybody, List: true})
+	return err == nil && slices.Contains(list, Grant{User: policy.Everybody, List: true})
 }

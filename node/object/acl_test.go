@@ -66,7 +66,7 @@ func TestLookupRepeatsTheACLCheck(t *testing.T) {
 	} {
 		b.must(b.put(true))
 		target := object.Target{Bucket: "bucket", Key: "key", Judge: b.service.NewJudge(t.Context())}
-		b.must(target.Judge.May(object.Subject{}, object.GetObject, b.rights(), "key"))
+		b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.rights(), "key"))
 		if layer := target.Judge.DecidedBy(false); layer != object.LayerObjectACL {
 			t.Errorf("allowed by %q", layer)
 		}
@@ -94,7 +94,7 @@ func TestOnlyACLsCostALookup(t *testing.T) {
 	b := newACLBench(t, metadata.Known)
 	lookups := func(user string) (n int) {
 		counting := object.New(object.Config{Registry: countedLookups{b.registry, &n}})
-		_ = counting.NewJudge(t.Context()).May(object.Subject{User: user}, object.GetObject, b.rights(), "key")
+		_ = counting.NewJudge(t.Context()).May(policy.Subject{User: user}, policy.GetObject, b.rights(), "key")
 		return n
 	}
 	if n := lookups(""); n != 0 {

@@ -42,7 +42,7 @@ type callerRuling struct {
 
 // callerRulings evaluates the caller's identity policies, key scope and session policy as far as that is possible
 // without the object key.
-func (j *Judge) callerRulings(who Subject, need policy.Need, b metadata.Bucket) (rulings []callerRuling, err error) {
+func (j *Judge) callerRulings(who policy.Subject, need policy.Need, b metadata.Bucket) (rulings []callerRuling, err error) {
 	add := func(layer Layer, name string, p policy.Policy) {
 		if p == nil || err != nil {
 			return

@@ -47,36 +47,36 @@ var rules = [policy.NumActions]struct {
 	// request's policy.Need names an S3 action
 	policies bool
 }{
-	Public: {}, ListBuckets: {needs: authenticated}, CreateBucket: {needs: authenticated}, DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
+	policy.Public: {}, policy.ListBuckets: {needs: authenticated}, policy.CreateBucket: {needs: authenticated}, policy.DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
 
-	ManageBucket: {needs: owner, anonymous: byS3Policy},
-	ReadStats:    {owner, never, true},
-	HeadBucket:   {reader, byEither, true},
-	ListObjects:  {reader, byPolicy, true},
-	ListVersions: {reader, byS3Policy, true},
-	ListUploads:  {reader, byS3Policy, true},
+	policy.ManageBucket: {needs: owner, anonymous: byS3Policy},
+	policy.ReadStats:    {owner, never, true},
+	policy.HeadBucket:   {reader, byEither, true},
+	policy.ListObjects:  {reader, byPolicy, true},
+	policy.ListVersions: {reader, byS3Policy, true},
+	policy.ListUploads:  {reader, byS3Policy, true},
 
-	GetObject:    {reader, byEither, true},
-	HeadObject:   {reader, byEither, true},
-	CreateObject: {writer, byEither, true},
-	MoveObject:   {writer, never, true},
-	FetchObject:  {writer, never, true},
-	DeleteObject: {writer, byS3Policy, true},
+	policy.GetObject:    {reader, byEither, true},
+	policy.HeadObject:   {reader, byEither, true},
+	policy.CreateObject: {writer, byEither, true},
+	policy.MoveObject:   {writer, never, true},
+	policy.FetchObject:  {writer, never, true},
+	policy.DeleteObject: {writer, byS3Policy, true},
 
-	ReadAttributes: {reader, byEither, true},
-	ReadTags:       {reader, byEither, true},
-	WriteTags:      {writer, byEither, true},
+	policy.ReadAttributes: {reader, byEither, true},
+	policy.ReadTags:       {reader, byEither, true},
+	policy.WriteTags:      {writer, byEither, true},
 
-	CreateUpload:   {writer, byEither, true},
-	UploadPart:     {writer, byEither, true},
-	ListParts:      {reader, byEither, true},
-	CompleteUpload: {writer, byEither, true},
-	AbortUpload:    {writer, byEither, true},
+	policy.CreateUpload:   {writer, byEither, true},
+	policy.UploadPart:     {writer, byEither, true},
+	policy.ListParts:      {reader, byEither, true},
+	policy.CompleteUpload: {writer, byEither, true},
+	policy.AbortUpload:    {writer, byEither, true},
 }
 
 // Settings parses the stored documents of bucket settings.
 type Settings interface {
-	Policy(document []byte) (Policy, error)
+	Policy(document []byte) (policy.Policy, error)
 	ACL(document []byte) (ACL, error)
 	CORS(document []byte) (CORS, error)
 	Lifecycle(document []byte) ([]LifecycleRule, error)
@@ -86,9 +86,9 @@ type Settings interface {
 // Effort is a budget that limits the work that the request may spend on matching wildcard patterns. A Judge is not
 // safe for concurrent use.
 type Judge struct {
-	Effort
+	policy.Effort
 	Settings Settings
-	policies *policyCache[Policy]
+	policies *policyCache[policy.Policy]
 	cors     *policyCache[CORS]
 	ctx      context.Context // the request's context
 	registry Registry
@@ -110,18 +110,18 @@ type Judge struct {
 
 // NewJudge returns a Judge for the request with the context ctx.
 func (s *Service) NewJudge(ctx context.Context) *Judge {
-	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
+	return &Judge{Effort: *policy.NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
 // May is like Check, but takes an Action instead of a policy.Need. It checks the permissions that the action needs
 // if the request uses no optional features, such as tags.
-func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
+func (j *Judge) May(who policy.Subject, do policy.Action, b metadata.BucketRights, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
 
 // Check returns nil if the caller (`who`) may do what `need` describes to the object with the given key in the
 // bucket b.
-func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
+func (j *Judge) Check(who policy.Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err == nil {
 		err = r.To(key)
@@ -150,17 +150,17 @@ type Rights struct {
 // RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
 // more than checking one. If the action is CreateBucket, the bucket does not exist yet, and only the name in b is
 // set.
-func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
+func (j *Judge) RightsFor(who policy.Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
 	rule, anonymous := rules[need.Action], who.User == ""
 	switch {
-	case rule.needs == none, need.Action == DeleteObjects && !anonymous:
+	case rule.needs == none, need.Action == policy.DeleteObjects && !anonymous:
 		return Rights{}, nil
 	case anonymous && (rule.anonymous == never || who.Alone):
 		return r, j.conclude(layerDecision{layer: LayerDefault})
-	case need.Action == DeleteObjects:
+	case need.Action == policy.DeleteObjects:
 		return Rights{}, j.mayDeleteSomething(who, b)
 	}
-	var p Policy
+	var p policy.Policy
 	// The bucket policy is ignored when the bucket's owner reads, replaces or deletes that policy. An owner can
 	// therefore always remove a policy that locks them out.
 	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy()
@@ -191,8 +191,8 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 
 // mayDeleteSomething refuses an anonymous DeleteObjects request before its body is read, unless the bucket policy
 // could allow the deletion of some keys.
-func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
-	r, err := j.RightsFor(who, policy.Needs(DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
+func (j *Judge) mayDeleteSomething(who policy.Subject, b metadata.BucketRights) error {
+	r, err := j.RightsFor(who, policy.Needs(policy.DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
 	if err == nil && !r.policy.MayAllow() {
 		return j.conclude(layerDecision{layer: LayerDefault})
 	}
@@ -259,10 +259,10 @@ func (j *Judge) ACL(document []byte) (ACL, error) {
 }
 
 // withoutPolicies returns the layer that allows an action if no policy matches, or "" if there is none.
-func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
+func (j *Judge) withoutPolicies(who policy.Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
 	rule := rules[need.Action]
 	if rule.needs == authenticated {
-		if need.Action == CreateBucket && who.Identity != nil && who.Identity.Restricted {
+		if need.Action == policy.CreateBucket && who.Identity != nil && who.Identity.Restricted {
 			return "", nil
 		}
 		return LayerDefault, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // contendedRegistry calls compete after each lookup of an object.
@@ -89,11 +90,11 @@ func TestOperationsOutlastContention(t *testing.T) {
 					if time.Since(began) > tc.lasts {
 						return nil
 					}
-					target.Judge.Effort = object.Effort{} // as a costly policy would
+					target.Judge.Effort = policy.Effort{} // as a costly policy would
 					return b.put(false)
 				}
 				ctx := target.Judge.Guard(t.Context(), func(context.Context) error {
-					if target.Judge.Effort != *object.NewEffort() {
+					if target.Judge.Effort != *policy.NewEffort() {
 						return object.ErrTooCostly
 					}
 					return later(tc.permission)

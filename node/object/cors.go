@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/partstore/partstore/node/policy"
 )
 
 // CORS is a bucket's configuration for cross-origin resource sharing, which tells browsers what scripts from other
@@ -90,7 +92,7 @@ func (j *Judge) ApplyCORS(l CORS, r *http.Request, out http.Header) error {
 }
 
 // rule returns the first rule that allows a request. e limits the work spent on matching patterns.
-func (l CORS) rule(e *Effort, origin, method string, headers []string) (CORSRule, bool) {
+func (l CORS) rule(e *policy.Effort, origin, method string, headers []string) (CORSRule, bool) {
 	for _, r := range l.Rules {
 		if (slices.Contains(r.Methods, Everything) || slices.Contains(r.Methods, method)) &&
 			slices.ContainsFunc(r.Origins, func(pattern string) bool { return e.Like(pattern, origin) }) && r.allows(e, headers) {
@@ -101,7 +103,7 @@ func (l CORS) rule(e *Effort, origin, method string, headers []string) (CORSRule
 }
 
 // allows reports whether the rule allows all of the given lower-case request headers.
-func (r CORSRule) allows(e *Effort, headers []string) bool {
+func (r CORSRule) allows(e *policy.Effort, headers []string) bool {
 	patterns := make([]string, len(r.Headers))
 	for i, pattern := range r.Headers {
 		patterns[i] = strings.ToLower(pattern)

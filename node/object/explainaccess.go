@@ -53,17 +53,17 @@ type Step struct {
 // Explain runs the permission checks for a hypothetical request, and reports the result of each layer. It returns
 // a *Refusal of the kind ErrInvalid if q is invalid, and metadata.ErrBucketNotFound if the bucket does not exist.
 func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err error) {
-	sim, err := policy.Simulate(Subject{User: q.User, Identity: q.Identity, At: s.cfg.Now()}, q.Action, q.Key, q.Context)
+	sim, err := policy.Simulate(policy.Subject{User: q.User, Identity: q.Identity, At: s.cfg.Now()}, q.Action, q.Key, q.Context)
 	if err != nil {
 		return x, Refuse(ErrInvalid, "%v", err)
 	}
 	action := sim.Need.All.List()[0]
 	b := metadata.BucketRights{Bucket: metadata.Bucket{Name: q.Bucket}}
 	switch {
-	case sim.Need.Action == ListBuckets:
+	case sim.Need.Action == policy.ListBuckets:
 	case !iam.IsBucketName(q.Bucket):
 		return x, Refuse(ErrInvalid, "%s needs a valid bucket name, not %.100q", action, q.Bucket)
-	case sim.Need.Action != CreateBucket:
+	case sim.Need.Action != policy.CreateBucket:
 		if b, err = s.BucketRights(ctx, q.Bucket); err != nil {
 			return x, err
 		}
@@ -94,13 +94,13 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 func (s *Service) explainKMSKey(ctx context.Context, x *Explanation, sim policy.Simulation, bucket string) (err error) {
 	var m sse.Mode
 	switch sim.Need.Action {
-	case GetObject:
+	case policy.GetObject:
 		var o metadata.Object
 		if o, err = s.cfg.Registry.ObjectVersion(ctx, bucket, sim.Key, sim.Need.Version); isGone(err) || errors.Is(err, metadata.ErrInvalidVersionID) {
 			return nil
 		}
 		m = sse.Of(o.DataKey)
-	case CreateObject:
+	case policy.CreateObject:
 		algorithm, _, _ := sim.Who.Values.Value(policy.KeySSE) // the values of a simulation have no errors
 		m.KeyID, _, _ = sim.Who.Values.Value(policy.KeySSEKMSKeyID)
 		if m.Algorithm = sse.Algorithm(algorithm); !m.Encrypts() {

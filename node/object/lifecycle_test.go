@@ -12,14 +12,15 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // rulebook is a fake Settings. It treats a lifecycle document as the name of a list of rules.
 type rulebook map[string][]LifecycleRule
 
-func (b rulebook) Policy([]byte) (Policy, error) { return nil, nil }
-func (b rulebook) ACL([]byte) (ACL, error)       { return nil, nil }
-func (b rulebook) CORS([]byte) (CORS, error)     { return CORS{}, nil }
+func (b rulebook) Policy([]byte) (policy.Policy, error) { return nil, nil }
+func (b rulebook) ACL([]byte) (ACL, error)              { return nil, nil }
+func (b rulebook) CORS([]byte) (CORS, error)            { return CORS{}, nil }
 func (b rulebook) Lifecycle(document []byte) ([]LifecycleRule, error) {
 	return b[string(document)], nil
 }

@@ -6,12 +6,13 @@ import (
 	"math"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // Buckets returns a page of the buckets that the caller `who` may see in a listing, and their total number. It
 // ignores q.Owner. A caller without identity policies sees only buckets that it owns. Identity policies can make
 // the buckets of other users visible too.
-func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
+func (j *Judge) Buckets(ctx context.Context, who policy.Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
 	q.Owner = who.User
 	if who.Identity == nil {
 		return j.registry.Buckets(ctx, q)

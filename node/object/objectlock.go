@@ -10,9 +10,9 @@ import (
 // These are the object lock permissions that a request may need in addition to the permission for its operation.
 // The bucket's owner has them, and an S3 policy can grant them. An ACL cannot.
 var (
-	BypassNeed        = policy.Needs(ManageBucket, policy.S3BypassGovernanceRetention)
-	ReadRetentionNeed = policy.Needs(ManageBucket, policy.S3GetObjectRetention)
-	ReadLegalHoldNeed = policy.Needs(ManageBucket, policy.S3GetObjectLegalHold)
+	BypassNeed        = policy.Needs(policy.ManageBucket, policy.S3BypassGovernanceRetention)
+	ReadRetentionNeed = policy.Needs(policy.ManageBucket, policy.S3GetObjectRetention)
+	ReadLegalHoldNeed = policy.Needs(policy.ManageBucket, policy.S3GetObjectLegalHold)
 )
 
 // SetObjectLock enables object lock in a bucket and replaces its default retention. A zero d removes the default

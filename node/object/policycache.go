@@ -2,6 +2,7 @@ package object
 
 import (
 	"github.com/partstore/partstore/internal/cache"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // maxParsedBytes limits the estimated memory of each policyCache. It is enough for 150 bucket policies in the
@@ -30,7 +31,7 @@ func (c *policyCache[T]) get(document []byte, parse func([]byte) (T, error)) (T,
 
 // parsedSize estimates the memory that v uses, given the size in bytes of the document that it was parsed from.
 func parsedSize(v any, document int) int {
-	if p, ok := v.(Policy); ok {
+	if p, ok := v.(policy.Policy); ok {
 		return 2*document + p.Overhead()
 	}
 	return 10 * document

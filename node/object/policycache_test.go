@@ -11,11 +11,11 @@ import (
 // A policy is parsed only once while it is cached, a different document is parsed separately, and the cache stays
 // within its size limit.
 func TestPolicyCache(t *testing.T) {
-	var known policyCache[Policy]
+	var known policyCache[policy.Policy]
 	reads := 0
-	read := func(document []byte) (Policy, error) {
+	read := func(document []byte) (policy.Policy, error) {
 		reads++
-		return Policy{{Users: []string{string(document)}}}, nil
+		return policy.Policy{{Users: []string{string(document)}}}, nil
 	}
 	expect := func(document string, want int) {
 		t.Helper()
@@ -43,9 +43,9 @@ func TestPolicyCache(t *testing.T) {
 }
 
 func TestOneHundredLargePoliciesStayCached(t *testing.T) {
-	var known policyCache[Policy]
+	var known policyCache[policy.Policy]
 	reads := 0
-	read := func(document []byte) (Policy, error) {
+	read := func(document []byte) (policy.Policy, error) {
 		reads++
 		return policy.ParseIdentity(document)
 	}

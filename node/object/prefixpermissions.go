@@ -17,7 +17,7 @@ import (
 // CheckPrefix returns nil if the caller `who` has a permission on every key that starts with prefix, whatever the
 // tags and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny
 // access that is in fact allowed.
-func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
+func (j *Judge) CheckPrefix(who policy.Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err != nil {
 		return err
@@ -39,17 +39,17 @@ func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRigh
 // If the caller owns b, the bucket policy of b is ignored unless it is an S3 policy in the current format
 // (metadata.PolicyForm). The reason is that policies in other formats never keep an owner from changing a bucket
 // setting.
-func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metadata.BucketRights, prefix string) error {
+func (s *Service) CheckIndirectWrites(ctx context.Context, who policy.Subject, b metadata.BucketRights, prefix string) error {
 	if who.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
 		b.Policy = nil
 	}
-	return s.NewJudge(ctx).CheckPrefix(who, CreateObject.Need(), b, prefix)
+	return s.NewJudge(ctx).CheckPrefix(who, policy.CreateObject.Need(), b, prefix)
 }
 
 // ProbePrefix returns ErrDenied if there is certainly no key under prefix on which the caller has the permission.
 // If there may be such a key, it returns nil. Use it to decide which actions a user interface offers, and never to
 // authorize a request.
-func (j *Judge) ProbePrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
+func (j *Judge) ProbePrefix(who policy.Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // PublicAccess is a bucket's Block Public Access configuration. It overrides ACLs and policies that grant access
@@ -73,7 +74,7 @@ func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metad
 		if err != nil {
 			return err
 		}
-		public = slices.ContainsFunc(l, func(g Grant) bool { return g.User == Everybody })
+		public = slices.ContainsFunc(l, func(g Grant) bool { return g.User == policy.Everybody })
 	}
 	if !public {
 		return nil

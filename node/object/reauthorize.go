@@ -20,7 +20,7 @@ var errRevoked = Refuse(ErrDenied, "The access key or session was revoked while 
 
 // passedCheck holds the arguments of a successful call of Judge.Check.
 type passedCheck struct {
-	who    Subject
+	who    policy.Subject
 	need   policy.Need
 	bucket metadata.BucketRights
 	key    string
@@ -88,7 +88,7 @@ func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Creden
 	if now.who.Identity == was.who.Identity && sameRights(&now.bucket, &was.bucket) {
 		return nil
 	}
-	j.Effort = *NewEffort()
+	j.Effort = *policy.NewEffort()
 	if err = j.Check(now.who, now.need, now.bucket, now.key); err == nil {
 		*was = now
 	}

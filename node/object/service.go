@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/holders"
 	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -20,7 +21,7 @@ type Service struct {
 	cfg        Config
 	adjusted   atomic.Pointer[adjustable] // nil until Adjust is called
 	creations  uploadCreations
-	policies   policyCache[Policy]
+	policies   policyCache[policy.Policy]
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
 	source     atomic.Pointer[Source]
@@ -29,7 +30,7 @@ type Service struct {
 
 	confirmPlaintext func(context.Context) error // nil until ConfirmPlaintextWith is called
 
-	identityPolicies policyCache[Policy] // parsed identity policies, for checking whether any of them tests an object tag
+	identityPolicies policyCache[policy.Policy] // parsed identity policies, for checking whether any of them tests an object tag
 }
 
 // New returns a Service.

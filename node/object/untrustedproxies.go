@@ -56,7 +56,7 @@ func (f *forwarders) recent(now time.Time) []netip.Addr {
 	return slices.SortedFunc(maps.Keys(f.last), netip.Addr.Compare)
 }
 
-func (j *Judge) noteForwarder(who Subject, r *policy.Ruling) {
+func (j *Judge) noteForwarder(who policy.Subject, r *policy.Ruling) {
 	if r.DoubtsAddress() && who.From.IsValid() {
 		j.service.forwarders.add(who.From, time.Now())
 	}

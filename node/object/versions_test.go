@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 func (b aclBench) target(id metadata.VersionID) object.Target {
@@ -70,7 +71,7 @@ func TestAPublicVersionIsPublicOnlyWhileItIsCurrent(t *testing.T) {
 		}
 	}
 	target := b.target("")
-	b.must(target.Judge.May(object.Subject{}, object.GetObject, b.rights(), "key"))
+	b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.rights(), "key"))
 	b.must(b.registry.DeleteObject(t.Context(), "bucket", "key"))
 	if _, err := b.service.Stat(t.Context(), target); !errors.Is(err, object.ErrDenied) || errors.As(err, new(*object.MarkerError)) {
 		t.Errorf("Stat after a delete = %v, want a denial that does not mention the marker", err)

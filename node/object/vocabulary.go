@@ -18,16 +18,16 @@ import (
 // Vocabulary describes how a client API, S3 or QingStor, covers the actions and errors of this package. A test in
 // each API's package calls Missing to check that nothing is left out.
 type Vocabulary struct {
-	Operations Actions            // the actions that the API's requests perform
-	Policies   map[string]Actions // the action names in the API's policies, with the actions that each one covers
-	Errors     []error            // the errors that the API maps to an error response
+	Operations policy.Actions            // the actions that the API's requests perform
+	Policies   map[string]policy.Actions // the action names in the API's policies, with the actions that each one covers
+	Errors     []error                   // the errors that the API maps to an error response
 }
 
 // Missing describes the gaps in v. It lists each action that the API performs and that policies can control, but
 // for which v.Policies has no name. It also lists each error that a Service may return, but that is not in
 // v.Errors.
 func (v Vocabulary) Missing() (missing []string) {
-	var named Actions
+	var named policy.Actions
 	for _, a := range v.Policies {
 		named |= a
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/node/policy"
 )
 
 // declaredErrors returns the names of the exported errors that a file declares.
@@ -35,7 +37,7 @@ func TestEveryErrorIsInTheVocabulary(t *testing.T) {
 	if declared := declaredErrors(t, "errors.go"); len(declared) != len(refusals) {
 		t.Errorf("errors.go declares %d errors and refusals has %d", len(declared), len(refusals))
 	}
-	if missing := (Vocabulary{Operations: Of(GetObject)}).Missing(); len(missing) != 1+len(refusals)+len(passedOn) {
+	if missing := (Vocabulary{Operations: policy.Of(policy.GetObject)}).Missing(); len(missing) != 1+len(refusals)+len(passedOn) {
 		t.Errorf("an empty vocabulary lacks only %v", missing)
 	}
 }

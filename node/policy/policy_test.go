@@ -16,9 +16,9 @@ import (
 )
 
 // saying is a request that says some words.
-type saying map[object.Word]string
+type saying map[policy.Word]string
 
-func (s saying) Says(w object.Word) (string, bool) { value, said := s[w]; return value, said }
+func (s saying) Says(w policy.Word) (string, bool) { value, said := s[w]; return value, said }
 
 // policyOf is a policy of bucket b. A line is a statement without braces.
 func policyOf(statements ...string) []byte {
@@ -62,39 +62,39 @@ func newAuthorizer() *object.Judge {
 	return object.New(object.Config{Settings: settings{}, Registry: empty{}}).NewJudge(context.Background())
 }
 
-func authorize(stored []byte, who object.Subject, do object.Action, key string) error {
+func authorize(stored []byte, who policy.Subject, do policy.Action, key string) error {
 	return newAuthorizer().May(who, do, bucketWith(stored), key)
 }
 
 func TestPolicies(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	anybody := object.Subject{From: netip.MustParseAddr("10.1.2.3"), At: at, Agent: "curl/8", Secure: true, Referer: "http://a/b", HasReferer: true}
+	anybody := policy.Subject{From: netip.MustParseAddr("10.1.2.3"), At: at, Agent: "curl/8", Secure: true, Referer: "http://a/b", HasReferer: true}
 	henry, owner, plain := anybody, anybody, anybody
 	henry.User, owner.User, plain.Secure, plain.HasReferer = "usr-henry", "usr-owner", false, false
 	listing := henry
-	listing.Words = saying{object.Prefix: "home/", object.Limit: "10"}
-	const get, list = object.GetObject, object.ListObjects
+	listing.Words = saying{policy.Prefix: "home/", policy.Limit: "10"}
+	const get, list = policy.GetObject, policy.ListObjects
 	deny := `"Effect":"Deny","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::b","arn:aws:s3:::b/*"]`
 	lists := `"Effect":"Allow","Principal":{"AWS":"usr-henry"},"Action":"s3:ListBucket","Resource":"arn:aws:s3:::b"`
 	for _, tc := range []struct {
 		name       string
 		statements []string
-		who        object.Subject
-		do         object.Action
+		who        policy.Subject
+		do         policy.Action
 		may        bool
 	}{
 		{"everybody reads", []string{allowed("")}, anybody, get, true},
-		{"and does not write", []string{allowed("")}, anybody, object.CreateObject, false},
+		{"and does not write", []string{allowed("")}, anybody, policy.CreateObject, false},
 		{"nor list", []string{allowed("")}, henry, list, false},
 		{"Deny wins where it stands last", []string{allowed(""), deny}, anybody, get, false},
 		{"over the owner too", []string{deny}, owner, get, false},
-		{"silence leaves the owner his", []string{allowed("")}, owner, object.DeleteObject, true},
+		{"silence leaves the owner his", []string{allowed("")}, owner, policy.DeleteObject, true},
 		{"a user by his ARN", []string{strings.Replace(allowed(""), `"*"`, `{"AWS":["arn:aws:iam::123:user/usr-henry"]}`, 1)}, henry, get, true},
 		{"the root is the owner", []string{strings.Replace(deny, `"*"`, `{"AWS":"arn:aws:iam::123:root"}`, 1)}, owner, get, false},
 		{"and nobody else", []string{strings.Replace(deny, `"*"`, `{"AWS":"arn:aws:iam::123:root"}`, 1), allowed("")}, henry, get, true},
 		{"all but one are denied", []string{allowed(""), strings.Replace(deny, `"Principal":"*"`, `"NotPrincipal":{"AWS":"usr-henry"}`, 1)}, henry, get, true},
 		{"the others", []string{allowed(""), strings.Replace(deny, `"Principal":"*"`, `"NotPrincipal":{"AWS":"usr-henry"}`, 1)}, anybody, get, false},
-		{"all actions but one", []string{strings.Replace(allowed(""), "Action", "NotAction", 1)}, henry, object.CreateObject, true},
+		{"all actions but one", []string{strings.Replace(allowed(""), "Action", "NotAction", 1)}, henry, policy.CreateObject, true},
 		{"not that one", []string{strings.Replace(allowed(""), "Action", "NotAction", 1)}, henry, get, false},
 		{"any case, any letters", []string{strings.Replace(allowed(""), "s3:GetObject", "S3:get?bj*", 1)}, anybody, get, true},
 		{"any character in a key", []string{strings.Replace(allowed(""), "b/*", "b/k?y", 1)}, anybody, get, true},
@@ -205,8 +205,8 @@ func FuzzPolicy(f *testing.F) {
 		if old, err := policy.EncodeOld(document, "b"); err == nil {
 			forms = append(forms, old)
 		}
-		for _, who := range []object.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, Words: saying{object.Prefix: key}}} {
-			for _, do := range []object.Action{object.GetObject, object.ListObjects} {
+		for _, who := range []policy.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, Words: saying{policy.Prefix: key}}} {
+			for _, do := range []policy.Action{policy.GetObject, policy.ListObjects} {
 				for _, stored := range forms {
 					if err := authorize(stored, who, do, key); err != nil && !errors.Is(err, object.ErrDenied) && !errors.Is(err, object.ErrTooCostly) {
 						t.Fatalf("%q: %v", stored, err)

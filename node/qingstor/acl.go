@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // Bounds of an ACL.
@@ -37,8 +38,8 @@ func (Settings) ACL(document []byte) (read object.ACL, err error) {
 		user := g.Grantee.ID
 		switch {
 		case g.Grantee.Type == "group":
-			user = object.Everybody
-		case user == object.Everybody:
+			user = policy.Everybody
+		case user == policy.Everybody:
 			continue // a user of this name, and there is none
 		}
 		all := g.Permission == "FULL_CONTROL"

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/shares"
 )
 
@@ -116,7 +117,7 @@ func (c *call) parse(ctx context.Context) (err error) {
 
 // findBucket looks up the bucket. For an authenticated caller, a missing bucket is reported before other errors.
 func (c *call) findBucket(ctx context.Context) (err error) {
-	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
+	if c.addr.level == serviceLevel || c.route.action == policy.CreateBucket || c.preflight() {
 		return nil
 	}
 	c.bucket, err = c.Objects.BucketRights(ctx, c.addr.bucket)

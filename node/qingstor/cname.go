@@ -129,7 +129,7 @@ func (c *call) checkNamedBucket(ctx context.Context, domain string) error {
 	case err != nil:
 		return err
 	case named.Owner == c.bucket.Owner:
-		if err := c.check(c, policy.Needs(object.ManageBucket, policy.S3PutBucketWebsite), named, ""); !errors.Is(err, object.ErrDenied) {
+		if err := c.check(c, policy.Needs(policy.ManageBucket, policy.S3PutBucketWebsite), named, ""); !errors.Is(err, object.ErrDenied) {
 			return err
 		}
 	}

@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // The API translates every action and error of the object service.
 func TestVocabularyIsWhole(t *testing.T) {
 	v := object.Vocabulary{Policies: maps.Clone(policyActions)}
-	v.Policies["not in policies"] = object.Of(object.ListUploads)
+	v.Policies["not in policies"] = policy.Of(policy.ListUploads)
 	for _, r := range routes {
-		v.Operations |= object.Of(r.action)
+		v.Operations |= policy.Of(r.action)
 	}
 	for _, row := range errorTable {
 		v.Errors = append(v.Errors, row.err)

@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/qingstor/picture"
 	"github.com/partstore/partstore/node/shares"
 )
@@ -190,7 +191,7 @@ func (c *call) locateStamps(ctx context.Context, action picture.Action) (names [
 		if err != nil {
 			return nil, err
 		}
-		if err := c.authoriseBeside(ctx, name.Bucket, name.Key, object.GetObject); err != nil {
+		if err := c.authoriseBeside(ctx, name.Bucket, name.Key, policy.GetObject); err != nil {
 			return nil, err
 		}
 		names = append(names, name)
@@ -234,19 +235,19 @@ func (c *call) authoriseSave(ctx context.Context, to *picture.Target) error {
 	if err := checkKey(to.Key); err != nil {
 		return err
 	}
-	return c.authoriseBeside(ctx, to.Bucket, to.Key, object.CreateObject)
+	return c.authoriseBeside(ctx, to.Bucket, to.Key, policy.CreateObject)
 }
 
 // authoriseBeside authorizes access to an object that appears only in the request's image action. No signature
 // covers the image action, so the holder of a presigned URL could replace it. A presigned URL therefore has only
 // anonymous permissions on such an object, further limited by the key that signed it.
-func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do object.Action) error {
+func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do policy.Action) error {
 	rights, err := c.Objects.BucketRights(ctx, bucket)
 	if err != nil {
 		return err
 	}
 	op := c.newOperation()
-	if do == object.CreateObject {
+	if do == policy.CreateObject {
 		op = c.newWrite(nil)
 	}
 	presigned := c.query.has("signature")

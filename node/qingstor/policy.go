@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // Bounds of a policy.
@@ -76,35 +77,35 @@ func (t texts) size() (n int) {
 }
 
 // policyActions are the names of actions in policies, old and new.
-var policyActions = map[string]object.Actions{
-	"get_bucket_stats": object.Of(object.ReadStats),
-	"head_bucket":      object.Of(object.HeadBucket),
-	"list_objects":     object.Of(object.ListObjects, object.ListVersions),
+var policyActions = map[string]policy.Actions{
+	"get_bucket_stats": policy.Of(policy.ReadStats),
+	"head_bucket":      policy.Of(policy.HeadBucket),
+	"list_objects":     policy.Of(policy.ListObjects, policy.ListVersions),
 
-	"get_object":    object.Of(object.GetObject, object.ReadAttributes, object.ReadTags),
-	"head_object":   object.Of(object.HeadObject),
-	"create_object": object.Of(object.CreateObject, object.MoveObject, object.FetchObject, object.WriteTags),
-	"delete_object": object.Of(object.DeleteObject),
+	"get_object":    policy.Of(policy.GetObject, policy.ReadAttributes, policy.ReadTags),
+	"head_object":   policy.Of(policy.HeadObject),
+	"create_object": policy.Of(policy.CreateObject, policy.MoveObject, policy.FetchObject, policy.WriteTags),
+	"delete_object": policy.Of(policy.DeleteObject),
 
-	"initiate_multipart_upload": object.Of(object.CreateUpload), "initiate_multipart": object.Of(object.CreateUpload),
-	"upload_object_part": object.Of(object.UploadPart), "upload_multipart": object.Of(object.UploadPart),
-	"list_object_parts": object.Of(object.ListParts), "list_multipart": object.Of(object.ListParts),
-	"complete_multipart_upload": object.Of(object.CompleteUpload), "complete_multipart": object.Of(object.CompleteUpload),
-	"abort_multipart_upload": object.Of(object.AbortUpload), "abort_multipart": object.Of(object.AbortUpload),
+	"initiate_multipart_upload": policy.Of(policy.CreateUpload), "initiate_multipart": policy.Of(policy.CreateUpload),
+	"upload_object_part": policy.Of(policy.UploadPart), "upload_multipart": policy.Of(policy.UploadPart),
+	"list_object_parts": policy.Of(policy.ListParts), "list_multipart": policy.Of(policy.ListParts),
+	"complete_multipart_upload": policy.Of(policy.CompleteUpload), "complete_multipart": policy.Of(policy.CompleteUpload),
+	"abort_multipart_upload": policy.Of(policy.AbortUpload), "abort_multipart": policy.Of(policy.AbortUpload),
 }
 
 // Settings parses the stored settings of buckets, in the format of the QingStor API.
 type Settings struct{}
 
 // Policy implements object.Settings.
-func (Settings) Policy(document []byte) (object.Policy, error) {
+func (Settings) Policy(document []byte) (policy.Policy, error) {
 	p, err := readStored[policyDocument](document)
 	if err != nil {
 		return nil, err
 	}
-	read := make(object.Policy, len(p.Statements))
+	read := make(policy.Policy, len(p.Statements))
 	for i, s := range p.Statements {
-		read[i] = object.Statement{Index: i, Sid: s.ID, Users: s.User, Allow: s.Effect == "allow", Resources: s.Resource, Condition: s.Condition.read()}
+		read[i] = policy.Statement{Index: i, Sid: s.ID, Users: s.User, Allow: s.Effect == "allow", Resources: s.Resource, Condition: s.Condition.read()}
 		for _, name := range s.Action {
 			read[i].Actions |= policyActions[name]
 		}
@@ -112,11 +113,11 @@ func (Settings) Policy(document []byte) (object.Policy, error) {
 	return read, nil
 }
 
-func (c *condition) read() object.Condition {
+func (c *condition) read() policy.Condition {
 	if c == nil {
 		return nil
 	}
-	read := object.Origin{}
+	read := policy.Origin{}
 	if c.StringLike != nil {
 		read.Referers = c.StringLike.Referer
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // statementOf is a statement with some members replaced.
@@ -153,8 +154,8 @@ func FuzzPolicy(f *testing.F) {
 			t.Fatal(err)
 		}
 		rights := metadata.BucketRights{Policy: kept}
-		for _, who := range []object.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, From: netip.MustParseAddr("127.0.0.1")}} {
-			if err := objects.NewJudge(t.Context()).May(who, object.GetObject, rights, key); err != nil && !errors.Is(err, object.ErrDenied) {
+		for _, who := range []policy.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, From: netip.MustParseAddr("127.0.0.1")}} {
+			if err := objects.NewJudge(t.Context()).May(who, policy.GetObject, rights, key); err != nil && !errors.Is(err, object.ErrDenied) {
 				t.Fatalf("%s: %v", kept, err)
 			}
 		}

@@ -65,7 +65,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 	case "list_objects", "list_multipart_uploads", "list_object_versions":
 		op.SetListing(c.query.lookup)
 		pageSize := defaultKeys
-		if c.route.action == object.ListVersions {
+		if c.route.action == policy.ListVersions {
 			pageSize = defaultVersions
 		}
 		if limit, err := c.query.limit(pageSize, maxKeys); err == nil && c.query.has("limit") {
@@ -73,7 +73,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		}
 	case "put_object", "copy_object", "initiate_multipart_upload":
 		op = c.newWrite(h)
-		op.SetCreates(c.route.action != object.CreateUpload)
+		op.SetCreates(c.route.action != policy.CreateUpload)
 		if key, _ := readCustomerKey(h, ownKey); key != nil {
 			op.Set(policy.KeySSECustomerAlgorithm, object.KeyAlgorithm)
 		}
@@ -91,7 +91,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 		op = c.newWrite(nil)
 		op.SetDirective("")
 	case "upload_part", "copy_part", "complete_multipart_upload":
-		op.SetCreates(c.route.action == object.CompleteUpload)
+		op.SetCreates(c.route.action == policy.CompleteUpload)
 		if err := op.InheritUpload(c.r.Context(), c.Objects, c.target(), c.query.get("upload_id")); err != nil {
 			return nil, err
 		}
@@ -99,7 +99,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 	if c.route.heeded() != nil {
 		op.SetCondition(writeCondition(h))
 	}
-	if c.route.action == object.DeleteObject { // here * counts too
+	if c.route.action == policy.DeleteObject { // here * counts too
 		op.Set(policy.KeyIfMatch, object.Unquote(h.Get(ifMatch)))
 	}
 	if c.route.header == copySource || c.route.header == moveSource {

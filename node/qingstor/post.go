@@ -14,6 +14,7 @@ import (
 
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // postObject stores a file from a browser's form. The credentials are in the form itself, so permissions are
@@ -53,7 +54,7 @@ func (c *call) postObject(ctx context.Context) error {
 	}
 	op := c.newWrite(header)
 	op.SetCondition(writeCondition(header))
-	if err := c.check(op, object.CreateObject.Need(), c.bucket, key); err != nil {
+	if err := c.check(op, policy.CreateObject.Need(), c.bucket, key); err != nil {
 		return err
 	}
 	attributes, err := readAttributes(header)

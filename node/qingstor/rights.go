@@ -15,13 +15,13 @@ import (
 func (c *call) authorise(ctx context.Context) error {
 	key := c.addr.key
 	switch c.route.action {
-	case object.HeadBucket:
+	case policy.HeadBucket:
 		return dialect.Checker(c.check).HeadBucket(c, c.bucket)
-	case object.CreateBucket:
+	case policy.CreateBucket:
 		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
-	case object.MoveObject:
+	case policy.MoveObject:
 		return c.authorizeMove(ctx)
-	case object.ListObjects, object.ListVersions:
+	case policy.ListObjects, policy.ListVersions:
 		key = c.query.get("prefix")
 	}
 	return c.check(c, c.need(), c.bucket, key)
@@ -48,7 +48,7 @@ func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRi
 }
 
 // subject is the caller, as permissions see it.
-func (c *call) subject() object.Subject {
+func (c *call) subject() policy.Subject {
 	who := dialect.Subject(c.r, c.caller, c.TrustedProxies)
 	who.At, who.Values, who.Alone = c.Now(), c, c.alone
 	return who
@@ -62,11 +62,11 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 	}
 	op := c.newOperation()
 	op.Set(policy.KeyVersionID, string(name.VersionID))
-	err = c.check(op, policy.Needs(object.GetObject, policy.S3GetObject).UnlessDenied(notDenied...).ForVersion(name.VersionID), bucket, name.Key)
-	if err != nil || c.route.action != object.MoveObject {
+	err = c.check(op, policy.Needs(policy.GetObject, policy.S3GetObject).UnlessDenied(notDenied...).ForVersion(name.VersionID), bucket, name.Key)
+	if err != nil || c.route.action != policy.MoveObject {
 		return err
 	}
-	return c.check(op, policy.Needs(object.DeleteObject, policy.S3DeleteObject), bucket, name.Key)
+	return c.check(op, policy.Needs(policy.DeleteObject, policy.S3DeleteObject), bucket, name.Key)
 }
 
 // deleteRights returns a check for the keys of a batch delete. Consecutive keys with the same version
@@ -79,7 +79,7 @@ func (c *call) deleteRights() func(object.Target) error {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(t.VersionID))
 			who.Values, last = op, nil
-			if rights, err = c.authorizer.RightsFor(who, object.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
+			if rights, err = c.authorizer.RightsFor(who, policy.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
 				return err
 			}
 			last = &t.VersionID
@@ -98,9 +98,9 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 	name, need := object.Target{Bucket: source.Bucket, Key: source.Key, VersionID: c.sourceVersion()}, c.need()
 	op.SetSource(name)
 	switch {
-	case c.route.action == object.UploadPart:
+	case c.route.action == policy.UploadPart:
 		return c.check(op, need, c.bucket, c.addr.key)
-	case c.route.action == object.MoveObject:
+	case c.route.action == policy.MoveObject:
 		op.Inherit(source.Headers, source.Optional)
 	case source.Bucket == c.bucket.Name && source.Key == c.addr.key && name.VersionID == "": // it has all that already
 		if err := c.check(op, need, c.bucket, c.addr.key); err != nil || len(source.Tags) == 0 {

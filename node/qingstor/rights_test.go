@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // set puts a document of the test bucket in force.
@@ -32,21 +32,21 @@ const (
 
 // What each action takes, as docs/reference/qingstor.md tells it.
 var (
-	reads  = []object.Action{object.HeadBucket, object.ListObjects, object.ListVersions, object.ListUploads, object.ListParts, object.GetObject, object.HeadObject}
-	writes = []object.Action{
-		object.CreateObject, object.MoveObject, object.FetchObject, object.DeleteObject, object.DeleteObjects,
-		object.CreateUpload, object.UploadPart, object.CompleteUpload, object.AbortUpload,
+	reads  = []policy.Action{policy.HeadBucket, policy.ListObjects, policy.ListVersions, policy.ListUploads, policy.ListParts, policy.GetObject, policy.HeadObject}
+	writes = []policy.Action{
+		policy.CreateObject, policy.MoveObject, policy.FetchObject, policy.DeleteObject, policy.DeleteObjects,
+		policy.CreateUpload, policy.UploadPart, policy.CompleteUpload, policy.AbortUpload,
 	}
-	asksNothing = []object.Action{object.Public, object.ListBuckets, object.CreateBucket} // of the bucket
+	asksNothing = []policy.Action{policy.Public, policy.ListBuckets, policy.CreateBucket} // of the bucket
 	// Policies do not speak of these.
-	beyondPolicies = append([]object.Action{object.ManageBucket, object.ListUploads}, asksNothing...)
+	beyondPolicies = append([]policy.Action{policy.ManageBucket, policy.ListUploads}, asksNothing...)
 	// These are for callers that are known, whatever a bucket says.
-	neverAnonymous = append([]object.Action{
-		object.ReadStats, object.ListVersions, object.MoveObject, object.FetchObject, object.DeleteObject, object.DeleteObjects,
+	neverAnonymous = append([]policy.Action{
+		policy.ReadStats, policy.ListVersions, policy.MoveObject, policy.FetchObject, policy.DeleteObject, policy.DeleteObjects,
 	}, beyondPolicies...)
 )
 
-func (r route) is(one []object.Action) bool { return slices.Contains(one, r.action) }
+func (r route) is(one []policy.Action) bool { return slices.Contains(one, r.action) }
 
 // TestRightsOfEveryRoute has each operation asked for by somebody who has some
 // right to the bucket. What must come of it follows from its action alone.
@@ -75,10 +75,10 @@ func TestRightsOfEveryRoute(t *testing.T) {
 		{"a stranger where everybody may write", "acl", grantTo(allUsersGrantee, "WRITE"), stranger, false, func(r route) bool { return r.is(writes) }},
 		{"a stranger where a user called * may do all", "acl", grantTo(`{"type":"user","id":"*"}`, "FULL_CONTROL"), stranger, true, func(route) bool { return false }},
 		{"nobody where everybody may read", "acl", grantTo(allUsersGrantee, "READ"), nobody, true, func(r route) bool {
-			return r.is(reads) && !r.is(neverAnonymous) && r.action != object.ListObjects
+			return r.is(reads) && !r.is(neverAnonymous) && r.action != policy.ListObjects
 		}},
 		{"nobody where everybody may do all", "acl", grantTo(allUsersGrantee, "FULL_CONTROL"), nobody, true, func(r route) bool {
-			return !r.is(neverAnonymous) && r.action != object.ListObjects
+			return !r.is(neverAnonymous) && r.action != policy.ListObjects
 		}},
 		{"a stranger whom a policy lets in", "policy", statement("allow"), stranger, true, func(r route) bool { return !r.is(beyondPolicies) }},
 		{"nobody, where a policy lets in", "policy", statement("allow"), nobody, true, func(r route) bool {
@@ -96,7 +96,7 @@ func TestRightsOfEveryRoute(t *testing.T) {
 				s.set(t, tc.setting, tc.document)
 				asked, let := tc.as(good), tc.let(r)
 				if r.is(asksNothing) {
-					let = r.action == object.Public || !asked.unsigned
+					let = r.action == policy.Public || !asked.unsigned
 				}
 				if (r.header == copySource || r.header == moveSource) && !tc.reads {
 					let = false // the source is in the same bucket

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // samples has one good request for each route and the status it gets. UPLOAD
@@ -128,7 +128,7 @@ func TestEveryRouteRefuses(t *testing.T) {
 		spared func(route) bool // where the spoiling changes nothing
 	}{
 		{"no auth", func(r request) request { r.unsigned = true; return r },
-			403, "permission_denied", func(r route) bool { return r.action == object.Public }},
+			403, "permission_denied", func(r route) bool { return r.action == policy.Public }},
 		{"unknown key", func(r request) request { r.accessKey = "NOBODY"; return r },
 			401, "invalid_access_key_id", nil},
 		{"bad signature", func(r request) request { r.accessKey = otherKey; return swapKey(r) },
@@ -160,10 +160,10 @@ func TestEveryRouteRefuses(t *testing.T) {
 			r.target = "/missing-bucket" + rest
 			return r
 		}, 404, "bucket_not_exists", func(r route) bool {
-			return r.level == serviceLevel || r.action == object.CreateBucket
+			return r.level == serviceLevel || r.action == policy.CreateBucket
 		}},
 		{"stranger", func(r request) request { r.accessKey = otherKey; return r },
-			403, "permission_denied", func(r route) bool { return r.is(asksNothing) || r.action == object.DeleteObjects }},
+			403, "permission_denied", func(r route) bool { return r.is(asksNothing) || r.action == policy.DeleteObjects }},
 		{"half a customer key", func(r request) request {
 			return r.with(func(r *request) { r.header = append(r.header, "X-QS-Encryption-Customer-Algorithm: AES256") })
 		}, 400, "invalid_argument", func(r route) bool { return !takesKey[r.op] }},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/target"
 )
 
@@ -33,7 +34,7 @@ type Settings struct {
 
 // Caller is the user who puts a setting, and has the permission for that.
 type Caller struct {
-	Subject object.Subject
+	Subject policy.Subject
 	Judge   *object.Judge
 	Bucket  metadata.BucketRights
 }
@@ -156,7 +157,7 @@ func (by Caller) mayRead(prefix string) error {
 	if b := &by.Bucket; by.Subject.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
 		b.Policy = nil // only a current S3 policy can keep the owner from a setting
 	}
-	need, actions := object.GetObject.Need(), "s3:GetObject"
+	need, actions := policy.GetObject.Need(), "s3:GetObject"
 	err := by.Judge.CheckPrefix(by.Subject, need, by.Bucket, prefix)
 	if err == nil && by.Bucket.Versioning != metadata.Unversioned {
 		actions = "s3:GetObjectVersion"

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 const allUsers = "http://acs.amazonaws.com/groups/global/AllUsers"
@@ -36,7 +37,7 @@ type grantee struct {
 
 func granteeOf(id string) grantee {
 	const schema = "http://www.w3.org/2001/XMLSchema-instance"
-	if id == object.Everybody {
+	if id == policy.Everybody {
 		return grantee{Schema: schema, Type: "Group", URI: allUsers}
 	}
 	return grantee{Schema: schema, Type: "CanonicalUser", ID: id, Name: id}
@@ -52,7 +53,7 @@ func (Settings) ACL(document []byte) (object.ACL, error) {
 	if !bytes.Equal(document, publicListing()) {
 		return nil, errors.New("stored setting: unknown bucket ACL")
 	}
-	return object.ACL{{User: object.Everybody, List: true}}, nil
+	return object.ACL{{User: policy.Everybody, List: true}}, nil
 }
 
 // getBucketACL shows the owner's full control, and the grants of either API.
@@ -104,7 +105,7 @@ func (c *call) answerACL(grants object.ACL, public bool) error {
 		}
 	}
 	if public && object.HonorsPublicRead(c.bucket) {
-		answer.Grants = slices.Insert(answer.Grants, 0, aclGrant{granteeOf(object.Everybody), "READ"})
+		answer.Grants = slices.Insert(answer.Grants, 0, aclGrant{granteeOf(policy.Everybody), "READ"})
 	}
 	return c.xml(answer)
 }

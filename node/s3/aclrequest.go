@@ -83,7 +83,7 @@ func (c *call) ignoresACL() bool {
 	if c.ACLHeaders != IgnoreACLHeaders || c.route.params == "acl" {
 		return false
 	}
-	if c.route.action == object.CreateBucket {
+	if c.route.action == policy.CreateBucket {
 		return !c.newOwnership().EnablesACLs()
 	}
 	return !c.bucket.Ownership.EnablesACLs()
@@ -91,7 +91,7 @@ func (c *call) ignoresACL() bool {
 
 // isBucketOwner reports whether a user owns the bucket, or is about to create it.
 func (c *call) isBucketOwner(id string) bool {
-	if c.route.action == object.CreateBucket {
+	if c.route.action == policy.CreateBucket {
 		return c.caller != nil && id == c.caller.Owner
 	}
 	return id == c.bucket.Owner
@@ -149,7 +149,7 @@ func (c *call) checkACL(ctx context.Context) error {
 		return errACLBlocked
 	case err != nil || canned != publicRead:
 		return err
-	case c.route.action == object.CreateBucket || c.route.params == "acl": // these operations check it
+	case c.route.action == policy.CreateBucket || c.route.params == "acl": // these operations check it
 		return nil
 	case c.addr.level != objectLevel:
 		return errACLNotSupported
@@ -159,7 +159,7 @@ func (c *call) checkACL(ctx context.Context) error {
 		return err
 	}
 	c.publishes = true
-	return c.check(c, policy.Needs(object.ManageBucket, policy.S3PutObjectAcl), c.bucket, c.addr.key)
+	return c.check(c, policy.Needs(policy.ManageBucket, policy.S3PutObjectAcl), c.bucket, c.addr.key)
 }
 
 // admitPublicRead accepts public-read for the request's key, and reports whether to store it.
@@ -172,7 +172,7 @@ func (c *call) admitPublicRead(ctx context.Context) (store bool, err error) {
 	}
 	if store = c.bucket.Ownership.EnablesACLs(); !store {
 		// No address or referer: access that is limited to some is not public. Requiring TLS is fine.
-		err = c.Objects.NewJudge(ctx).May(object.Subject{At: c.Now(), Secure: true}, object.GetObject, c.bucket, c.addr.key)
+		err = c.Objects.NewJudge(ctx).May(policy.Subject{At: c.Now(), Secure: true}, policy.GetObject, c.bucket, c.addr.key)
 	}
 	switch {
 	case errors.Is(err, object.ErrDenied):

@@ -117,7 +117,7 @@ func (c *call) createBucket(ctx context.Context) error {
 		return err
 	}
 	if len(tags) > 0 {
-		need := object.CreateBucket.Need().OrAny(policy.S3TagResource, policy.S3PutBucketTagging)
+		need := policy.CreateBucket.Need().OrAny(policy.S3TagResource, policy.S3PutBucketTagging)
 		if err := dialect.Checker(c.check).CreateBucket(c, need, name); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kms"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 	"github.com/partstore/partstore/node/shares"
@@ -109,7 +110,7 @@ func (c *call) hideKey(err error) error {
 
 // revealAbsent returns 404 to a caller who relies on object ACLs, and who may list the bucket.
 func (c *call) revealAbsent(err error) error {
-	if errors.Is(err, object.ErrDeniedAbsent) && c.route.header != copySource && c.route.action != object.MoveObject && c.mayListKey() {
+	if errors.Is(err, object.ErrDeniedAbsent) && c.route.header != copySource && c.route.action != policy.MoveObject && c.mayListKey() {
 		return metadata.ErrObjectNotFound
 	}
 	return err
@@ -167,7 +168,7 @@ func (c *call) doubtClock(err error) error {
 
 // findBucket looks up the bucket. For an authenticated caller, a missing bucket is reported before other errors.
 func (c *call) findBucket(ctx context.Context) (err error) {
-	if c.addr.level == serviceLevel || c.route.action == object.CreateBucket || c.preflight() {
+	if c.addr.level == serviceLevel || c.route.action == policy.CreateBucket || c.preflight() {
 		return nil
 	}
 	c.bucket, err = c.Objects.BucketRights(ctx, c.addr.bucket)

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -40,7 +41,7 @@ func (c *call) checkUnusedChecksums(context.Context) error {
 			return errTrailerForm
 		}
 	}
-	if c.route.header != copySource && c.route.action != object.CreateUpload {
+	if c.route.header != copySource && c.route.action != policy.CreateUpload {
 		return nil
 	}
 	for name := range c.r.Header {

@@ -120,7 +120,7 @@ func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.
 	deleted, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {
 		if i <= previous { // a pass over the keys begins, and permissions may have changed since the last one
 			c.authorizer.ForKeys(len(objects))
-			check, checkBypass = c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
+			check, checkBypass = c.deleteRights(policy.Needs(policy.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
 		}
 		previous = i
 		o := objects[i]

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -46,7 +47,7 @@ func (c *call) checkEncryption() error {
 		return sseError(err)
 	case m.Encrypts() && c.r.Header.Get(ownKey+"Algorithm") != "":
 		return object.Refuse(signature.InvalidArgument, "Server Side Encryption with Customer provided key is incompatible with the encryption method specified")
-	case m.IsKMS() && !c.describesObject() && c.route.action != object.UploadPart && c.route.action != object.CompleteUpload:
+	case m.IsKMS() && !c.describesObject() && c.route.action != policy.UploadPart && c.route.action != policy.CompleteUpload:
 		return object.Refuse(signature.InvalidArgument, "The header x-amz-server-side-encryption is not supported for this operation")
 	}
 	return nil

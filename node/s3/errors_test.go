@@ -12,14 +12,14 @@ import (
 
 // The API translates every action and error of the object service.
 func TestVocabularyIsWhole(t *testing.T) {
-	v := object.Vocabulary{Policies: map[string]object.Actions{}}
+	v := object.Vocabulary{Policies: map[string]policy.Actions{}}
 	for a := range policy.NumActions {
 		if a.Need().Named() {
-			v.Policies["s3:*"] |= object.Of(a)
+			v.Policies["s3:*"] |= policy.Of(a)
 		}
 	}
 	for _, r := range routes {
-		v.Operations |= object.Of(r.action)
+		v.Operations |= policy.Of(r.action)
 	}
 	for _, row := range errorTable {
 		v.Errors = append(v.Errors, row.err)

@@ -1,9 +1,6 @@
 package s3
 
-import (
-	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/policy"
-)
+import "github.com/partstore/partstore/node/policy"
 
 // Route is a row of the route table.
 type Route struct {
@@ -26,7 +23,7 @@ func Routes() (all []Route) {
 		case "DeleteObjects":
 			names = policy.S3(policy.S3DeleteObject)
 		}
-		all = append(all, Route{r.op, r.method, r.params, r.level >= bucketLevel, r.level == objectLevel, r.serve != nil, r.action != object.Public, isFixed, names.List()})
+		all = append(all, Route{r.op, r.method, r.params, r.level >= bucketLevel, r.level == objectLevel, r.serve != nil, r.action != policy.Public, isFixed, names.List()})
 	}
 	return all
 }

@@ -41,14 +41,14 @@ func (c *call) checkForcedDelete(ctx context.Context) error {
 func (c *call) seesKeysBelow(ctx context.Context) (bool, error) {
 	// The marker leaves out the object itself, if its key ends with a slash.
 	q := metadata.ListQuery{Prefix: strings.TrimSuffix(c.addr.key, "/") + "/", Marker: c.addr.key, Limit: 1}
-	switch allowed, err := c.mayListFolder(ctx, object.ListVersions, q.Prefix); {
+	switch allowed, err := c.mayListFolder(ctx, policy.ListVersions, q.Prefix); {
 	case err != nil:
 		return false, err
 	case allowed:
 		page, err := c.Objects.ListVersions(ctx, c.bucket.Name, metadata.VersionQuery{ListQuery: q})
 		return len(page.Versions) > 0, err
 	}
-	if allowed, err := c.mayListFolder(ctx, object.ListObjects, q.Prefix); err != nil || !allowed {
+	if allowed, err := c.mayListFolder(ctx, policy.ListObjects, q.Prefix); err != nil || !allowed {
 		return false, err
 	}
 	page, err := c.Registry.Objects(ctx, c.bucket.Name, q)
@@ -57,7 +57,7 @@ func (c *call) seesKeysBelow(ctx context.Context) (bool, error) {
 
 // mayListFolder reports whether the caller may list a prefix, with or without a delimiter. It uses its own Judge,
 // because the request does not need that permission, and its log must not show this decision.
-func (c *call) mayListFolder(ctx context.Context, list object.Action, prefix string) (bool, error) {
+func (c *call) mayListFolder(ctx context.Context, list policy.Action, prefix string) (bool, error) {
 	for _, delimiter := range []string{"", "/"} {
 		who, op := c.subject(), c.newOperation()
 		op.Set(policy.KeyPrefix, prefix)

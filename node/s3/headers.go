@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/s3header"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3/signature"
 )
@@ -118,7 +119,7 @@ func (c *call) checkHeaders() error {
 	if err := c.checkEncryption(); err != nil {
 		return err
 	}
-	if c.r.Header[renameSource] != nil && c.route.action != object.MoveObject {
+	if c.r.Header[renameSource] != nil && c.route.action != policy.MoveObject {
 		return object.Refuse(signature.InvalidRequest, "The header x-amz-rename-source needs the query parameter renameObject")
 	}
 	if c.r.Header[writeOffset] != nil && c.route.op != "PutObject" {

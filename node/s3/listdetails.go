@@ -177,10 +177,10 @@ func (p *detailPage) detailsOf(v *metadata.ListedVersion) (d objectDetails, err 
 		}
 		return refusal == nil
 	}
-	if may(object.HeadObject.Need()) {
+	if may(policy.HeadObject.Need()) {
 		d.UserMetadata = listedHeaders(&v.Object, may)
 	}
-	if may(object.ReadTags.Need()) {
+	if may(policy.ReadTags.Need()) {
 		tags := url.Values{}
 		for key, value := range v.Tags {
 			tags.Set(key, value)
@@ -197,7 +197,7 @@ func (p *detailPage) check(need policy.Need, v *metadata.ListedVersion) error {
 	if v.Latest {
 		err = p.checkAs(need, &v.Object)
 	}
-	if errors.Is(err, object.ErrDenied) && p.call.route.action == object.ListVersions {
+	if errors.Is(err, object.ErrDenied) && p.call.route.action == policy.ListVersions {
 		err = p.checkAs(need.ForVersion(v.Version()), &v.Object)
 	}
 	return err

@@ -112,7 +112,7 @@ func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.S
 	if err == nil {
 		need := a.need()
 		if a.addr.level == serviceLevel {
-			need = policy.Needs(object.ManageBucket).OrAny(policy.S3ListenBucketNotification, policy.S3ListenNotification)
+			need = policy.Needs(policy.ManageBucket).OrAny(policy.S3ListenBucketNotification, policy.S3ListenNotification)
 		}
 		err = a.Objects.NewJudge(ctx).Check(a.subject(), need, bucket, "")
 	}
@@ -132,7 +132,7 @@ func (a listenAccess) mayRead(ctx context.Context, bucket metadata.BucketRights,
 		reader, op := a.subject(), a.newOperation()
 		op.Set(policy.KeyVersionID, string(id))
 		reader.Values = op
-		return j.Check(reader, object.HeadObject.Need().ForVersion(id), bucket, e.Key)
+		return j.Check(reader, policy.HeadObject.Need().ForVersion(id), bucket, e.Key)
 	}
 	if bucket.Versioning == metadata.Unversioned {
 		return check(a.Objects.NewJudge(ctx), "") == nil

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -65,7 +66,7 @@ func (c *call) checkLockHeaders(ctx context.Context) error {
 	switch enable, err := readFlag(h, lockBucketHeader); {
 	case err != nil:
 		return err
-	case enable && c.route.action != object.CreateBucket:
+	case enable && c.route.action != policy.CreateBucket:
 		return object.Refuse(signature.InvalidRequest, "Only CreateBucket accepts %s. Use PutObjectLockConfiguration on an existing bucket.", strings.ToLower(lockBucketHeader))
 	}
 	switch lock, err := readLock(h); {
@@ -73,7 +74,7 @@ func (c *call) checkLockHeaders(ctx context.Context) error {
 		return err
 	case c.describesObject():
 		return dialect.Checker(c.check).Lock(c, lock, c.bucket, c.addr.key)
-	case c.route.action == object.UploadPart || c.route.action == object.CompleteUpload:
+	case c.route.action == policy.UploadPart || c.route.action == policy.CompleteUpload:
 		return c.checkRepeatedLock(ctx, lock)
 	}
 	return object.Refuse(signature.InvalidRequest, "%s does not accept x-amz-object-lock-* headers", c.route.op)

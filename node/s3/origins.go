@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // CheckCORSOrigins validates Config.CORSOrigins. It refuses entries that no browser would
@@ -34,7 +35,7 @@ func allowOrigins(origins []string, r *http.Request, out http.Header) {
 		return
 	}
 	out.Set("Vary", "Origin")
-	authorizer := object.Judge{Effort: *object.NewEffort()}
+	authorizer := object.Judge{Effort: *policy.NewEffort()}
 	_ = authorizer.ApplyCORS(defaultCORS(origins), r, out) // an origin that is too costly to compare is not allowed
 }
 

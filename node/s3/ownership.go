@@ -84,7 +84,7 @@ func (c *call) deleteOwnership(ctx context.Context) error {
 // needToCreate is need for CreateBucket. As at Amazon, a setting in its headers needs the
 // permission to change that setting.
 func (c *call) needToCreate() policy.Need {
-	need := policy.Needs(object.CreateBucket, policy.S3CreateBucket)
+	need := policy.Needs(policy.CreateBucket, policy.S3CreateBucket)
 	if metadata.Ownership(c.r.Header.Get(ownershipHeader)).EnablesACLs() {
 		need.All = need.All.With(policy.S3PutBucketOwnershipControls)
 	}

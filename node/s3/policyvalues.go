@@ -71,7 +71,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 	case "CopyObject":
 		op.SetDirective(h.Get("X-Amz-Metadata-Directive"))
 	case "UploadPart", "UploadPartCopy", "CompleteMultipartUpload":
-		op.SetCreates(c.route.action == object.CompleteUpload)
+		op.SetCreates(c.route.action == policy.CompleteUpload)
 		if err := op.InheritUpload(c.r.Context(), c.Objects, c.target(), c.query["uploadId"]); err != nil {
 			return nil, err
 		}
@@ -91,7 +91,7 @@ func (c *call) parseOperation() (*dialect.Operation, error) {
 
 func (c *call) describeWrite(op *dialect.Operation) {
 	op.Tags = c.headerTags()
-	op.SetCreates(c.route.action != object.CreateUpload)
+	op.SetCreates(c.route.action != policy.CreateUpload)
 	c.describeACL(op)
 	lock, _ := readLock(c.r.Header)
 	op.SetLock(lock, c.Now())

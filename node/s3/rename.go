@@ -79,7 +79,7 @@ func (c *call) checkAmbiguousSource(ctx context.Context, key string) error {
 	}
 	who := c.subject()
 	who.Values = c.newOperation()
-	err := other.Judge.Check(who, object.GetObject.Need(), c.bucket, other.Key)
+	err := other.Judge.Check(who, policy.GetObject.Need(), c.bucket, other.Key)
 	if err == nil {
 		_, err = c.Objects.Stat(ctx, other)
 	}
@@ -146,7 +146,7 @@ func (c *call) authoriseRename(ctx context.Context) error {
 	}
 	op := c.newOperation()
 	op.Set(policy.KeyIfMatch, object.Unquote(c.r.Header.Get(renameSource+"-"+ifMatch)))
-	return c.check(op, object.DeleteObject.Need(), c.bucket, key)
+	return c.check(op, policy.DeleteObject.Need(), c.bucket, key)
 }
 
 // authoriseRenamed checks the write of o, with its tags, storage class and encryption, to the new key.

@@ -28,7 +28,7 @@ func (c *call) serveReplica(ctx context.Context) error {
 		},
 		MayRead: func() (*object.Judge, error) {
 			version := metadata.VersionID(c.query[replica.VersionParameter])
-			return c.authorizer, c.check(c, object.GetObject.Need().ForVersion(version), c.bucket, key)
+			return c.authorizer, c.check(c, policy.GetObject.Need().ForVersion(version), c.bucket, key)
 		},
 	})
 }

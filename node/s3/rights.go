@@ -15,17 +15,17 @@ import (
 func (c *call) authorise(ctx context.Context) error {
 	key := c.addr.key
 	switch c.route.action {
-	case object.HeadBucket:
+	case policy.HeadBucket:
 		if c.route.params == "" {
 			return dialect.Checker(c.check).HeadBucket(c, c.bucket)
 		}
-	case object.CreateBucket:
+	case policy.CreateBucket:
 		return dialect.Checker(c.check).CreateBucket(c, c.need(), c.addr.bucket)
-	case object.MoveObject:
+	case policy.MoveObject:
 		return c.authoriseRename(ctx)
-	case object.ListObjects, object.ListVersions:
+	case policy.ListObjects, policy.ListVersions:
 		key = c.query["prefix"]
-	case object.ManageBucket:
+	case policy.ManageBucket:
 		if c.route.params == replica.Parameter {
 			key = c.query[replica.KeyParameter]
 		}
@@ -64,7 +64,7 @@ func (c *call) mayKnowMissing() bool {
 
 // mayListKey reports whether the caller could look for the request's key in a listing.
 func (c *call) mayListKey() bool {
-	op, list := c.newOperation(), object.ListObjects.Need()
+	op, list := c.newOperation(), policy.ListObjects.Need()
 	if c.check(op, list, c.bucket, c.addr.key) == nil {
 		return true
 	}
@@ -75,7 +75,7 @@ func (c *call) mayListKey() bool {
 func (c *call) hasIdentity() bool { return c.caller != nil && c.caller.Identity != nil }
 
 // subject is the caller, as permissions see it.
-func (c *call) subject() object.Subject {
+func (c *call) subject() policy.Subject {
 	who := dialect.Subject(c.r, c.caller, c.TrustedProxies)
 	who.At, who.Values = c.Now(), c
 	return who
@@ -86,7 +86,7 @@ func (c *call) need() policy.Need {
 	if c.describesObject() {
 		return c.needToWrite()
 	}
-	if c.route.action == object.CreateBucket {
+	if c.route.action == policy.CreateBucket {
 		return c.needToCreate()
 	}
 	return policy.Need{Action: c.route.action, All: c.route.names}.ForVersion(c.version())
@@ -106,9 +106,9 @@ func (c *call) describesObject() bool {
 // An ACL that makes the object public does need the Allow: see checkACL. So do tags that a policy
 // tests, which object.Judge checks.
 func (c *call) needToWrite() policy.Need {
-	need := policy.Needs(object.CreateObject, policy.S3PutObject)
-	if c.route.action == object.CreateUpload {
-		need.Action = object.CreateUpload
+	need := policy.Needs(policy.CreateObject, policy.S3PutObject)
+	if c.route.action == policy.CreateUpload {
+		need.Action = policy.CreateUpload
 	}
 	if len(c.headerTags()) > 0 {
 		need = need.UnlessDenied(policy.S3PutObjectTagging)
@@ -130,7 +130,7 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 	}
 	read := c.newOperation()
 	read.Set(policy.KeyVersionID, string(name.VersionID))
-	need := policy.Needs(object.GetObject, policy.S3GetObject).ForVersion(name.VersionID).UnlessDenied(notDenied...)
+	need := policy.Needs(policy.GetObject, policy.S3GetObject).ForVersion(name.VersionID).UnlessDenied(notDenied...)
 	return bucket.Bucket, c.check(read, need, bucket, name.Key)
 }
 

@@ -192,7 +192,7 @@ func readKept(document []byte, v any) error {
 }
 
 // Policy implements object.Settings.
-func (Settings) Policy(document []byte) (object.Policy, error) { return policy.Decode(document) }
+func (Settings) Policy(document []byte) (policy.Policy, error) { return policy.Decode(document) }
 
 // CORS implements object.Settings.
 func (Settings) CORS(document []byte) (object.CORS, error) {

@@ -96,7 +96,7 @@ func (c *call) explainAbsent(err error) error {
 	var marker *object.MarkerError
 	switch {
 	case !errors.As(err, &marker):
-		if c.route.action == object.GetObject || c.route.action == object.HeadObject {
+		if c.route.action == policy.GetObject || c.route.action == policy.HeadObject {
 			h.Set(markerHeader, "false")
 		}
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
 )
 
@@ -78,7 +79,7 @@ func (c *call) explainHost(ctx context.Context, err error) error {
 	if _, _, stray := c.strayLabel(); !stray {
 		return err
 	}
-	creates := c.route != nil && c.route.action == object.CreateBucket && rowOf(err).status == http.StatusBadRequest
+	creates := c.route != nil && c.route.action == policy.CreateBucket && rowOf(err).status == http.StatusBadRequest
 	if errors.Is(err, errMethodNotAllowed) && c.addr.level != objectLevel || (missing || creates) && c.hostNamesBucket(ctx) {
 		return c.withHostHint(err)
 	}

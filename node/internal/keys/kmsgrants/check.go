@@ -81,7 +81,7 @@ func (c Checker) isPublic(b metadata.BucketRights) bool {
 	block := object.ReadPublicAccess(b.Public)
 	if len(b.ACL) > 0 && !block.IgnoreACLs {
 		grants, _ := c.Settings.ACL(b.ACL)
-		if slices.ContainsFunc(grants, func(g object.Grant) bool { return g.User == object.Everybody && (g.Read || g.Write) }) {
+		if slices.ContainsFunc(grants, func(g object.Grant) bool { return g.User == policy.Everybody && (g.Read || g.Write) }) {
 			return true
 		}
 	}
@@ -95,7 +95,7 @@ func (c Checker) isPublic(b metadata.BucketRights) bool {
 			p[i].Condition = nil // any client can meet it
 		}
 	}
-	return slices.ContainsFunc([]policy.Action{object.GetObject, object.CreateObject}, func(a policy.Action) bool {
+	return slices.ContainsFunc([]policy.Action{policy.GetObject, policy.CreateObject}, func(a policy.Action) bool {
 		r, err := p.Ruling(policy.NewEffort(), policy.Subject{}, a.Need(), b.Bucket, false)
 		return err == nil && r.MayAllow()
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/ops/publish"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/policy"
 )
 
 // ShowPublicEndpoint serves admin.ShowPublic.
@@ -97,7 +98,7 @@ func describePublic(authorizer *object.Judge, b *metadata.BucketSettings, acl []
 		if err != nil {
 			return p, err
 		}
-		p.BucketACL = slices.ContainsFunc(grants, func(g object.Grant) bool { return g.User == object.Everybody })
+		p.BucketACL = slices.ContainsFunc(grants, func(g object.Grant) bool { return g.User == policy.Everybody })
 		p.ObjectACLs = metadata.ReadOwnership(b.Ownership).EnablesACLs()
 	}
 	if block.RestrictPolicies {
