@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -35,7 +35,7 @@ func readPolicy(cmd *cobra.Command, path string) (admin.Document, error) {
 	if err != nil {
 		return "", err
 	}
-	if problem := jsondoc.Syntax([]byte(text)); problem != "" {
+	if problem := strictjson.Syntax([]byte(text)); problem != "" {
 		return "", fmt.Errorf("%s is not valid JSON: %s", inputName(path), problem)
 	}
 	if !strings.HasPrefix(strings.TrimSpace(text), "{") {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -103,10 +103,10 @@ func readTrustFile(cmd *cobra.Command, path string) (rules []map[string]string, 
 	if err != nil {
 		return nil, err
 	}
-	if claim := jsondoc.RepeatedField(document, 1); claim != "" {
+	if claim := strictjson.RepeatedField(document, 1); claim != "" {
 		return nil, fmt.Errorf("%w: a rule in %s names the claim %q twice; to accept either value, use two rules", errUsage, inputName(path), claim)
 	}
-	var parsed []map[string]jsondoc.Text
+	var parsed []map[string]strictjson.Text
 	if json.Unmarshal(document, &parsed) != nil {
 		return nil, fmt.Errorf(`%w: %s must be a list of rules with one pattern for each claim, such as [{"sub": "alice"}, {"sub": "bob"}]`, errUsage, inputName(path))
 	}
@@ -126,7 +126,7 @@ func readJSONInput(cmd *cobra.Command, path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if problem := jsondoc.Syntax([]byte(text)); problem != "" {
+	if problem := strictjson.Syntax([]byte(text)); problem != "" {
 		return nil, fmt.Errorf("%w: %s is not valid JSON: %s", errUsage, inputName(path), problem)
 	}
 	return []byte(text), nil

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/strictjson"
 )
 
@@ -24,7 +23,7 @@ func decodeBody(r io.Reader, v any) error {
 	var body bytes.Buffer
 	err := strictjson.Decode(io.TeeReader(r, &body), v)
 	if err == nil {
-		if !jsondoc.IsUnicode(body.Bytes()) {
+		if !strictjson.IsUnicode(body.Bytes()) {
 			return errors.New("the request body is not valid UTF-8")
 		}
 		return strictjson.Walk(body.Bytes(), reflect.TypeOf(v).Elem(), checkDropped)

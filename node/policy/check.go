@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // CheckNew is Check for a policy that a user has just written. It also refuses an action that applies
@@ -15,7 +15,7 @@ func CheckNew(text []byte, bucket string) error {
 	if err := Check(text, bucket); err != nil {
 		return err
 	}
-	if !jsondoc.IsUnicode(text) {
+	if !strictjson.IsUnicode(text) {
 		return errNotUnicode
 	}
 	version, statements, err := decode(text, false)
@@ -101,10 +101,10 @@ func Check(text []byte, bucket string) error {
 }
 
 func checkSyntax(text []byte) error {
-	if why := jsondoc.Syntax(text); why != "" {
+	if why := strictjson.Syntax(text); why != "" {
 		return malformed("This policy is not valid JSON: %s", why)
 	}
-	if field := jsondoc.RepeatedField(text, 2); field != "" { // deeper ones all apply
+	if field := strictjson.RepeatedField(text, 2); field != "" { // deeper ones all apply
 		return malformed("Invalid policy: the field %.100q appears twice in one object", field)
 	}
 	return nil

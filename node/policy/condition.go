@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/front"
 )
 
@@ -72,8 +72,8 @@ type conditionEntry struct {
 }
 
 func (c *conditionEntries) UnmarshalJSON(b []byte) error {
-	return jsondoc.Members(b, func(operator string, keys json.RawMessage) error {
-		return jsondoc.Members(keys, func(key string, values json.RawMessage) error {
+	return strictjson.Members(b, func(operator string, keys json.RawMessage) error {
+		return strictjson.Members(keys, func(key string, values json.RawMessage) error {
 			entry := conditionEntry{operator: operator, key: key}
 			err := json.Unmarshal(values, &entry.values)
 			*c = append(*c, entry)

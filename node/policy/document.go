@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/strictjson"
 )
 
@@ -48,7 +47,7 @@ func (s statement) checkFields() error {
 	return nil
 }
 
-type text = jsondoc.Text
+type text = strictjson.Text
 
 // list is several values, or one that stands alone.
 type list[T any] []T
@@ -69,7 +68,7 @@ func (p *principals) UnmarshalJSON(b []byte) error {
 		*p = append(*p, Everybody)
 		return nil
 	}
-	return jsondoc.Members(b, func(name string, value json.RawMessage) error {
+	return strictjson.Members(b, func(name string, value json.RawMessage) error {
 		if name != "AWS" {
 			return malformed("Invalid principal in policy: the type %.100q is not supported", name)
 		}

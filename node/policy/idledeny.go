@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // This file refuses a Deny that would look like a protection, but that no request is checked against. Only new
@@ -16,7 +16,7 @@ func ParseNewIdentity(doc []byte) (Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !jsondoc.IsUnicode(doc) {
+	if !strictjson.IsUnicode(doc) {
 		return nil, errNotUnicode
 	}
 	_, statements, err := decode(doc, true)

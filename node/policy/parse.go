@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 )
@@ -29,7 +28,7 @@ func inStatement(index int, err error) error {
 	if own := new(Error); errors.As(err, &own) {
 		return malformed("%s (statement %d)", own.Message, index+1)
 	}
-	return malformed("Invalid policy: %s (statement %d)", jsondoc.Field(err), index+1)
+	return malformed("Invalid policy: %s (statement %d)", strictjson.Field(err), index+1)
 }
 
 // Encode returns the stored form of a policy that passed Check. It needs cluster version 7.
@@ -58,7 +57,7 @@ func parse(text []byte) (Policy, error) {
 func decode(text []byte, identity bool) (version string, _ []statement, _ error) {
 	var d document[json.RawMessage]
 	if err := strictjson.DecodeFirst(text, &d); err != nil {
-		return "", nil, malformed("Invalid policy: %s", jsondoc.Field(err))
+		return "", nil, malformed("Invalid policy: %s", strictjson.Field(err))
 	}
 	statements := make([]statement, len(d.Statements))
 	for i, raw := range d.Statements {

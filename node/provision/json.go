@@ -6,7 +6,7 @@ import (
 	"math"
 	"reflect"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // sameJSON reports whether two documents differ only in white space and the order of fields.
@@ -22,7 +22,7 @@ func sameJSON(a, b []byte) bool {
 func decodeJSON(document []byte) (v any) {
 	d := json.NewDecoder(bytes.NewReader(document))
 	d.UseNumber()
-	if !json.Valid(document) || jsondoc.RepeatedField(document, math.MaxInt) != "" || d.Decode(&v) != nil {
+	if !json.Valid(document) || strictjson.RepeatedField(document, math.MaxInt) != "" || d.Decode(&v) != nil {
 		return nil
 	}
 	return v

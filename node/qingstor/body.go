@@ -8,7 +8,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
@@ -58,9 +58,9 @@ func parseJSON(text []byte, v any) error {
 		return object.Refuse(errInvalidRequest, "The member %q has the wrong type", wrongType.Field)
 	}
 	if err != nil {
-		return object.Refuse(errInvalidJSON, "The request body is not valid JSON: %s", jsondoc.Syntax(text))
+		return object.Refuse(errInvalidJSON, "The request body is not valid JSON: %s", strictjson.Syntax(text))
 	}
-	if !jsondoc.IsUnicode(text) {
+	if !strictjson.IsUnicode(text) {
 		return object.Refuse(errInvalidJSON, "The request body is not valid UTF-8 text")
 	}
 	return nil

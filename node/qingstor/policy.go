@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
@@ -183,7 +182,7 @@ func checkPolicy(c *call, text []byte) (any, error) {
 // ignore them, but a misspelled condition would grant access that it was meant to restrict.
 func checkPolicyFields(text []byte) error {
 	const conditionDepth = 4
-	if field := jsondoc.RepeatedField(text, conditionDepth); field != "" {
+	if field := strictjson.RepeatedField(text, conditionDepth); field != "" {
 		return object.Refuse(errInvalidRequest, "The field %.100q appears twice in one object", field)
 	}
 	var p struct{ Statement []json.RawMessage }
@@ -192,7 +191,7 @@ func checkPolicyFields(text []byte) error {
 	}
 	for i, raw := range p.Statement {
 		if err := strictjson.DecodeFirst(raw, new(statement)); err != nil {
-			return object.Refuse(errInvalidRequest, "Statement %d: %s", i+1, jsondoc.Field(err))
+			return object.Refuse(errInvalidRequest, "Statement %d: %s", i+1, strictjson.Field(err))
 		}
 	}
 	return nil

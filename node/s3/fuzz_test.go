@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/internal/test/frugal"
 	"github.com/partstore/partstore/node/front"
 )
@@ -88,7 +88,7 @@ func FuzzPostForm(f *testing.F) {
 // Members of one name are all heard.
 func TestMembers(t *testing.T) {
 	var heard []string
-	err := jsondoc.Members([]byte(`{"a":1,"a":{"b":2}}`), func(name string, value json.RawMessage) error {
+	err := strictjson.Members([]byte(`{"a":1,"a":{"b":2}}`), func(name string, value json.RawMessage) error {
 		heard = append(heard, name+string(value))
 		return nil
 	})

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
@@ -53,7 +53,7 @@ func readFormPolicy(encoded string) (formPolicy, error) {
 		return p, object.Refuse(errInvalidPolicyDocument, "Invalid Policy: Invalid Base64")
 	}
 	var conditions []json.RawMessage
-	err = jsondoc.Members(text, func(name string, value json.RawMessage) (err error) {
+	err = strictjson.Members(text, func(name string, value json.RawMessage) (err error) {
 		switch name {
 		case "expiration":
 			return json.Unmarshal(value, &p.expiration)
@@ -77,13 +77,13 @@ var errFormCondition = errors.New("unknown condition")
 // ["content-length-range", min, max].
 func (p *formPolicy) add(condition json.RawMessage) error {
 	if condition[0] == '{' {
-		return jsondoc.Members(condition, func(name string, value json.RawMessage) error {
+		return strictjson.Members(condition, func(name string, value json.RawMessage) error {
 			c := formCondition{field: strings.ToLower(name)}
 			p.conditions = append(p.conditions, c)
 			return json.Unmarshal(value, &p.conditions[len(p.conditions)-1].value)
 		})
 	}
-	var words []jsondoc.Text
+	var words []strictjson.Text
 	if err := json.Unmarshal(condition, &words); err != nil || len(words) != 3 {
 		return errFormCondition
 	}

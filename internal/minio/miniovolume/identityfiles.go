@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // The entry types are those of the archive. No error in this file quotes a file's contents, which include secrets.
@@ -68,7 +68,7 @@ func decodeIdentity(text []byte, to any, required ...string) error {
 		return fmt.Errorf("the file is larger than %d MiB", maxIdentityFile>>20)
 	}
 	var fields map[string]json.RawMessage
-	if !utf8.Valid(text) || json.Unmarshal(text, &fields) != nil || fields == nil || jsondoc.RepeatedField(text, 2) != "" || json.Unmarshal(text, to) != nil {
+	if !utf8.Valid(text) || json.Unmarshal(text, &fields) != nil || fields == nil || strictjson.RepeatedField(text, 2) != "" || json.Unmarshal(text, to) != nil {
 		return errMalformedIdentity
 	}
 	for _, name := range required {

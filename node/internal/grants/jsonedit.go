@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // edit rewrites a JSON value. The functions below keep every byte that they do not replace.
@@ -39,7 +39,7 @@ func each(change edit) edit {
 // texts edits a string, or the strings of a list.
 func texts(change func(string) string) edit {
 	return each(func(value []byte) ([]byte, error) {
-		var text jsondoc.Text // conditions also take numbers and booleans
+		var text strictjson.Text // conditions also take numbers and booleans
 		if string(value) == "null" {
 			return value, nil
 		}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // element is an XML element of the S3 API. A member is a scalar, an element, or a []any of
@@ -65,9 +65,9 @@ func (v value) s3File(root string) []byte {
 	case text[0] != '{':
 		v.fail("the file must contain a %s in XML or JSON", root)
 	case !json.Valid(text) || decoder.Decode(&e) != nil:
-		v.fail("invalid JSON: %s", jsondoc.Syntax(text))
-	case jsondoc.RepeatedField(text, maxDepth) != "":
-		v.fail("the file repeats the field %.64q", jsondoc.RepeatedField(text, maxDepth))
+		v.fail("invalid JSON: %s", strictjson.Syntax(text))
+	case strictjson.RepeatedField(text, maxDepth) != "":
+		v.fail("the file repeats the field %.64q", strictjson.RepeatedField(text, maxDepth))
 	default:
 		return v.xml(root, e)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/internal/units"
 )
 
@@ -270,7 +270,7 @@ func (v value) document() []byte {
 	}
 	var compact bytes.Buffer
 	if text != "" && json.Compact(&compact, []byte(text)) != nil {
-		v.fail("invalid JSON: %s", jsondoc.Syntax([]byte(text)))
+		v.fail("invalid JSON: %s", strictjson.Syntax([]byte(text)))
 	}
 	return compact.Bytes()
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -145,7 +145,7 @@ func into[T any](entries *map[string]T) func(*zip.File) error {
 		if text = bytes.TrimSpace(text); !json.Valid(text) || text[0] != '{' {
 			return errors.New("the file is not a JSON object")
 		}
-		return jsondoc.Members(text, func(name string, value json.RawMessage) error {
+		return strictjson.Members(text, func(name string, value json.RawMessage) error {
 			var entry T
 			if _, repeated := (*entries)[name]; repeated || json.Unmarshal(value, &entry) != nil {
 				return fmt.Errorf("the entry %.100q is invalid or appears twice", name)

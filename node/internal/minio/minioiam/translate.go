@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/jsondoc"
 	"github.com/partstore/partstore/internal/minio/miniopolicy"
 	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
@@ -69,7 +68,7 @@ func (l *list) UnmarshalJSON(b []byte) error {
 	if b[0] != '[' && b[0] != 'n' {
 		b = slices.Concat([]byte("["), b, []byte("]"))
 	}
-	var values []jsondoc.Text
+	var values []strictjson.Text
 	err := json.Unmarshal(b, &values)
 	for _, v := range values {
 		*l = append(*l, string(v))
@@ -97,7 +96,7 @@ func decode(text []byte) (d document, err error) {
 		return d, fmt.Errorf("the policy has %d bytes; at most %d are allowed", len(text), metadata.MaxPolicySize)
 	}
 	if err := strictjson.DecodeFirst(text, &d); err != nil {
-		return d, fmt.Errorf("the policy is invalid: %s", jsondoc.Field(err))
+		return d, fmt.Errorf("the policy is invalid: %s", strictjson.Field(err))
 	}
 	for _, s := range d.Statement {
 		if s.Effect != allow && s.Effect != deny || len(s.Action)+len(s.NotAction) == 0 {

@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3"
@@ -100,7 +100,7 @@ func readPolicy(stored []byte) (d policyDocument, err error) {
 	if err := json.Unmarshal(stored[1:], &d); err != nil {
 		return d, fmt.Errorf("read the bucket policy: %w", err)
 	}
-	if name := jsondoc.RepeatedField(stored[1:], 1); name != "" {
+	if name := strictjson.RepeatedField(stored[1:], 1); name != "" {
 		return d, fmt.Errorf("the bucket policy has the field %.100q twice; correct the policy first", name)
 	}
 	return d, nil

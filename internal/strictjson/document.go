@@ -1,5 +1,4 @@
-// Package jsondoc helps to parse JSON documents from clients strictly, with errors that name the position.
-package jsondoc
+package strictjson
 
 import (
 	"bytes"
@@ -9,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 )
+
+// This file helps to parse JSON documents from clients strictly, with errors that name the position.
 
 // Syntax says where and why a document is not valid JSON, or returns "" if it is.
 func Syntax(document []byte) string {
