@@ -11,8 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/partstore/partstore/internal/sealheader"
 )
 
 // A Ring holds the key-encryption keys of a node. The first key encrypts, and all keys decrypt. To rotate keys,
@@ -20,7 +18,7 @@ import (
 type Ring []sealingKey
 
 type sealingKey struct {
-	id     sealheader.KeyID
+	id     KeyID
 	secret []byte
 	aead   cipher.AEAD
 }
@@ -46,7 +44,7 @@ func ParseRing(text string) (ring Ring, err error) {
 			return nil, err
 		}
 		sum := sha256.Sum256(raw)
-		ring = append(ring, sealingKey{sealheader.KeyID(sum[:]), raw, aead})
+		ring = append(ring, sealingKey{KeyID(sum[:]), raw, aead})
 	}
 	return ring, nil
 }
@@ -85,7 +83,7 @@ func (r Ring) Open(accessKeyID string, sealed []byte) (string, error) {
 
 // SealedByFirst reports whether the first key of the ring sealed something.
 func (r Ring) SealedByFirst(sealed []byte) bool {
-	id, ok := sealheader.KeyOf(sealed)
+	id, ok := KeyOf(sealed)
 	return ok && len(r) > 0 && id == r[0].id
 }
 
@@ -102,13 +100,13 @@ func (r Ring) Missing(sealed []byte) string {
 	if _, err := r.find(sealed); !errors.Is(err, ErrNoKey) {
 		return ""
 	}
-	id, _ := sealheader.KeyOf(sealed) // find has checked the header
+	id, _ := KeyOf(sealed) // find has checked the header
 	return id.String()
 }
 
 // find returns the key that sealed something.
 func (r Ring) find(sealed []byte) (sealingKey, error) {
-	id, ok := sealheader.KeyOf(sealed)
+	id, ok := KeyOf(sealed)
 	if !ok {
 		return sealingKey{}, errSealed
 	}
@@ -124,12 +122,12 @@ func (r Ring) find(sealed []byte) (sealingKey, error) {
 func (k sealingKey) seal(aead cipher.AEAD, text, beside []byte) []byte {
 	nonce := make([]byte, aead.NonceSize())
 	_, _ = rand.Read(nonce) // never fails
-	b := sealheader.Encode(k.id)
+	b := encodeHeader(k.id)
 	return aead.Seal(append(b, nonce...), nonce, text, beside)
 }
 
 func open(aead cipher.AEAD, sealed, beside []byte) ([]byte, error) {
-	rest := sealed[sealheader.Size:]
+	rest := sealed[HeaderSize:]
 	if len(rest) < aead.NonceSize() {
 		return nil, errSealed
 	}

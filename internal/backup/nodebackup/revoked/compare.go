@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/identity"
-	"github.com/partstore/partstore/internal/sealheader"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/sealing"
@@ -132,8 +131,8 @@ func (c *comparison) compareSecrets(was, is metadata.AccessKey) Reason {
 	}
 	old, errOld := c.ring.Open(was.ID, was.Sealed)
 	current, errCurrent := c.ring.Open(is.ID, is.Sealed)
-	oldKey, _ := sealheader.KeyOf(was.Sealed)
-	currentKey, _ := sealheader.KeyOf(is.Sealed)
+	oldKey, _ := sealing.KeyOf(was.Sealed)
+	currentKey, _ := sealing.KeyOf(is.Sealed)
 	switch {
 	case errOld == nil && errCurrent == nil && old == current:
 		return ""

@@ -10,10 +10,10 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/sealheader"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
+	"github.com/partstore/partstore/node/sealing"
 )
 
 // WriteBackupWithInventory is like WriteBackup, but begins with the inventory of the rows. It calls proceed for each
@@ -106,7 +106,7 @@ func LocatePart(p backupinventory.Part) (record objects.Part, _ error) {
 func describeRows(check Checker) (backupinventory.Summary, error) {
 	s := backupinventory.Summary{Keys: map[string]int{}}
 	check.Visit = newBackupScan(BackupVisitor{Secret: func(encrypted []byte) {
-		if id, ok := sealheader.KeyOf(encrypted); ok {
+		if id, ok := sealing.KeyOf(encrypted); ok {
 			s.Keys[id.String()]++
 		}
 	}}).row
