@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/tick"
+	osfs "github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -63,7 +63,7 @@ func (r *Raft) openArchive() {
 	var err error
 	if a.file, a.last, err = r.continueArchive(); err != nil && !errors.Is(err, os.ErrNotExist) {
 		r.log.Info("the registry archive will be rewritten", "reason", err)
-		if !ioerr.Inconclusive(err) { // otherwise it may be intact, and stays until the new one replaces it
+		if !osfs.Inconclusive(err) { // otherwise it may be intact, and stays until the new one replaces it
 			r.removeArchive()
 		}
 	}

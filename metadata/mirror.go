@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 	"github.com/partstore/partstore/metadata/internal/snapshot"
@@ -324,7 +324,7 @@ func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
 	// Rebuild the mirror unless the error is a disk fault, a lack of space or file descriptors, or a lock on the
 	// mirror's files. Any other error means that the mirror is damaged or belongs to a previous registry.
-	if err != nil && !ioerr.Inconclusive(err) && !disk.IsFull(err) && !errors.Is(err, journal.ErrInUse) {
+	if err != nil && !vfs.Inconclusive(err) && !disk.IsFull(err) && !errors.Is(err, journal.ErrInUse) {
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err

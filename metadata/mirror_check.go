@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
@@ -72,7 +72,7 @@ func (r *Raft) checkMirror(m *mirror) error {
 		return nil
 	}
 	err := errors.Join(m.journal.Verify(r.ctx), m.snapshots.Verify(r.ctx))
-	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) && (!ioerr.Inconclusive(err) || r.canRebuildMirror()) {
+	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) && (!vfs.Inconclusive(err) || r.canRebuildMirror()) {
 		return err
 	}
 	m.verify.Store(true) // the check was inconclusive, so repeat it later

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/sealing"
@@ -182,7 +181,7 @@ func firstCopy(dirs []string) (files SecretFiles, written time.Time, fault error
 	for _, dir := range dirs {
 		found, err := ReadSecretFiles(dir)
 		switch {
-		case ioerr.Inconclusive(err):
+		case vfs.Inconclusive(err):
 			return nil, written, err
 		case err != nil:
 			fault = errors.Join(fault, err)

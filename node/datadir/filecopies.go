@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // The contents of node.json (the node's identity) and secrets.json cannot be derived from anything else in the
@@ -147,7 +147,7 @@ func keepCopies(dir string) error {
 // hasCopy reports whether the named file has a copy that is intact, or that may be because it cannot be read.
 func hasCopy(dir, name string) bool {
 	_, err := readIntact(filepath.Join(dir, name+copySuffix), name)
-	return err == nil || ioerr.Inconclusive(err)
+	return err == nil || vfs.Inconclusive(err)
 }
 
 // RestoreAdvice returns a message that tells an operator how to restore the named file in dir. The name is

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -265,7 +264,7 @@ var restoredFiles = []string{peersFile, BackupMountsFile}
 func (n *formerNode) findSecrets(dir string) (SecretFiles, error) {
 	files, errFound := recoverSecrets(n.id.Node, n.copies, n.Dirs)
 	for _, name := range secretNames {
-		switch present, err := ioerr.Exists(filepath.Join(dir, name)); {
+		switch present, err := vfs.Exists(filepath.Join(dir, name)); {
 		case err != nil:
 			return nil, err
 		case present:
@@ -283,7 +282,7 @@ func (d *Directory) restoreFiles() error {
 		return err
 	}
 	for _, name := range restoredFiles {
-		if present, err := ioerr.Exists(filepath.Join(d.path, name)); err != nil {
+		if present, err := vfs.Exists(filepath.Join(d.path, name)); err != nil {
 			return err
 		} else if present || d.found.FilesFrom == "" {
 			continue

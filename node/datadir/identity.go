@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -166,7 +165,7 @@ func Load(dir, name string) (Identity, error) {
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		t, found, err := FindTrace(dir)
-		if ioerr.Inconclusive(err) {
+		if vfs.Inconclusive(err) {
 			return Identity{}, fmt.Errorf("cannot check whether a node has used %s before: %w", dir, err)
 		}
 		if name == "" && found {

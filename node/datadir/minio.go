@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // VolumeDataDir is the folder in a MinIO volume that holds the data directory of the node that took the volume over.
@@ -48,7 +48,7 @@ func HasMinIOFiles(dir string) bool {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(filepath.Dir(dir), minioSystemDir))
-	return err == nil || ioerr.Inconclusive(err)
+	return err == nil || vfs.Inconclusive(err)
 }
 
 // VolumeFreed reports whether MarkVolumeFreed was called for the data directory dir.
@@ -67,7 +67,7 @@ func CheckMinIO(dir string, storeDirs []string) error {
 	}
 	for _, d := range append([]string{dir}, storeDirs...) {
 		_, err := os.Stat(filepath.Join(d, minioSystemDir))
-		if d == dir && ioerr.Inconclusive(err) {
+		if d == dir && vfs.Inconclusive(err) {
 			return err
 		}
 		if err == nil {

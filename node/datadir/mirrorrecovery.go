@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -62,7 +61,7 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 		switch {
 		case err != nil:
 			errs = append(errs, err)
-			if ioerr.Inconclusive(err) {
+			if vfs.Inconclusive(err) {
 				unread = err
 			}
 		case newest.Dir == "" || m.Term > newest.Term || m.Term == newest.Term && m.Last > newest.Last:
@@ -124,7 +123,7 @@ var recoveredEntries = slices.Concat([]string{RegistryDir, StoreDir, BackupMount
 // clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
 // anything else.
 func clearRecovery(dir string) error {
-	if present, err := ioerr.Exists(filepath.Join(dir, IdentityFile)); err != nil {
+	if present, err := vfs.Exists(filepath.Join(dir, IdentityFile)); err != nil {
 		return err
 	} else if present {
 		return fmt.Errorf("%s already holds a node (%s exists); recover into an empty directory", dir, IdentityFile)
@@ -196,7 +195,7 @@ func (m Mirror) Secrets() (SecretFiles, error) {
 	copies := []string{m.Dir}
 	for _, drive := range m.drives {
 		dir := filepath.Join(drive, BackupCopyDir)
-		if id, err := read(dir); err == nil && id.Node == m.Node || ioerr.Inconclusive(err) {
+		if id, err := read(dir); err == nil && id.Node == m.Node || vfs.Inconclusive(err) {
 			copies = append(copies, dir)
 		}
 	}
@@ -256,7 +255,7 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Ide
 // instead, because it may have log entries that the mirror lacks.
 func clearRegistry(dir string, id Identity) error {
 	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
-	if present, err := ioerr.Exists(registry); !present {
+	if present, err := vfs.Exists(registry); !present {
 		return err
 	}
 	if id.Unusable == "" && id.Made() {

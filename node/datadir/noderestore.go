@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Names of the entries that "partctl backup restore" creates in a data directory when it restores a node from a
@@ -24,7 +24,7 @@ const (
 // an I/O error keeps it from finding out.
 func Swapping(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, RestoringDir, SwapMarker))
-	return err == nil || ioerr.Inconclusive(err)
+	return err == nil || vfs.Inconclusive(err)
 }
 
 // CheckRestoring returns an error if a node must not start in dir because a restore into dir is unfinished. There
@@ -32,7 +32,7 @@ func Swapping(dir string) bool {
 // begun.
 func CheckRestoring(dir string) error {
 	_, err := os.Stat(filepath.Join(dir, RestoringDir))
-	if ioerr.Inconclusive(err) {
+	if vfs.Inconclusive(err) {
 		return err
 	}
 	if dir != "" && err == nil && (Swapping(dir) || !isPresent(filepath.Join(dir, IdentityFile))) {

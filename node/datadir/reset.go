@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -56,7 +55,7 @@ func notRenamed(dir string, t Trace) bool {
 			return false
 		}
 		id, err := read(filepath.Join(filepath.Dir(dir), e.Name()))
-		return err == nil && id.Node == t.Node || ioerr.Inconclusive(err)
+		return err == nil && id.Node == t.Node || vfs.Inconclusive(err)
 	})
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -463,7 +462,7 @@ func (d *Directory) relabelStore() error {
 // quarantineRegistry performs step 4, unless the new registry has already been moved into place.
 func (d *Directory) quarantineRegistry() error {
 	s := d.id.Successor
-	if waiting, err := ioerr.Exists(d.newRegistryPath()); s.By != ByAdopt && !waiting {
+	if waiting, err := vfs.Exists(d.newRegistryPath()); s.By != ByAdopt && !waiting {
 		return err
 	}
 	if err := MoveRegistryAside(d.path, s.Generation); err != nil {

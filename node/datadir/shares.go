@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -136,7 +135,7 @@ func EraseShares(drive string) error {
 		return err
 	}
 	dir := filepath.Join(drive, sharesDir)
-	if present, err := ioerr.Exists(dir); !present {
+	if present, err := vfs.Exists(dir); !present {
 		return err
 	}
 	return os.Remove(dir)

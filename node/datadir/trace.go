@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
@@ -68,7 +67,7 @@ func LeaveTrace(dir string, trace Trace) error { return leaveTrace(dir, trace, m
 
 func leaveTrace(dir string, trace Trace, mountOf func(dir string) (string, error)) error {
 	id, err := read(dir) // a node without an identity has no drives
-	if ioerr.Inconclusive(err) {
+	if vfs.Inconclusive(err) {
 		return err
 	}
 	trace.Drive = id.Store
@@ -200,7 +199,7 @@ func mountPoint(dir string) (string, error) {
 	for err == nil {
 		up := filepath.Dir(dir)
 		above, errUp := vfs.Device(up)
-		if ioerr.Inconclusive(errUp) {
+		if vfs.Inconclusive(errUp) {
 			return dir, errUp
 		}
 		if up == dir || errUp != nil || above != mine {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -64,7 +64,7 @@ func (d *Dir) twins(ctx context.Context, m *Manifest) []twinFile {
 
 // isDamage reports whether err proves that a file is damaged or lost.
 func isDamage(err error) bool {
-	return !ioerr.Inconclusive(err) && (errors.Is(err, ErrDamaged) || errors.Is(err, metadata.ErrDamaged) || errors.Is(err, fs.ErrNotExist))
+	return !vfs.Inconclusive(err) && (errors.Is(err, ErrDamaged) || errors.Is(err, metadata.ErrDamaged) || errors.Is(err, fs.ErrNotExist))
 }
 
 // isUnusable reports whether a file is damaged, or its drive fails to read it. Either is a reason to use another copy.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/backupinventory"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -267,7 +266,7 @@ func (b *creation) follow() (last *Manifest, _ error) {
 		b.manifest.Number = n + 1
 		if m, err := b.Manifest(n); errors.Is(err, metadata.ErrNewer) {
 			return nil, err
-		} else if ioerr.Inconclusive(err) {
+		} else if vfs.Inconclusive(err) {
 			b.warn("backup %d could not be read: %v", n, err)
 		} else if err != nil {
 			b.warn("backup %d cannot be restored: %v", n, err)
@@ -303,7 +302,7 @@ func (b *creation) copyRegistry(ctx context.Context) error {
 	m := b.manifest
 	b.Progress(Status{Stage: "Copying metadata"})
 	base, err := b.chooseBase(ctx, b.last)
-	if ioerr.Inconclusive(err) {
+	if vfs.Inconclusive(err) {
 		b.warn("the registry of backup %d could not be read: %v", b.last.Number, err)
 	} else if err != nil {
 		b.warn("backup %d, and earlier ones that share its registry file, cannot be restored: %v", b.last.Number, err)

@@ -17,7 +17,6 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/vfs"
@@ -115,7 +114,7 @@ func (d *Dir) hasParts() (bool, error) {
 	if d.marker.Format == partsFormat {
 		return true, nil
 	}
-	return ioerr.Exists(d.file(partsName))
+	return vfs.Exists(d.file(partsName))
 }
 
 // Make is Open, but also accepts an empty directory, or a new one whose parent exists.

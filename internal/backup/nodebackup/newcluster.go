@@ -11,7 +11,6 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
@@ -120,7 +119,7 @@ func (r *Restore) usedDrives(storeDirs []string) (used []admin.BackupDrive) {
 // swappedDrives returns the drives of an interrupted swap, which may have moved the file that listed them.
 func (r *Restore) swappedDrives() (drives []admin.BackupDrive, _ error) {
 	b, err := os.ReadFile(r.swapMarker())
-	if ioerr.Inconclusive(err) {
+	if vfs.Inconclusive(err) {
 		return nil, err
 	}
 	if err != nil || json.Unmarshal(b, &drives) != nil {
@@ -152,6 +151,6 @@ func (r *Restore) buildNewNode(ctx context.Context) error {
 func (r *Restore) replacesObjects() bool {
 	return slices.ContainsFunc(r.Occupied, func(dir string) bool {
 		segments, err := os.ReadDir(filepath.Join(dir, "segments")) // only a drive has them
-		return len(segments) > 0 || ioerr.Inconclusive(err)
+		return len(segments) > 0 || vfs.Inconclusive(err)
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -65,7 +65,7 @@ func (p *RestorePin) HandOver(cluster layout.ClusterID) (warnings []string) {
 
 // Close removes the pin of a restore that was refused. One that was interrupted keeps it, to be run again.
 func (p *RestorePin) Close(ctx context.Context, result error) {
-	if p.stays || ctx.Err() != nil || ioerr.Inconclusive(result) || datadir.Swapping(p.dataDir) {
+	if p.stays || ctx.Err() != nil || vfs.Inconclusive(result) || datadir.Swapping(p.dataDir) {
 		return
 	}
 	_ = p.dir.removePin(pinName(p.backup, p.owner)) // if it stays, it is listed

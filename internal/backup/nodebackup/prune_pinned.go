@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // withdrawnSuffix replaces manifestSuffix while pruning looks for a pin that has arrived at the last moment.
@@ -75,7 +75,7 @@ func (d *Dir) finishRemoval(number int) (removed bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	reused, err := ioerr.Exists(manifest) // an older release may have given its number to a new backup
+	reused, err := vfs.Exists(manifest) // an older release may have given its number to a new backup
 	if err != nil {
 		return false, err
 	}

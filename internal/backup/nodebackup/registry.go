@@ -10,8 +10,8 @@ import (
 	"os"
 
 	"github.com/partstore/partstore/internal/backup/backupinventory"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -57,7 +57,7 @@ type fileReader struct {
 func (r *fileReader) Read(p []byte) (int, error) {
 	n, err := r.file.Read(p)
 	r.watch.advance()
-	if ioerr.Inconclusive(err) {
+	if vfs.Inconclusive(err) {
 		r.failure = err
 	}
 	return n, err

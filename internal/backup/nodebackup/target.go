@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
@@ -155,7 +154,7 @@ func isLock(name string) bool { return strings.EqualFold(name, "lock") }
 func (r *Restore) findOld() error {
 	ofNode := []string{datadir.IdentityFile, datadir.IdentityFile + ".copy", datadir.SecretsFile, datadir.RegistryDir, datadir.TokenName, datadir.MirrorDir, "segments", "store"}
 	r.Occupied = nil
-	if swapping, err := ioerr.Exists(r.swapMarker()); swapping || err != nil {
+	if swapping, err := vfs.Exists(r.swapMarker()); swapping || err != nil {
 		return err // an interrupted restore has checked them, and was allowed to replace them
 	}
 	for _, dir := range r.dirs() {

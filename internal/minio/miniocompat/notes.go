@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -26,7 +26,7 @@ func readNote(dir, name string) string {
 // note keeps a text for later starts. An empty text removes the file.
 func (s *Server) note(name, text string) error {
 	switch old, err := textfile.Read(filepath.Join(s.dir(), name)); {
-	case ioerr.Inconclusive(err):
+	case vfs.Inconclusive(err):
 		return err
 	case text == old:
 		return nil

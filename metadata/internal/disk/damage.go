@@ -9,7 +9,7 @@ import (
 	"io"
 	"runtime/debug"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // ErrDamaged reports stored data that is corrupt or missing. A failed write and a full disk are not damage.
@@ -29,7 +29,7 @@ func Damaged(what string, err error) error {
 
 // ReadError is like Damaged, unless err only says that the file could not be read at the moment.
 func ReadError(what string, err error) error {
-	if ioerr.Inconclusive(err) || IsRefusal(err) {
+	if vfs.Inconclusive(err) || IsRefusal(err) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return Damaged(what, err)

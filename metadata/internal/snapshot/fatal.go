@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/partstore/partstore/internal/ioerr"
+	osfs "github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
@@ -105,7 +105,7 @@ func (s *State) callUnlessFailed(call func() error) error {
 // directory, and passes the error to handle.
 func onFailedSync(handle func(error)) {
 	p := recover()
-	if err, ok := p.(error); ok && ioerr.Inconclusive(err) {
+	if err, ok := p.(error); ok && osfs.Inconclusive(err) {
 		handle(err)
 	} else if p != nil {
 		panic(p)

@@ -15,9 +15,9 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/nodebackup"
-	"github.com/partstore/partstore/internal/ioerr"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -97,7 +97,7 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b.Notes = notes
 	if token, err := os.ReadFile(filepath.Join(b.DataDir, datadir.TokenName)); err == nil {
 		b.AdminToken = strings.TrimSpace(string(token))
-	} else if ioerr.Inconclusive(err) {
+	} else if vfs.Inconclusive(err) {
 		unread = append(unread, err)
 	}
 	for _, err := range unread {

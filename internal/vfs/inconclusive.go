@@ -1,5 +1,4 @@
-// Package ioerr tells a file operation that failed from one that found a file absent or unusable.
-package ioerr
+package vfs
 
 import (
 	"errors"
@@ -8,6 +7,8 @@ import (
 	"slices"
 	"syscall"
 )
+
+// This file tells a file operation that failed from one that found a file absent or unusable.
 
 // answers are the errors that describe a path or its permissions. Repeating the operation gives the same one.
 var answers = []syscall.Errno{

@@ -1,4 +1,4 @@
-package ioerr
+package vfs
 
 import (
 	"io"
