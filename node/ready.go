@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/partstore/partstore/node/internal/storage/probe"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Ready returns nil if the node can serve clients, and otherwise an error that says why not. A node is ready if
@@ -82,7 +82,7 @@ func (c *core) readRegistry(ctx context.Context) error {
 // registryCheck tests whether the registry can be read. Under load, a read can take longer than a load balancer waits.
 // It then continues in the background, with the timeout of a client's read, and the node stays ready unless that fails.
 type registryCheck struct {
-	background probe.Probe[struct{}]
+	background vfs.Probe[struct{}]
 	failed     atomic.Bool // a read in the background has failed, and no read has succeeded since
 }
 
@@ -94,7 +94,7 @@ func (rc *registryCheck) run(ctx context.Context, read func(context.Context) err
 			rc.failed.Store(err != nil)
 			return struct{}{}, err
 		}).Result()
-		if !errors.Is(err, probe.ErrPending) {
+		if !errors.Is(err, vfs.ErrPending) {
 			return err
 		}
 		if excused() {

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // adminToken caches the bearer token that the node generates for its admin API.
@@ -26,10 +26,10 @@ func (d *Dir) AdminToken() (token, file string) {
 	path, err := filepath.Abs(filepath.Join(d.cfg.Path, datadir.TokenName))
 	if err == nil && d.token.token == "" && d.Identity().Formed {
 		d.token.token, err = datadir.Token(d.cfg.Path)
-		// Copy the token file to the mirror of the data directory, which is on another drive. A probe.Probe runs
+		// Copy the token file to the mirror of the data directory, which is on another drive. A vfs.Probe runs
 		// the copy in a goroutine, and Result waits for it only briefly. If the mirror's drive hangs or is spun
 		// down, the copy finishes in the background.
-		_, _ = new(probe.Probe[struct{}]).Start(func() (struct{}, error) {
+		_, _ = new(vfs.Probe[struct{}]).Start(func() (struct{}, error) {
 			d.cfg.Mirror()
 			return struct{}{}, nil
 		}).Result()

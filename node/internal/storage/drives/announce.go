@@ -9,11 +9,11 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // Announce tells the other nodes through gossip whether each drive is writable, full, fenced (read-only after a
@@ -112,7 +112,7 @@ func (ds *Set) reportMissing(d *Drive) {
 	if gone := d.gone.Load(); gone != nil {
 		why = *gone
 	} else if d.absentFor() > 0 {
-		why, message = probe.ErrPending, "drive is not responding; check the kernel log"
+		why, message = vfs.ErrPending, "drive is not responding; check the kernel log"
 	}
 	if !d.reportedMissing.Swap(true) {
 		ds.cfg.Logger.Error(message, "store", d.ID(), "dir", d.Dir, "err", why)

@@ -14,10 +14,10 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // This file keeps a registry backup on enough drives that it survives the same failures as the objects. See
@@ -271,7 +271,7 @@ func (dm *Manager) removeBackupCopy(driveDir string) error {
 // onDrive is like awaitDrive, but refuses while earlier work still hangs.
 func (c *backupCopier) onDrive(ctx context.Context, d *Drive, work func(context.Context) error) error {
 	if ctx.Err() != nil || !d.copying.CompareAndSwap(false, true) {
-		return probe.ErrPending
+		return vfs.ErrPending
 	}
 	return c.awaitDrive(ctx, d, func(ctx context.Context) error {
 		defer d.copying.Store(false)
@@ -292,5 +292,5 @@ func (ds *Set) awaitDrive(ctx context.Context, d *Drive, work func(context.Conte
 		case <-time.After(checkInterval):
 		}
 	}
-	return probe.ErrPending
+	return vfs.ErrPending
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 	"github.com/partstore/partstore/node/repair"
 )
 
@@ -40,9 +39,9 @@ type Drive struct {
 	copying   atomic.Bool // true while a backupCopier is working on this drive
 	stop      func()      // stops the drive's workers; guarded by table.mu
 
-	secretsMu    sync.Mutex            // held while the secrets on the drive change
-	leaving      atomic.Bool           // the drive is dead or about to be closed, so it gets no secrets
-	erasure      probe.Probe[struct{}] // see Manager.eraseBeforeClose
+	secretsMu    sync.Mutex          // held while the secrets on the drive change
+	leaving      atomic.Bool         // the drive is dead or about to be closed, so it gets no secrets
+	erasure      vfs.Probe[struct{}] // see Manager.eraseBeforeClose
 	erasureEnded atomic.Bool
 
 	// why the drive was fenced, from when it is reopened for healing until its marker file is removed

@@ -11,7 +11,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // This file identifies the host, file systems and disks that a node uses, so that operators can be warned about
@@ -50,7 +49,7 @@ const volumeAge = time.Minute
 
 // volumeProbe looks up and caches the volume of one directory. It waits only briefly for a drive that hangs.
 type volumeProbe struct {
-	probe   probe.Probe[vfs.Volume]
+	probe   vfs.Probe[vfs.Volume]
 	mu      sync.Mutex
 	last    vfs.Volume
 	expires time.Time
@@ -66,7 +65,7 @@ func (p *volumeProbe) get(host, dir string) admin.DriveVolume {
 		if err == nil {
 			p.expires = time.Now().Add(volumeAge)
 		}
-		if !errors.Is(err, probe.ErrPending) || v != (vfs.Volume{}) {
+		if !errors.Is(err, vfs.ErrPending) || v != (vfs.Volume{}) {
 			p.last = v
 		}
 	}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/internal/cluster/view"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // Timeouts for detecting a hung drive, which blocks I/O instead of returning an error.
@@ -19,32 +19,32 @@ const (
 	OfflineTimeout = view.OfflineAfter // how long a drive's I/O may make no progress before the drive is reported offline
 )
 
-// driveProbes holds the state for detecting that a drive hangs. A probe.Probe runs one kind of call on the drive
+// driveProbes holds the state for detecting that a drive hangs. A vfs.Probe runs one kind of call on the drive
 // in a background goroutine, and waits only briefly for the result. If the call has not finished by then, the
-// probe returns probe.ErrPending. Status requests, metrics and readiness checks therefore do not block on the
+// probe returns vfs.ErrPending. Status requests, metrics and readiness checks therefore do not block on the
 // drive.
 type driveProbes struct {
-	space           probe.Probe[chunkstore.Space]
+	space           vfs.Probe[chunkstore.Space]
 	volume          volumeProbe
-	missing         probe.Probe[struct{}]
-	identity, trial probe.Probe[struct{}]
+	missing         vfs.Probe[struct{}]
+	identity, trial vfs.Probe[struct{}]
 	trialFailed     atomic.Bool // the last trial ended with an error other than a lack of space
-	paceTrial       probe.Probe[struct{}]
-	mirrorRemoval   probe.Probe[struct{}]
+	paceTrial       vfs.Probe[struct{}]
+	mirrorRemoval   vfs.Probe[struct{}]
 	hungAt          atomic.Pointer[time.Time] // when the drive was last found to hang; nil if never
 }
 
 // LastSpace is like Space, but returns the previous result if the drive is slow to respond.
 func (d *Drive) LastSpace() (chunkstore.Space, error) {
 	space, err := d.probes.space.Start(d.Space).Result()
-	if errors.Is(err, probe.ErrPending) && space.CapacityBytes > 0 {
+	if errors.Is(err, vfs.ErrPending) && space.CapacityBytes > 0 {
 		return space, nil
 	}
 	return space, err
 }
 
 // absence checks that the drive is still present, and returns nil if it is. If the drive has been unmounted or
-// swapped, or cannot be read, absence returns an error that says so. It returns probe.ErrPending if the check, or the
+// swapped, or cannot be read, absence returns an error that says so. It returns vfs.ErrPending if the check, or the
 // drive's other I/O, has been blocked for longer than OfflineTimeout.
 func (d *Drive) absence() error {
 	call := d.probes.missing.Start(func() (struct{}, error) { d.checkPresence(); return struct{}{}, nil })
@@ -52,7 +52,7 @@ func (d *Drive) absence() error {
 	if why := d.gone.Load(); why != nil {
 		err = *why
 	} else if d.pace().hung() {
-		err = probe.ErrPending
+		err = vfs.ErrPending
 	} else if call.Age() <= OfflineTimeout {
 		err = nil
 	}

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // The data directory holds the node's identity and its copy of the registry (the metadata store). While the node
@@ -111,7 +111,7 @@ func (ds *Set) copyToMirror() error {
 		return chunkstore.ErrMissing
 	}
 	if at := d.probes.hungAt.Load(); at != nil && at.After(ds.mirror.began) || !d.mirroring.CompareAndSwap(false, true) {
-		return probe.ErrPending
+		return vfs.ErrPending
 	}
 	done := make(chan error, 1)
 	go func() { // This goroutine blocks for as long as the drive hangs.
@@ -123,7 +123,7 @@ func (ds *Set) copyToMirror() error {
 	case err := <-done:
 		return err
 	case <-time.After(spinUpTimeout):
-		return probe.ErrPending
+		return vfs.ErrPending
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -41,7 +40,7 @@ func (dm *Manager) drivesLookHealthy() (responds bool) {
 			_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}), d.Dir)
 			return struct{}{}, err
 		}).Result()
-		if err != nil && !errors.Is(err, probe.ErrPending) || d.Fenced() != nil {
+		if err != nil && !errors.Is(err, vfs.ErrPending) || d.Fenced() != nil {
 			return false
 		}
 		responds = responds || err == nil
@@ -59,7 +58,7 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 	if len(open) == 0 {
 		return errors.New(`no drive is open; "partctl node list" shows why`)
 	}
-	trials := make([]*probe.Call[struct{}], len(open))
+	trials := make([]*vfs.ProbeCall[struct{}], len(open))
 	for {
 		var errs error
 		for i, d := range open {
@@ -76,12 +75,12 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 			if err == nil || errors.Is(err, chunkstore.ErrFull) {
 				return nil
 			}
-			if errors.Is(err, probe.ErrPending) && d.trialIsOnlyQueued(trials[i].Age()) && d.Fenced() == nil {
+			if errors.Is(err, vfs.ErrPending) && d.trialIsOnlyQueued(trials[i].Age()) && d.Fenced() == nil {
 				return nil
 			}
 			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", d.Dir, err))
 		}
-		if !errors.Is(errs, probe.ErrPending) || tick.Sleep(ctx, PollInterval) != nil {
+		if !errors.Is(errs, vfs.ErrPending) || tick.Sleep(ctx, PollInterval) != nil {
 			return errs
 		}
 	}

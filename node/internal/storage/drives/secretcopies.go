@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // This file writes and erases the plaintext copies of the node's secrets on a drive.
@@ -70,7 +70,7 @@ func (dm *Manager) eraseBeforeClose(d *Drive) (ended bool) {
 		}
 		return struct{}{}, nil
 	}).Result()
-	return !errors.Is(err, probe.ErrPending)
+	return !errors.Is(err, vfs.ErrPending)
 }
 
 // eraseSecrets erases the secrets from a drive that is no longer used, and records a failure for the node's status.

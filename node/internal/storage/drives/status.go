@@ -8,10 +8,10 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/internal/storage/probe"
 )
 
 // Status is a node's report on one of its drives, or on a configured directory that holds no drive. Nodes exchange
@@ -76,7 +76,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 		}
 		if err := d.absence(); err != nil {
 			s.Fault, s.MissingSeconds = err.Error(), d.absentFor().Seconds()
-			s.Hung = errors.Is(err, probe.ErrPending)
+			s.Hung = errors.Is(err, vfs.ErrPending)
 		}
 		if p := d.pace(); p.reportedSlow() {
 			s.SlowLatencySeconds = p.latency.Seconds()

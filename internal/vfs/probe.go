@@ -1,5 +1,4 @@
-// Package probe queries a drive that may hang, without blocking the caller for long.
-package probe
+package vfs
 
 import (
 	"errors"
@@ -7,21 +6,23 @@ import (
 	"time"
 )
 
+// This file queries a drive that may hang, without blocking the caller for long.
+
 // ErrPending reports a call that is still running.
 var ErrPending = errors.New("the drive is not responding")
 
-// timeout is how long after the start of a call anyone waits for it.
-const timeout = 250 * time.Millisecond
+// probeTimeout is how long after the start of a call anyone waits for it.
+const probeTimeout = 250 * time.Millisecond
 
 // Probe runs one call at a time, so a hung drive blocks only one thread. The zero value is ready.
 type Probe[T any] struct {
 	mu      sync.Mutex
-	running *Call[T]
+	running *ProbeCall[T]
 	last    T
 }
 
-// Call is one run of a function.
-type Call[T any] struct {
+// ProbeCall is one run of a function.
+type ProbeCall[T any] struct {
 	began        time.Time
 	done         chan struct{}
 	stale, value T
@@ -29,11 +30,11 @@ type Call[T any] struct {
 }
 
 // Start runs f in the background, or returns the call that is already running.
-func (p *Probe[T]) Start(f func() (T, error)) *Call[T] {
+func (p *Probe[T]) Start(f func() (T, error)) *ProbeCall[T] {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.running == nil {
-		c := &Call[T]{began: time.Now(), done: make(chan struct{}), stale: p.last}
+		c := &ProbeCall[T]{began: time.Now(), done: make(chan struct{}), stale: p.last}
 		p.running = c
 		go func() {
 			c.value, c.err = f()
@@ -57,13 +58,13 @@ func (p *Probe[T]) Wait() {
 }
 
 // Age is the time since the call started.
-func (c *Call[T]) Age() time.Duration { return time.Since(c.began) }
+func (c *ProbeCall[T]) Age() time.Duration { return time.Since(c.began) }
 
 // Result waits briefly. If the call is late, it returns the previous value and ErrPending.
-func (c *Call[T]) Result() (T, error) {
+func (c *ProbeCall[T]) Result() (T, error) {
 	select {
 	case <-c.done:
-	case <-time.After(timeout - c.Age()):
+	case <-time.After(probeTimeout - c.Age()):
 	}
 	select {
 	case <-c.done:
