@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 )
 
 // Space describes the capacity and the free space of a store's file system.
@@ -109,7 +108,7 @@ func (d *Disk) checkRecentSpace(ctx context.Context, maxAge time.Duration) error
 
 // checkReserve is checkSpace for a drive that has only reserved space left, some of which a repair may use.
 func (d *Disk) checkReserve(ctx context.Context) error {
-	if !repairwrite.Marked(ctx) {
+	if !IsRepair(ctx) {
 		return ErrFull
 	}
 	if d.free.bytes.Load() > 0 {

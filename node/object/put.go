@@ -10,7 +10,6 @@ import (
 	"github.com/partstore/partstore/internal/commit"
 	"github.com/partstore/partstore/internal/digest"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/erasure"
@@ -279,17 +278,17 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 // place chooses the drives for an attempt. Drives that failed recently are left out, but they may have recovered.
 // If too few drives remain, place therefore calls Config.Recheck to test the failed drives, and tries once more.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
-	place, err := repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
+	place, err := Place(ctx, s.cfg.Holders.View(), id, size)
 	if err != nil && layout.AwaitsGroups(s.cfg.Holders.View().Groups) {
 		return place, errWriteTooEarly
 	}
 	if errors.Is(err, layout.ErrTooFewDrives) {
 		s.cfg.Recheck(ctx)
-		place, err = repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
+		place, err = Place(ctx, s.cfg.Holders.View(), id, size)
 	}
 	if errors.Is(err, layout.ErrDrivesFull) && s.cfg.AwaitSpace != nil {
 		s.cfg.AwaitSpace(ctx, func() bool {
-			place, err = repairwrite.Place(ctx, s.cfg.Holders.View(), id, size)
+			place, err = Place(ctx, s.cfg.Holders.View(), id, size)
 			return !errors.Is(err, layout.ErrDrivesFull)
 		})
 	}
@@ -326,7 +325,7 @@ func (s *Service) sink(ctx context.Context, id layout.AttemptID, place layout.Pl
 			s.cfg.Logger.InfoContext(ctx, "chunk not written", "attempt", id, "chunk", i, "store", place.Store(i), "err", err)
 			if errors.Is(err, chunkstore.ErrFull) {
 				*full = append(*full, place.Store(i))
-				repairwrite.NoteExhausted(ctx, place.Store(i))
+				chunkstore.NoteExhausted(ctx, place.Store(i))
 			}
 			s.cfg.Avoid(place.Store(i), err)
 		},

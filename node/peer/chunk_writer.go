@@ -10,7 +10,6 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/node/internal/cluster/links"
 )
 
@@ -48,7 +47,7 @@ func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byt
 		message: messages.Get().(*[messageSize]byte),
 	}
 	request := chunkRequest{op: opWrite, store: s.store, chunk: id}
-	if repairwrite.Marked(ctx) {
+	if chunkstore.IsRepair(ctx) {
 		request.count = repairWrite
 	}
 	w.buf = request.append(w.message[:0])

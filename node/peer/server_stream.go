@@ -13,7 +13,6 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
@@ -143,7 +142,7 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 		return streamError(err)
 	}
 	if request.count == repairWrite {
-		ctx = repairwrite.Mark(ctx)
+		ctx = chunkstore.MarkRepair(ctx)
 	}
 	out, err := store.Create(ctx, request.chunk, label)
 	if err != nil {

@@ -64,7 +64,7 @@ const (
 	opWrite  = 2 // write a chunk in one message; the server does not send headAgreed
 	opStream = 3 // write a chunk of unknown length as a stream
 
-	// repairWrite is the count of a write that may use reserved space; see package repairwrite. Other writes have 0.
+	// repairWrite is the count of a write that may use reserved space; see chunkstore.MarkRepair. Other writes have 0.
 	repairWrite = 1 << 62
 
 	requestSize = 1 + 16 + 16 + 1 + 8 + 8

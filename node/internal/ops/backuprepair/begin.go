@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/object"
 )
 
 const (
@@ -119,7 +119,7 @@ func (s *Service) awaitPlacement(ctx context.Context, online onlineDrives, schem
 	ctx, cancel := context.WithTimeout(ctx, rescueTime)
 	defer cancel()
 	for {
-		place, err := repairwrite.Place(ctx, s.View.Current(), layout.AttemptID{}, maxBytes)
+		place, err := object.Place(ctx, s.View.Current(), layout.AttemptID{}, maxBytes)
 		improves := online.drives >= scheme.FewestStores() && !errors.Is(err, layout.ErrDrivesFull)
 		if err == nil {
 			improves = s.aboutToWiden(place, online)

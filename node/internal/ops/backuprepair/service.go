@@ -14,8 +14,8 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/repairwrite"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/cluster/view"
@@ -46,7 +46,7 @@ func (s *Service) withReserves(ctx context.Context) context.Context {
 	if !s.Registry.Knows(metadata.Version11) {
 		return ctx
 	}
-	return repairwrite.Mark(ctx)
+	return chunkstore.MarkRepair(ctx)
 }
 
 // explainFull adds the cause to an error about full drives, if that may be the cluster version.

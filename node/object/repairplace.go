@@ -1,39 +1,18 @@
-// Package repairwrite marks the writes that store lost data again from a backup. They take the place of a rebuild, so they
-// may use the space that drives keep from uploads.
-package repairwrite
+package object
 
 import (
 	"context"
 	"maps"
 	"sync"
 
+	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 )
-
-type key struct{}
-
-// Mark returns a context whose writes belong to a repair.
-func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, new(sync.Map)) }
-
-// Marked reports whether ctx comes from Mark.
-func Marked(ctx context.Context) bool { return exhaustedDrives(ctx) != nil }
-
-func exhaustedDrives(ctx context.Context) *sync.Map {
-	drives, _ := ctx.Value(key{}).(*sync.Map)
-	return drives
-}
-
-// NoteExhausted keeps later writes with a marked context away from a drive that had no space even for them.
-func NoteExhausted(ctx context.Context, drive layout.StoreID) {
-	if drives := exhaustedDrives(ctx); drives != nil {
-		drives.Store(drive, true)
-	}
-}
 
 // Place is layout.Place, except that a marked write may also go to drives that are full for uploads. Those that await a
 // rebuild count as writable, because their space is reserved for this data. The others are used only to avoid a narrow part.
 func Place(ctx context.Context, v *layout.View, attempt layout.AttemptID, size int64) (layout.Placement, error) {
-	exhausted := exhaustedDrives(ctx)
+	exhausted := chunkstore.ExhaustedDrives(ctx)
 	if exhausted == nil {
 		return layout.Place(v, attempt, size)
 	}
