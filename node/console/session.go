@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/sts"
 )
@@ -68,7 +67,7 @@ func tooManyAttempts(w http.ResponseWriter, wait time.Duration) error {
 // wrongCredentials does not reveal whether the key exists.
 func wrongCredentials(keyID string) error {
 	message := "The access key ID or secret key is wrong, or the key is disabled or expired."
-	if strings.HasPrefix(keyID, identity.SessionKeyPrefix) {
+	if strings.HasPrefix(keyID, iam.SessionKeyPrefix) {
 		message += " Temporary credentials cannot sign in."
 	}
 	return refuse(http.StatusForbidden, "InvalidCredentials", "%s", message)

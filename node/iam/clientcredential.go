@@ -3,7 +3,6 @@ package iam
 import (
 	"context"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
 )
@@ -51,7 +50,7 @@ func (c *Credential) WriterTo(b metadata.BucketRights) string {
 // then the root user.
 func (c *Credential) BucketOwner() string {
 	if c.Identity != nil && c.Identity.Restricted {
-		return identity.Root
+		return RootID
 	}
 	return c.Owner
 }

@@ -7,7 +7,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -66,8 +65,8 @@ func checkKeyID(id string) error {
 	switch {
 	case len(id) < minKeyIDSize || len(id) > maxKeyIDSize || !isWord(id, "._-@"):
 		return invalid("invalid access key ID: use %d to %d ASCII letters, digits and ._-@, starting with a letter or digit", minKeyIDSize, maxKeyIDSize)
-	case strings.HasPrefix(id, identity.SessionKeyPrefix):
-		return invalid("invalid access key ID: IDs that start with %s are reserved for temporary credentials", identity.SessionKeyPrefix)
+	case strings.HasPrefix(id, SessionKeyPrefix):
+		return invalid("invalid access key ID: IDs that start with %s are reserved for temporary credentials", SessionKeyPrefix)
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -14,7 +13,7 @@ import (
 // registry can disable the configured key, so that it is replaced without a restart.
 
 // Root is the ID of the root user.
-const Root = identity.Root
+const Root = RootID
 
 // RegisterRoot creates the row of the root user unless it exists. The rows of its keys need it.
 func (s *Service) RegisterRoot(ctx context.Context) error {

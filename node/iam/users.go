@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -32,13 +31,13 @@ func BuildUser(spec UserSpec) (metadata.User, error) {
 	var err error
 	switch {
 	case u.Restricted:
-		u.ID = identity.UserPrefix + u.Name
+		u.ID = UserPrefix + u.Name
 		err = cmp.Or(checkRestrictedName(u.Name, spec.ID), checkNames("policy", u.Policies), checkNames("group", u.Groups))
 	case u.ID == Root:
 		err = metadata.ErrUserExists
 	case u.ID == "":
-		u.ID = identity.UserPrefix + hex.EncodeToString(randomBytes(8))
-	case !identity.IsUserID(u.ID) || strings.ContainsFunc(u.ID, func(r rune) bool { return r <= ' ' || r > '~' }):
+		u.ID = UserPrefix + hex.EncodeToString(randomBytes(8))
+	case !IsUserID(u.ID) || strings.ContainsFunc(u.ID, func(r rune) bool { return r <= ' ' || r > '~' }):
 		err = invalid("a user ID must start with usr- and contain only ASCII characters other than spaces")
 	}
 	if err != nil {
@@ -52,9 +51,9 @@ func checkRestrictedName(name, givenID string) error {
 	if err := CheckName("user", name); err != nil {
 		return err
 	}
-	switch id := identity.UserPrefix + name; {
-	case identity.IsUserID(name):
-		return invalid("the name of a restricted user cannot start with %s", identity.UserPrefix)
+	switch id := UserPrefix + name; {
+	case IsUserID(name):
+		return invalid("the name of a restricted user cannot start with %s", UserPrefix)
 	case id == Root:
 		return invalid("the name %q is reserved for the root user", name)
 	case givenID != "" && givenID != id:

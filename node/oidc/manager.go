@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 )
@@ -130,8 +129,8 @@ func (m Manager) Roles(ctx context.Context) ([]metadata.User, error) {
 // Role returns the role with a name or user ID.
 func (m Manager) Role(ctx context.Context, name string) (metadata.User, error) {
 	id := name
-	if !identity.IsUserID(name) {
-		id = identity.UserPrefix + name
+	if !iam.IsUserID(name) {
+		id = iam.UserPrefix + name
 	}
 	role, err := m.Registry.User(ctx, id)
 	if errors.Is(err, metadata.ErrUserNotFound) || err == nil && !role.IsRole() {

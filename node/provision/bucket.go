@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
@@ -30,7 +29,7 @@ type bucketPlan struct {
 }
 
 func (c *compiler) bucket(b manifest.Bucket) (item, error) {
-	p := &bucketPlan{Bucket: b, owner: userID(cmp.Or(b.Owner, identity.Root))}
+	p := &bucketPlan{Bucket: b, owner: userID(cmp.Or(b.Owner, iam.RootID))}
 	it := item{Item: b.Item, id: bucketID(b.Name), source: withoutSettings(b), needs: []metadata.ProvisionID{p.owner}, merge: p.merge}
 	if m := encryptionOf(b); m != nil && m.IsKMS() {
 		it.encryptionNeeds = metadata.Version9

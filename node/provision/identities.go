@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -13,8 +12,8 @@ import (
 
 // userID accepts the name of a provisioned user, or the ID of any user.
 func userID(user string) metadata.ProvisionID {
-	if !identity.IsUserID(user) {
-		user = identity.UserPrefix + user
+	if !iam.IsUserID(user) {
+		user = iam.UserPrefix + user
 	}
 	return metadata.ProvisionID{Kind: metadata.ProvisionUser, Name: user}
 }
@@ -90,8 +89,8 @@ func (c *compiler) user(u manifest.User) (item, error) {
 // userItem is what users and roles have in common. finish completes the row.
 func userItem(entry manifest.Item, policies, groups *[]string, restricted bool, finish func(e *edit, row *metadata.User, exists bool) error) (item, error) {
 	it := item{Item: entry, id: userID(entry.Name)}
-	if identity.IsUserID(entry.Name) {
-		return it, fmt.Errorf("write the name without %s", identity.UserPrefix)
+	if iam.IsUserID(entry.Name) {
+		return it, fmt.Errorf("write the name without %s", iam.UserPrefix)
 	}
 	// The rules for the name of a restricted user apply to all, since the ID is made from the name.
 	fresh, err := iam.BuildUser(iam.UserSpec{Name: entry.Name, Restricted: true})

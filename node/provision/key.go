@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/provision/manifest"
@@ -23,7 +22,7 @@ type keyPlan struct {
 }
 
 func (c *compiler) key(k manifest.Key) (it item, err error) {
-	p := &keyPlan{Key: k, ring: c.keys.Ring, owner: identity.Root}
+	p := &keyPlan{Key: k, ring: c.keys.Ring, owner: iam.RootID}
 	if i := slices.IndexFunc(c.buckets, func(b manifest.Bucket) bool { return b.Name == k.Bucket && b.Owner != "" }); i >= 0 {
 		p.owner = userID(c.buckets[i].Owner).Name
 	}
@@ -34,7 +33,7 @@ func (c *compiler) key(k manifest.Key) (it item, err error) {
 	if k.Bucket != "" {
 		it.reads = append(it.reads, bucketID(k.Bucket))
 	}
-	spec := iam.KeySpec{User: identity.Root, ID: k.Name, Secret: string(k.Secret), Bucket: k.Bucket, Prefix: k.Prefix, Scope: k.Scope}
+	spec := iam.KeySpec{User: iam.RootID, ID: k.Name, Secret: string(k.Secret), Bucket: k.Bucket, Prefix: k.Prefix, Scope: k.Scope}
 	switch {
 	case k.ReadOnly:
 		spec.Access = iam.ReadOnly
@@ -57,7 +56,7 @@ func (p *keyPlan) user(e *edit) string {
 		return userID(p.User).Name
 	}
 	bucket, _ := current(e, bucketID(p.Bucket), metadata.BucketSettings{})
-	return cmp.Or(bucket.Owner, identity.Root)
+	return cmp.Or(bucket.Owner, iam.RootID)
 }
 
 func (p *keyPlan) merge(e *edit) (metadata.ProvisionItem, error) {

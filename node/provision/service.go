@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/keys/kmsgrants"
 )
 
@@ -250,7 +250,7 @@ func (r *run) checkReferences(it item) error {
 	}
 	for _, id := range it.needs {
 		switch {
-		case r.state[id].Item != nil, id == userID(identity.Root):
+		case r.state[id].Item != nil, id == userID(iam.RootID):
 		case id.Kind == metadata.ProvisionUser:
 			return fmt.Errorf("user %.100q does not exist; add it under users, or use an ID that partctl user list shows", id.Name)
 		default:

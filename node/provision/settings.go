@@ -6,9 +6,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
@@ -42,7 +42,7 @@ func addSetting[T any](c *compiler, kind string, name metadata.Setting, field fu
 		it.merge = func(e *edit) (metadata.ProvisionItem, error) {
 			row, _ := current(e, e.id, unset)
 			was := row.Document
-			row.Owner = userID(cmp.Or(b.Owner, identity.Root)).Name
+			row.Owner = userID(cmp.Or(b.Owner, iam.RootID)).Name
 			if s.store == nil {
 				row.Document = nil
 			} else if err := s.store(e, &row); err != nil {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3/signature"
@@ -57,7 +56,7 @@ func (x *session) origin() *iam.Session {
 
 // session returns the session of a token that belongs to the key and has not expired.
 func (s *Service) session(keyID, token string) (*session, error) {
-	if !strings.HasPrefix(keyID, identity.SessionKeyPrefix) {
+	if !strings.HasPrefix(keyID, iam.SessionKeyPrefix) {
 		return nil, errStrayToken
 	}
 	now, err := s.Principals.Now()

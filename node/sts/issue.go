@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/oidc"
@@ -53,7 +52,7 @@ func (s *Service) checkNoRole(ctx context.Context, r request) error {
 	if r.role == "" {
 		return nil
 	}
-	u, err := s.Principals.User(ctx, identity.UserPrefix+r.role)
+	u, err := s.Principals.User(ctx, iam.UserPrefix+r.role)
 	switch {
 	case err != nil && !errors.Is(err, metadata.ErrUserNotFound):
 		return err
@@ -103,7 +102,7 @@ func (s *Service) newSession(user metadata.User, r request, d time.Duration) (*s
 	if err := iam.CheckVersion(r.policy, s.Registry.Require); err != nil {
 		return nil, refuse(malformedPolicyDocument, "%v", err)
 	}
-	keyID := identity.SessionKeyPrefix + rand.Text()[:16]
+	keyID := iam.SessionKeyPrefix + rand.Text()[:16]
 	return &session{
 		keyID: keyID, expires: now.Add(d).Truncate(time.Second), Secret: rand.Text()[:20] + rand.Text()[:20],
 		Name: cmp.Or(r.sessionName, keyID), User: user.ID, Epoch: user.Epoch[:], Policy: r.policy,

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/iam"
 )
 
 const (
@@ -63,7 +63,7 @@ func (g grant) result() result {
 // sessionUser names a session of a user or role.
 func sessionUser(userID, sessionName string) *assumedRoleUser {
 	return &assumedRoleUser{
-		ARN: "arn:aws:sts::" + account + ":assumed-role/" + strings.TrimPrefix(userID, identity.UserPrefix) + "/" + sessionName,
+		ARN: "arn:aws:sts::" + account + ":assumed-role/" + strings.TrimPrefix(userID, iam.UserPrefix) + "/" + sessionName,
 		ID:  userID + ":" + sessionName,
 	}
 }

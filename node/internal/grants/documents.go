@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/iam"
 )
 
 // deletedSuffix is added to the name in a grant that has ended. No user ID has a space.
@@ -76,8 +76,8 @@ func (e ending) conditionValues(operator, key string) edit {
 	}
 	return texts(func(value string) string {
 		id := withoutARN(value)
-		if key == "aws:username" && !identity.IsUserID(strings.ToLower(id)) {
-			id = identity.UserPrefix + id
+		if key == "aws:username" && !iam.IsUserID(strings.ToLower(id)) {
+			id = iam.UserPrefix + id
 		}
 		wildcards := strings.Contains(operator, "Like") || strings.Contains(operator, "Arn")
 		if wildcards && strings.ContainsAny(id, "*?") || strings.Contains(id, "${") {
@@ -112,5 +112,5 @@ func (e ending) ends(id string, ignoreCase bool) bool {
 	if e.user != "" && !is(e.user) {
 		return false
 	}
-	return identity.IsUserID(strings.ToLower(id)) && !strings.HasSuffix(id, deletedSuffix) && !slices.ContainsFunc(e.remaining, is)
+	return iam.IsUserID(strings.ToLower(id)) && !strings.HasSuffix(id, deletedSuffix) && !slices.ContainsFunc(e.remaining, is)
 }

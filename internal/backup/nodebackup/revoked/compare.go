@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/sealing"
 )
 
@@ -28,8 +28,8 @@ type comparison struct {
 
 func newComparison(backup metadata.Credentials, version metadata.Version, ring sealing.Ring) *comparison {
 	open := metadata.Credentials{Users: slices.Clone(backup.Users), Keys: slices.Clone(backup.Keys)}
-	if !slices.ContainsFunc(open.Users, func(u metadata.User) bool { return u.ID == identity.Root }) {
-		open.Users = append(open.Users, metadata.User{ID: identity.Root, Name: "root", Created: time.Now()})
+	if !slices.ContainsFunc(open.Users, func(u metadata.User) bool { return u.ID == iam.RootID }) {
+		open.Users = append(open.Users, metadata.User{ID: iam.RootID, Name: "root", Created: time.Now()})
 	}
 	return &comparison{backup: backup, open: open, ring: ring, hasLimits: version >= metadata.Version7}
 }
@@ -52,7 +52,7 @@ func (c *comparison) compare(later *datadir.LaterRegistry) {
 	neverHad := func(created time.Time) bool { return !later.Forked.IsZero() && created.After(later.Forked) }
 	revokedUsers := map[string]bool{}
 	c.open.Users = slices.DeleteFunc(c.open.Users, func(was metadata.User) bool {
-		if users[was.ID] == nil && was.ID != identity.Root && neverHad(was.Created) {
+		if users[was.ID] == nil && was.ID != iam.RootID && neverHad(was.Created) {
 			return false
 		}
 		revokedUsers[was.ID] = c.compareUser(was, users[was.ID])
@@ -71,7 +71,7 @@ func (c *comparison) compare(later *datadir.LaterRegistry) {
 func (c *comparison) compareUser(was metadata.User, is *metadata.User) bool {
 	var why Reason
 	switch {
-	case was.ID == identity.Root: // exists even without a row
+	case was.ID == iam.RootID: // exists even without a row
 	case is == nil || !is.Created.Equal(was.Created):
 		why = Deleted
 	case is.Disabled:
@@ -158,7 +158,7 @@ func (c *comparison) disableRootKey(id string, why Reason) {
 	if slices.ContainsFunc(slices.Concat(c.backup.Keys, c.Amended.Keys), func(k metadata.AccessKey) bool { return k.ID == id }) {
 		return
 	}
-	c.Amended.Keys = append(c.Amended.Keys, metadata.AccessKey{ID: id, User: identity.Root, Disabled: true, Created: time.Now()})
+	c.Amended.Keys = append(c.Amended.Keys, metadata.AccessKey{ID: id, User: iam.RootID, Disabled: true, Created: time.Now()})
 	c.list(Key, id, why)
 }
 

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/policy"
@@ -77,7 +76,7 @@ func (c *call) signedWithPassword() bool {
 }
 
 // isPassword reports whether a key holds the password of its user.
-func isPassword(keyID, userID string) bool { return userID == identity.UserPrefix+keyID }
+func isPassword(keyID, userID string) bool { return userID == iam.UserPrefix+keyID }
 
 func (c *call) adminActions(ctx context.Context) (_ policy.AdminActions, err error) {
 	var p iam.Principal

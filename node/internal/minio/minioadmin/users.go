@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/policy"
@@ -40,7 +39,7 @@ func (c *call) user(ctx context.Context, name string) (metadata.User, error) {
 	if iam.CheckName("user", name) != nil {
 		return metadata.User{}, metadata.ErrUserNotFound
 	}
-	u, err := c.IAM.User(ctx, identity.UserPrefix+name)
+	u, err := c.IAM.User(ctx, iam.UserPrefix+name)
 	if err == nil && !isMinIOUser(u) {
 		return metadata.User{}, metadata.ErrUserNotFound
 	}
@@ -52,7 +51,7 @@ func (c *call) userName(id string) string {
 	if id == iam.Root {
 		return c.IAM.RootKeyID
 	}
-	return strings.TrimPrefix(id, identity.UserPrefix)
+	return strings.TrimPrefix(id, iam.UserPrefix)
 }
 
 // addUser creates a user, or sets its password and status. A repeat completes one that was interrupted.
@@ -72,7 +71,7 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 		return nil, err
 	case q.Policy != "":
 		return nil, refuse(invalidArgument, "A policy cannot be set here. Attach it after adding the user.")
-	case isDisabled && identity.UserPrefix+name == c.caller.Owner:
+	case isDisabled && iam.UserPrefix+name == c.caller.Owner:
 		return nil, errSelf
 	case name == c.IAM.RootKeyID:
 		return nil, refuse(nameTaken, "This is the name of the root user, whose password is in the server's settings.")
@@ -80,7 +79,7 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 	row, err := iam.BuildUser(iam.UserSpec{Name: name, Restricted: true})
 	if err != nil || (iam.KeySpec{ID: name, Secret: "any valid secret"}).Validate(true) != nil { // the name is also a key ID
 		return nil, refuse(invalidName, "A user name must have 3 to 64 ASCII letters, digits and ._-@, and start with a letter or digit. "+
-			"It cannot be root, or start with %s or %s.", identity.UserPrefix, identity.SessionKeyPrefix)
+			"It cannot be root, or start with %s or %s.", iam.UserPrefix, iam.SessionKeyPrefix)
 	}
 	row.Disabled = isDisabled
 	key, _, err := c.buildKey(iam.KeySpec{User: row.ID, ID: name, Secret: q.SecretKey})

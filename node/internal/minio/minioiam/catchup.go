@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
@@ -43,7 +42,7 @@ func itemsOf(kind, name string) []item {
 	case kindGroup:
 		return []item{{kind, validName(name)}}
 	case kindUser:
-		return []item{{kind, identity.UserPrefix + name}, {kindKey, name}, {kindSecret, name}}
+		return []item{{kind, iam.UserPrefix + name}, {kindKey, name}, {kindSecret, name}}
 	case kindKey:
 		return []item{{kind, name}, {kindSecret, name}}
 	}

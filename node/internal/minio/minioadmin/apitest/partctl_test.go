@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/identity"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/iam"
 )
 
 const enabledUser = `{"secretKey":"` + password + `","status":"enabled"}`
@@ -57,7 +57,7 @@ func TestTakenAndInvalidUserNames(t *testing.T) {
 	root.want("XMinioInvalidIAMCredentials", "PUT add-user?accessKey=ten", enabledUser)
 	root.want("XMinioAdminNoSuchUser", "GET user-info?accessKey=ten", "")
 
-	for _, name := range []string{"_ab", "a+b", strings.Repeat("a", 65), identity.SessionKeyPrefix + "a"} {
+	for _, name := range []string{"_ab", "a+b", strings.Repeat("a", 65), iam.SessionKeyPrefix + "a"} {
 		body := root.want("XMinioAdminInvalidAccessKey", "PUT add-user?accessKey="+url.QueryEscape(name), enabledUser)
 		if !strings.Contains(body, "3 to 64 ASCII letters, digits and ._-@, and start with a letter or digit") {
 			t.Errorf("%s: %s", name, body)

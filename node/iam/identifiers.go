@@ -1,13 +1,14 @@
-// Package identity defines the forms of user IDs and access key IDs that nodes and partctl share.
-package identity
+package iam
 
 import "strings"
+
+// This file defines the forms of user IDs and access key IDs that nodes and partctl share.
 
 const (
 	// UserPrefix starts every user ID.
 	UserPrefix = "usr-"
-	// Root is the ID of the root user.
-	Root = UserPrefix + "root"
+	// RootID is the ID of the root user.
+	RootID = UserPrefix + "root"
 	// SessionKeyPrefix starts the ID of every temporary access key, as at AWS.
 	SessionKeyPrefix = "ASIA"
 )
