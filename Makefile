@@ -89,9 +89,9 @@ screenshot:
 ## generate: everything in the repository that is generated
 generate:
 	@scripts/go test ./cmd/partctl ./cmd/partd -run ReferenceIsCurrent -update
-	@scripts/go test ./node/qingstor -run 'Documented(Operations|Errors)' -update
-	@scripts/go test ./node/s3 -run DocumentedOperations -update
-	@scripts/go test ./node/console -run TheListsAreCurrent -update
+	@scripts/go test ./node/api/qingstor -run 'Documented(Operations|Errors)' -update
+	@scripts/go test ./node/api/s3 -run DocumentedOperations -update
+	@scripts/go test ./node/api/console -run TheListsAreCurrent -update
 	@scripts/go test ./node/admin -run 'TheManualHasTheCodes|TheAlerts' -update
 	@scripts/go test ./tests/monitoring -run 'TheBoards|TheMetricsReference' -update
 	@scripts/go -C tests/deploy test -run GeneratedFilesAreCurrent -update

@@ -1,5 +1,5 @@
 # On top of docker-compose.yml: a cluster that may be hurt. scripts/chaos starts it under a
-# name of its own; see internal/load/DESIGN.md. Its drives are in memory, and end with it.
+# name of its own; see cmd/partload/load/DESIGN.md. Its drives are in memory, and end with it.
 
 x-node: &node
   image: ${CHAOS_NODE_IMAGE:?use scripts/chaos}

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/object"
 )
 

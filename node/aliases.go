@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/transit"
+	"github.com/partstore/partstore/node/auth/transit"
 )
 
 // These aliases let other modules name the internal types in this package's API.

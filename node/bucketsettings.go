@@ -1,10 +1,10 @@
 package node
 
 import (
+	"github.com/partstore/partstore/node/api/qingstor"
+	"github.com/partstore/partstore/node/api/s3"
+	"github.com/partstore/partstore/node/auth/policy"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/qingstor"
-	"github.com/partstore/partstore/node/s3"
 )
 
 // settingsParser implements object.Settings. It parses the documents that hold a bucket's settings: its policy,

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/transfer/carry"
 	"github.com/partstore/partstore/node/peer"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/transfer/carry"
 )
 
 // newCarriers returns the pool through which this node hands large parts of replication and migration to other nodes.

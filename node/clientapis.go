@@ -11,22 +11,22 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/console"
-	"github.com/partstore/partstore/node/dialect"
-	"github.com/partstore/partstore/node/fetch"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/minio/minioadmin"
-	"github.com/partstore/partstore/node/internal/servers"
-	"github.com/partstore/partstore/node/migrate/source"
-	"github.com/partstore/partstore/node/oidc"
-	"github.com/partstore/partstore/node/qingstor"
-	"github.com/partstore/partstore/node/replicate"
-	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/sts"
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/node/api"
+	"github.com/partstore/partstore/node/api/console"
+	"github.com/partstore/partstore/node/api/fetch"
+	"github.com/partstore/partstore/node/api/qingstor"
+	"github.com/partstore/partstore/node/api/s3"
+	"github.com/partstore/partstore/node/api/servers"
+	"github.com/partstore/partstore/node/api/sts"
+	"github.com/partstore/partstore/node/auth/oidc"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
+	"github.com/partstore/partstore/node/minio/minioadmin"
+	"github.com/partstore/partstore/node/transfer/migrate/source"
+	"github.com/partstore/partstore/node/transfer/replicate"
 )
 
 // serveClients creates the S3, QingStor, website and console handlers, and installs them on the client ports.
@@ -144,7 +144,7 @@ func (c *core) newConsole(v *clustersettings.Values, kept *keptHandlers, session
 // observe records a completed client request in the metrics, in the node's access log, and in the bucket's own
 // access log if bucket logging is enabled. If the request changed a bucket setting, observe also records an audit
 // event.
-func (n *Node) observe(a *dialect.Access) {
+func (n *Node) observe(a *api.Access) {
 	a.Node = n.cfg.Name
 	n.instruments.Request(a)
 	n.accessLog.Add(a)

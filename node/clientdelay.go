@@ -9,7 +9,7 @@ import (
 )
 
 // This file decides when a starting node refuses connections on its client ports, so that proxies use other nodes. See
-// "Starting" in node/internal/ops/restart/DESIGN.md.
+// "Starting" in node/ops/restart/DESIGN.md.
 
 const (
 	// maxStartWait is how long a starting node refuses clients while it finds no quorum, or while it has caught up but is

@@ -5,10 +5,10 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
-	"github.com/partstore/partstore/node/internal/storage/redundancy"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/storage/redundancy"
+	"github.com/partstore/partstore/node/storage/repair"
 )
 
 // clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. When a

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/cluster/clusterconfig"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
 )
 
 func (c *core) newClusterConfig() *clusterconfig.Service {

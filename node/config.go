@@ -9,18 +9,18 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/transit"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/api/s3"
+	"github.com/partstore/partstore/node/auth/transit"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/provision/manifest"
-	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/support"
-	"github.com/partstore/partstore/node/target"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
+	"github.com/partstore/partstore/node/ops/support"
+	"github.com/partstore/partstore/node/peer/gossip"
+	"github.com/partstore/partstore/node/transfer/target"
 )
 
 // Config holds the settings of one node. A field is optional unless its comment says that it is required, and its
@@ -35,9 +35,9 @@ type Config struct {
 	DataDir string
 
 	// StoreDirs are the directories of additional drives, normally each on its own disk. They must exist, and an
-	// empty directory is initialized as a new drive. At most 63 directories (cluster.MaxCompactStores - 1) may be
+	// empty directory is initialized as a new drive. At most 63 directories (gossip.MaxCompactStores - 1) may be
 	// listed. Until the cluster is upgraded to cluster version 7, the node uses only 12 drives
-	// (cluster.MaxStores).
+	// (gossip.MaxStores).
 	StoreDirs []string
 
 	// If NoChunksInDataDir is set, the node has no drive in DataDir, and stores chunks only in StoreDirs. A node
@@ -470,7 +470,7 @@ func (c Config) WithDefaults() Config {
 	c.PeerTLS = cmp.Or(c.PeerTLS, "auto")
 	c.RegistryTimeout = cmp.Or(c.RegistryTimeout, metadata.DefaultTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, metadata.DefaultHeartbeatTimeout)
-	c.GossipProbeTimeout = cmp.Or(c.GossipProbeTimeout, cluster.DefaultProbeTimeout)
+	c.GossipProbeTimeout = cmp.Or(c.GossipProbeTimeout, gossip.DefaultProbeTimeout)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, int(metadata.DefaultSnapshotEntries))
 	if c.PayloadMemory == 0 {
 		c.PayloadMemory = defaultPayloadMemory(MemoryLimit())

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"reflect"
 
-	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/front"
 )
 
 // ClusterValues returns a copy of the fields of c that are cluster settings. It is meant for partd.

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

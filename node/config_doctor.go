@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/partstore/partstore/internal/nextboot"
+	"github.com/partstore/partstore/internal/host/nextboot"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/api/servers"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/doctor"
-	"github.com/partstore/partstore/node/internal/ops/operator"
-	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/node/ops/doctor"
+	"github.com/partstore/partstore/node/ops/operator"
 )
 
 // Examine runs the diagnostic ("doctor") checks that are possible while the node is not running. They cover its

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/ops/doctor"
 )
 
 // LocalAccess selects which operating system accounts on the node's machine can make changes and read secrets

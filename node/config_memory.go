@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/ops/doctor"
 )
 
 // MemoryLimit returns how many bytes of memory the machine or container allows this process, or math.MaxInt64 if

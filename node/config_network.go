@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/node/api/s3"
+	"github.com/partstore/partstore/node/api/servers"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/s3"
 )
 
 // peerTLS reports whether the node uses TLS with other nodes. If PeerTLS is "auto", the node uses TLS unless

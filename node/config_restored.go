@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/partstore/partstore/internal/sealing"
+	"github.com/partstore/partstore/node/cluster/keycheck"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/keys/keycheck"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // A cluster that is restored to other machines runs with the settings of those machines, but must keep the secrets

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sealing"
+	"github.com/partstore/partstore/node/auth/iam"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // This file determines a node's secrets: the root access key, the cluster secret and the key-encryption keys

@@ -6,17 +6,17 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/accesslog"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/api/accesslog"
+	"github.com/partstore/partstore/node/api/servers"
+	"github.com/partstore/partstore/node/auth/iam"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/ops/configured"
-	"github.com/partstore/partstore/node/internal/servers"
-	"github.com/partstore/partstore/node/provision"
-	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/ops/configured"
+	"github.com/partstore/partstore/node/ops/provision"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // Validate checks c, and returns one error that lists all problems. It first fills in unset fields from the
@@ -39,8 +39,8 @@ func (c Config) Validate() error {
 	if err == nil {
 		errs = append(errs, c.checkProvision(), c.checkRestoredSecrets())
 	}
-	if len(c.StoreDirs) >= cluster.MaxCompactStores {
-		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxCompactStores))
+	if len(c.StoreDirs) >= gossip.MaxCompactStores {
+		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), gossip.MaxCompactStores))
 	}
 	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
 		err = missingSecrets(c.DataDir)
@@ -104,8 +104,8 @@ func (c Config) Validate() error {
 }
 
 func (c Config) checkProbeTimeout() error {
-	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {
-		return fmt.Errorf("gossip_probe_timeout %s must be between %s and %s", d, cluster.MinProbeTimeout, cluster.MaxProbeTimeout)
+	if d := c.GossipProbeTimeout; d < gossip.MinProbeTimeout || d > gossip.MaxProbeTimeout {
+		return fmt.Errorf("gossip_probe_timeout %s must be between %s and %s", d, gossip.MinProbeTimeout, gossip.MaxProbeTimeout)
 	}
 	return nil
 }

@@ -11,39 +11,39 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/backups"
-	"github.com/partstore/partstore/node/cluster"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/cluster/clock"
-	"github.com/partstore/partstore/node/internal/cluster/groups"
-	"github.com/partstore/partstore/node/internal/cluster/links"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
-	"github.com/partstore/partstore/node/internal/cluster/upgrade"
-	"github.com/partstore/partstore/node/internal/cluster/view"
-	"github.com/partstore/partstore/node/internal/grants"
-	"github.com/partstore/partstore/node/internal/keys/keycheck"
-	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/internal/minio/minioadmin"
-	"github.com/partstore/partstore/node/internal/minio/takeover"
-	"github.com/partstore/partstore/node/internal/ops/backupsend"
-	"github.com/partstore/partstore/node/internal/ops/clusterconfig"
-	"github.com/partstore/partstore/node/internal/ops/configured"
-	"github.com/partstore/partstore/node/internal/ops/manage"
-	"github.com/partstore/partstore/node/internal/ops/operator"
-	"github.com/partstore/partstore/node/internal/ops/plan"
-	"github.com/partstore/partstore/node/internal/ops/status"
-	"github.com/partstore/partstore/node/internal/storage/background"
-	"github.com/partstore/partstore/node/internal/storage/census"
-	"github.com/partstore/partstore/node/internal/storage/clientload"
-	"github.com/partstore/partstore/node/internal/storage/drives"
-	"github.com/partstore/partstore/node/internal/storage/holds"
-	"github.com/partstore/partstore/node/internal/storage/rebuildwait"
-	"github.com/partstore/partstore/node/internal/transfer/carry"
-	"github.com/partstore/partstore/node/migrate"
-	"github.com/partstore/partstore/node/notify"
+	"github.com/partstore/partstore/node/auth/grants"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/kms"
+	"github.com/partstore/partstore/node/backup/backupsend"
+	"github.com/partstore/partstore/node/backup/registrybackup"
+	"github.com/partstore/partstore/node/cluster/clock"
+	"github.com/partstore/partstore/node/cluster/clusterconfig"
+	"github.com/partstore/partstore/node/cluster/groups"
+	"github.com/partstore/partstore/node/cluster/keycheck"
+	"github.com/partstore/partstore/node/cluster/membership"
+	"github.com/partstore/partstore/node/cluster/plan"
+	"github.com/partstore/partstore/node/cluster/upgrade"
+	"github.com/partstore/partstore/node/cluster/view"
+	"github.com/partstore/partstore/node/minio/minioadmin"
+	"github.com/partstore/partstore/node/minio/takeover"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/provision"
-	"github.com/partstore/partstore/node/target"
+	"github.com/partstore/partstore/node/ops/configured"
+	"github.com/partstore/partstore/node/ops/manage"
+	"github.com/partstore/partstore/node/ops/operator"
+	"github.com/partstore/partstore/node/ops/provision"
+	"github.com/partstore/partstore/node/ops/status"
+	"github.com/partstore/partstore/node/peer/gossip"
+	"github.com/partstore/partstore/node/peer/links"
+	"github.com/partstore/partstore/node/storage/background"
+	"github.com/partstore/partstore/node/storage/census"
+	"github.com/partstore/partstore/node/storage/clientload"
+	"github.com/partstore/partstore/node/storage/drives"
+	"github.com/partstore/partstore/node/storage/holds"
+	"github.com/partstore/partstore/node/storage/rebuildwait"
+	"github.com/partstore/partstore/node/transfer/carry"
+	"github.com/partstore/partstore/node/transfer/migrate"
+	"github.com/partstore/partstore/node/transfer/notify"
+	"github.com/partstore/partstore/node/transfer/target"
 )
 
 // core holds the components that need an open registry (the metadata store that Raft replicates). Run creates it
@@ -75,7 +75,7 @@ type core struct {
 	migrator      *migrate.Migrator
 	carrier       *carry.Carrier
 	lifecycle     *object.Lifecycle
-	backups       *backups.Schedule // nil if automatic registry backups are disabled
+	backups       *registrybackup.Schedule // nil if automatic registry backups are disabled
 	keys          *keycheck.Scanner
 
 	clusterConfig *clusterconfig.Service
@@ -160,11 +160,11 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 }
 
 // drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
-// than cluster.MaxStores drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
-// version soon after bootstrap. If the node has more than cluster.MaxStores drives and the cluster is new,
+// than gossip.MaxStores drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
+// version soon after bootstrap. If the node has more than gossip.MaxStores drives and the cluster is new,
 // drivesToRegister therefore first waits for the cluster to reach version 7.
 func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
-	if len(c.drives.List()) > cluster.MaxStores {
+	if len(c.drives.List()) > gossip.MaxStores {
 		c.upgrade.AwaitFirstRaise(ctx)
 	}
 	return c.driveManager.ToRegister()

@@ -5,8 +5,8 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/ops/deletepreview"
+	"github.com/partstore/partstore/node/ops/deletepreview"
+	"github.com/partstore/partstore/node/peer/calls"
 )
 
 func (c *core) newPreviewer() deletepreview.Previewer {

@@ -7,11 +7,11 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/feed"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/notify"
-	"github.com/partstore/partstore/node/replica"
-	"github.com/partstore/partstore/node/replicate"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/transfer/feed"
+	"github.com/partstore/partstore/node/transfer/notify"
+	"github.com/partstore/partstore/node/transfer/replica"
+	"github.com/partstore/partstore/node/transfer/replicate"
 )
 
 // runFeeds runs the worker that delivers the change feeds while this node is the Raft leader. A change feed is the

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
-	"github.com/partstore/partstore/node/internal/storage/background"
-	"github.com/partstore/partstore/node/internal/storage/drives"
-	"github.com/partstore/partstore/node/internal/storage/holds"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/storage/background"
+	"github.com/partstore/partstore/node/storage/drives"
+	"github.com/partstore/partstore/node/storage/holds"
 )
 
 // Deleters holds the components of a node that delete data or prevent it.

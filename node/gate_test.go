@@ -16,8 +16,8 @@ import (
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/peer/calls"
 )
 
 // gateCluster is three nodes. The deleters under test are those of node 1.

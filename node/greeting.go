@@ -7,8 +7,8 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
 )
 
 // Greeting is the information that an operator needs after the first start of a node, such as its addresses and

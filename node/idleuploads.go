@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/peer/calls"
 )
 
 // handleReceiving reports whether this node is receiving a part of the given multipart upload right now. It

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/partstore/partstore/internal/nextboot"
+	"github.com/partstore/partstore/internal/host/nextboot"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
 	"github.com/partstore/partstore/node/peer"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/partstore/partstore/node/internal/storage/schedule"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/object/schedule"
 )
 
 func TestLifecycleRunsByTheCalendar(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/cluster/clock"
+	"github.com/partstore/partstore/node/cluster/clock"
 	"github.com/partstore/partstore/node/object"
 )
 

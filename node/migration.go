@@ -7,10 +7,10 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/migrate"
-	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/transfer/migrate"
+	"github.com/partstore/partstore/node/transfer/migrate/source"
 )
 
 // newMigrator returns the Migrator, which copies buckets from another object store into this cluster. It also

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/api/servers"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
-	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/peer"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // Addrs holds the addresses that a node listens on, each as host:port. Client is the address of the QingStor API,
@@ -57,8 +57,8 @@ func (n *Node) openNetwork() error {
 		return err
 	}
 	ports := n.servers.Ports()
-	n.gossip, err = cluster.Open(cluster.Config{
-		Self: cluster.Member{
+	n.gossip, err = gossip.Open(gossip.Config{
+		Self: gossip.Member{
 			ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Host: n.servers.AdvertisedHost(),
 			Cluster: id.Cluster, Formed: id.Formed, TLS: cfg.peerTLS(), Predecessor: id.Predecessor(),
 			ClientPort: ports.Client, PeerPort: ports.Peer, AdminPort: ports.Admin,

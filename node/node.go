@@ -10,29 +10,29 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/transit"
+	"github.com/partstore/partstore/internal/sealing"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/node/accesslog"
-	"github.com/partstore/partstore/node/bucketlog"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/api/accesslog"
+	"github.com/partstore/partstore/node/api/bucketlog"
+	"github.com/partstore/partstore/node/api/s3"
+	"github.com/partstore/partstore/node/api/servers"
+	"github.com/partstore/partstore/node/auth/transit"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
+	"github.com/partstore/partstore/node/cluster/events"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/cluster/events"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
-	"github.com/partstore/partstore/node/internal/ops/operator"
-	"github.com/partstore/partstore/node/internal/ops/status"
-	"github.com/partstore/partstore/node/internal/servers"
-	"github.com/partstore/partstore/node/internal/storage/clientload"
-	"github.com/partstore/partstore/node/internal/storage/drives"
-	"github.com/partstore/partstore/node/internal/storage/holds"
+	"github.com/partstore/partstore/node/object/erasure"
+	"github.com/partstore/partstore/node/ops/operator"
+	"github.com/partstore/partstore/node/ops/status"
 	"github.com/partstore/partstore/node/peer"
-	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/sealing"
-	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/peer/gossip"
+	"github.com/partstore/partstore/node/storage/clientload"
+	"github.com/partstore/partstore/node/storage/drives"
+	"github.com/partstore/partstore/node/storage/holds"
 )
 
 // Node is one member of a cluster. Create it with Open, and start it with Run.
@@ -69,7 +69,7 @@ type Node struct {
 	accessLog   *accesslog.Log // nil if the access log is off
 	bucketLog   *bucketlog.Log
 	servers     *servers.Servers
-	gossip      *cluster.Cluster
+	gossip      *gossip.Cluster
 	calls       *calls.Client
 	agent       *membership.Agent
 	drives      *drives.Set
@@ -171,7 +171,7 @@ func (n *Node) openDir() error {
 		Standalone: n.cfg.isStandalone(), ForgetDeleted: configured.isStandalone(),
 		Mirror: func() { n.drives.MirrorFiles() },
 		Announce: func(id datadir.Identity) error {
-			return n.gossip.Update(func(self *cluster.Member) {
+			return n.gossip.Update(func(self *gossip.Member) {
 				self.Cluster, self.Formed, self.Predecessor = id.Cluster, id.Formed, id.Predecessor()
 			})
 		},

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/tunable"
-	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
+	"github.com/partstore/partstore/node/transfer/feed"
 )
 
 // pace holds the cluster settings that background work follows.

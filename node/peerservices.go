@@ -6,10 +6,10 @@ import (
 	"maps"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/ops/restart"
-	"github.com/partstore/partstore/node/internal/transfer/carry"
+	"github.com/partstore/partstore/node/ops/restart"
 	"github.com/partstore/partstore/node/peer"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/transfer/carry"
 )
 
 // startingServices returns the handlers for requests from other nodes, by service name. These handlers are used

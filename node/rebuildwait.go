@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/node/internal/storage/rebuildwait"
+	"github.com/partstore/partstore/node/storage/rebuildwait"
 )
 
 // readyAndRebuilt is like Ready, but also fails while the data of a volume that this node replaces is being rebuilt.

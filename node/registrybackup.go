@@ -6,23 +6,23 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/backup/nodebackup"
+	"github.com/partstore/partstore/node/backup/registrybackup"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
+	"github.com/partstore/partstore/node/peer/calls"
 )
 
 // scheduleBackups returns the schedule for automatic backups of the registry (the metadata store), or nil if they
 // are disabled. By default, the backups are written to a directory in the data directory.
-func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
+func (c *core) scheduleBackups(cluster layout.ClusterID) *registrybackup.Schedule {
 	if c.cfg.BackupDir == backupsOff {
 		return nil
 	}
-	cfg := backups.Config{
+	cfg := registrybackup.Config{
 		FS: vfs.OS{}, Dir: c.cfg.BackupDir, Node: c.cfg.Name, Cluster: cluster,
 		LiveInterval: c.pace.backupInterval, LiveKeep: c.pace.backupKeep,
 		Write: c.writeBackup, Verify: verifyBackup, Now: c.cfg.Now, Logger: c.log,
@@ -36,7 +36,7 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 			return to.SharedWith != "", err
 		}
 	}
-	return backups.New(cfg)
+	return registrybackup.New(cfg)
 }
 
 // writeBackup writes a backup of the registry to w. It fails while a new cluster has no placement groups yet,

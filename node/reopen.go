@@ -9,8 +9,8 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/cluster/membership"
 )
 
 // Serve runs n until ctx is canceled or the node fails permanently. Some errors can be resolved by restarting the

@@ -12,8 +12,8 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/partstore/partstore/internal/installed"
-	"github.com/partstore/partstore/node/internal/ops/restart"
+	"github.com/partstore/partstore/internal/host/installed"
+	"github.com/partstore/partstore/node/ops/restart"
 )
 
 // process is what a node needs to restart the process that runs it.

@@ -15,14 +15,14 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/storage/repair"
 )
 
 const (

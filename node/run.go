@@ -8,9 +8,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/doctor"
-	"github.com/partstore/partstore/node/internal/cluster/clock"
-	"github.com/partstore/partstore/node/internal/storage/background"
+	"github.com/partstore/partstore/node/cluster/clock"
+	"github.com/partstore/partstore/node/ops/doctor"
+	"github.com/partstore/partstore/node/storage/background"
 )
 
 // Run starts the node, and serves requests until ctx is canceled or a component fails. It then shuts the node

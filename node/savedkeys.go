@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/backup/registrybackup"
+	"github.com/partstore/partstore/node/cluster/keycheck"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/keys/keycheck"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // This file decides which key-encryption keys in secrets.json are old, and lets package keycheck erase them. See "Old
@@ -108,7 +108,7 @@ func (c *core) backUpForKeys(ctx context.Context) error {
 		return nil
 	}
 	// A backup of the same second would have the name of the last one, and the drives would keep their copy of that.
-	if err := tick.Sleep(ctx, backups.MinInterval); err != nil {
+	if err := tick.Sleep(ctx, registrybackup.MinInterval); err != nil {
 		return err
 	}
 	file, err := c.backups.BackUpNow(ctx)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
-	"github.com/partstore/partstore/node/internal/minio/takeover"
+	"github.com/partstore/partstore/node/minio/takeover"
 )
 
 func (c Config) takeoverConfig() takeover.Config {

@@ -6,10 +6,10 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/internal/cluster/calls"
-	"github.com/partstore/partstore/node/internal/cluster/former"
+	"github.com/partstore/partstore/node/cluster/former"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/rollback"
+	"github.com/partstore/partstore/node/object/rollback"
+	"github.com/partstore/partstore/node/peer/calls"
 )
 
 // workers runs the long-lived goroutines of a node, each of which is called a worker. If a worker returns an

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/embedded"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
-	"github.com/partstore/partstore/node/support"
+	"github.com/partstore/partstore/node/embedded"
+	"github.com/partstore/partstore/node/ops/support"
 )
 
 // readyTimeout limits the wait for nodes that have started.

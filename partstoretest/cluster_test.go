@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/vfs"
 )

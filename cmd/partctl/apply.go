@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/provision/manifest"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
 func newApply(e *env) *cobra.Command {

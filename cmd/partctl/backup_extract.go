@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 func newBackupExtract(e *env) *cobra.Command {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 // backupQuery is the part of the command line that "backup ls" and "backup extract" share.

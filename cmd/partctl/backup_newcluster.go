@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // restoredFirstNode is what "backup restore" prints for the first node of a new cluster.
@@ -74,11 +74,11 @@ func (r *nodeRestore) restoreFirstNode(ctx context.Context, d *nodebackup.Dir, m
 
 // firstNodeTarget also returns the paths of the package's service, if that runs the node.
 func (r *nodeRestore) firstNodeTarget(ctx context.Context, m *nodebackup.Manifest) (to nodebackup.NewCluster, _ *systemd.Paths, err error) {
-	if to.Name = r.name; len(to.Name) > cluster.MaxNameLength {
-		return to, nil, fmt.Errorf("%w: --name has %d bytes; the limit is %d", errUsage, len(to.Name), cluster.MaxNameLength)
+	if to.Name = r.name; len(to.Name) > gossip.MaxNameLength {
+		return to, nil, fmt.Errorf("%w: --name has %d bytes; the limit is %d", errUsage, len(to.Name), gossip.MaxNameLength)
 	}
-	if len(r.to.Drives) >= cluster.MaxCompactStores {
-		return to, nil, fmt.Errorf("%w: --drive-dirs can name at most %d drives", errUsage, cluster.MaxCompactStores-1)
+	if len(r.to.Drives) >= gossip.MaxCompactStores {
+		return to, nil, fmt.Errorf("%w: --drive-dirs can name at most %d drives", errUsage, gossip.MaxCompactStores-1)
 	}
 	var service systemd.Paths
 	if hasService(ctx) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 func newBackupUnpin(e *env) *cobra.Command {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 // maxMissingShown limits the table of objects that a repair could not bring back.

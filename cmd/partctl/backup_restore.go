@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

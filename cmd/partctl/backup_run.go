@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 // expectTimeout limits the attempts to tell the cluster of a schedule or a failure. It outlasts an election.

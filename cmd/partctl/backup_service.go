@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/node/admin"
 )
 

@@ -5,8 +5,8 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 // addFindings adds what the directory has recorded about each backup.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 // client returns a client of the nodes the flags and the environment name: of the first

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/hostile"
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/traffic"
 )
 
 func (f *fakeCluster) CreateUser(_ context.Context, _, name string) (admin.User, error) {

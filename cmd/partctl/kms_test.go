@@ -8,11 +8,11 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
-	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/provision/manifest"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
 // putKMS uploads an object with a KMS key.

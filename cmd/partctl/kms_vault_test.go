@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
 	"github.com/partstore/partstore/node/datadir"
 )
 

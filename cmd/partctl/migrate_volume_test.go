@@ -15,12 +15,12 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
-	"github.com/partstore/partstore/node/target"
+	"github.com/partstore/partstore/node/transfer/target"
 )
 
 // minioVolume has the readable buckets "docs" and "locked", and the bucket "mixed" with five unreadable objects.

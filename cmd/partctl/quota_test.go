@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 func TestQuotaCommands(t *testing.T) {

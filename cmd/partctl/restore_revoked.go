@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup/revoked"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/backup/nodebackup/revoked"
 	"github.com/partstore/partstore/node/datadir"
 )
 

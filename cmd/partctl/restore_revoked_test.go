@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup/revoked"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup/revoked"
 	"github.com/partstore/partstore/node/datadir"
 )
 

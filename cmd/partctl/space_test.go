@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/signature"
 )
 
 func (s *repairSite) awaitOutput(text, line string) {

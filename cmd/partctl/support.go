@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/support"
+	"github.com/partstore/partstore/node/ops/support"
 )
 
 func newSupport(e *env) *cobra.Command {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/traffic"
 )
 
 // topOrders are by what the rows of a top can be sorted; the most comes first.

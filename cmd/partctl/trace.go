@@ -16,8 +16,8 @@ import (
 
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/traffic"
 )
 
 func newTrace(e *env) *cobra.Command {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/traffic"
 )
 
 // fakeUsers is a cluster in which usr-a owns a key and a bucket and sends requests.

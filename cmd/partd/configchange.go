@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/clustersettings"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // settingsChange is one run of "partd config set" or "unset".

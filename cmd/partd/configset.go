@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/secretarg"
-	"github.com/partstore/partstore/internal/systemd"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/units"
 )

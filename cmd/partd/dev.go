@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/clustersettings"
-	"github.com/partstore/partstore/internal/embedded"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
+	"github.com/partstore/partstore/node/embedded"
 )
 
 // devReadyTimeout bounds the wait for a fresh cluster to take its first request,

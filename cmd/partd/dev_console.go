@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/partstore/partstore/internal/embedded"
+	"github.com/partstore/partstore/node/embedded"
 )
 
 // devConsole obeys the commands a user types while a dev cluster runs.

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/front"
 )
 
 // defaultS3Listen is the address that a node uses if s3_listen is "auto".

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/hostile"
 	"github.com/partstore/partstore/internal/test/testrace"
 	"github.com/partstore/partstore/internal/test/testtier"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"

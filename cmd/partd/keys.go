@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/datadir"
 )
 

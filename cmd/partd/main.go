@@ -9,7 +9,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 func main() {

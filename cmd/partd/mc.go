@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/minio/mc"
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/cmd/partd/internal/mc"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 func newMC(environ []string) *cobra.Command {

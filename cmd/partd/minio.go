@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/clustersettings"
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 // warnOfMinIOKeys warns if the environment has MinIO's root key and the settings have none.

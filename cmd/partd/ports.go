@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 )
 
 // firstUnprivilegedPort returns the lowest port on which every user may listen.

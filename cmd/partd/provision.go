@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/partstore/partstore/node/provision/manifest"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
 // provisionKey is the setting with the provisioning document. It is hidden like a secret, in case

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/cmd/partd/internal/replace"
-	"github.com/partstore/partstore/internal/nextboot"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/nextboot"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/partstore/partstore/internal/cliflag"
-	"github.com/partstore/partstore/internal/installed"
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/internal/host/installed"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 const (

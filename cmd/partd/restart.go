@@ -6,7 +6,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/installed"
+	"github.com/partstore/partstore/internal/host/installed"
 	"github.com/partstore/partstore/node"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/installed"
+	"github.com/partstore/partstore/internal/host/installed"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"

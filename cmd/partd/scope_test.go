@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/partstore/partstore/internal/clustersettings"
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 func TestEverySettingHasAScope(t *testing.T) {
@@ -22,7 +22,7 @@ func TestEverySettingHasAScope(t *testing.T) {
 		}
 		for _, name := range s.names() {
 			if _, err := clustersettings.Lookup(name); !errors.Is(err, clustersettings.ErrMachine) {
-				t.Errorf("%s has no scope; declare it in internal/clustersettings/table.go", name)
+				t.Errorf("%s has no scope; declare it in node/cluster/clustersettings/table.go", name)
 			}
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/support"
+	"github.com/partstore/partstore/node/ops/support"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 func newServe(environ []string) *cobra.Command {
@@ -116,5 +116,5 @@ func newLogger(w io.Writer, format string, level slog.Level, others ...slog.Hand
 		out = slog.NewJSONHandler(w, opts)
 	}
 	return slog.New(repeats.NewHandler(slog.NewMultiHandler(append(others, out)...),
-		admin.AuditMessage, cluster.MessageUnreachable, cluster.MessageStopped, cluster.MessageBack))
+		admin.AuditMessage, gossip.MessageUnreachable, gossip.MessageStopped, gossip.MessageBack))
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/clustersettings"
-	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 func newServer(environ []string) *cobra.Command {

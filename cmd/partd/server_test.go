@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 // startServer creates folders in dir, starts "partd minio server", and waits until it is ready.

@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/partstore/partstore/internal/minio/miniocompat"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/backup/registrybackup"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 // fullAccess is what a node needs in a directory.
@@ -151,10 +151,10 @@ func (a account) takesOnDrive(dir, name string) bool {
 // takesInBackupDir leaves the directory itself alone if it has other files, which its owner could delete.
 func (a account) takesInBackupDir(dir, name string) bool {
 	if name != "." {
-		return backups.IsOwnFile(name)
+		return registrybackup.IsOwnFile(name)
 	}
 	entries, err := os.ReadDir(dir)
-	shared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !backups.IsOwnFile(e.Name()) && !vfs.IsSystemEntry(e.Name()) })
+	shared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !registrybackup.IsOwnFile(e.Name()) && !vfs.IsSystemEntry(e.Name()) })
 	return err == nil && !shared && a.isDenied(dir, fullAccess)
 }
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/clustersettings"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/cluster/clustersettings"
 )
 
 // serveConfig is what the settings amount to.

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

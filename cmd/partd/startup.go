@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // minElectionTimeout is the shortest timeout that the Raft library accepts.
@@ -26,7 +26,7 @@ func checkStartup(c node.Config) (warnings []string, err error) {
 	for _, s := range []struct {
 		key, text string
 		limit     int
-	}{{"name", c.Name, cluster.MaxNameLength}, {"zone", c.Zone, cluster.MaxZoneLength}, {"advertise", c.Advertise, cluster.MaxHostLength}} {
+	}{{"name", c.Name, gossip.MaxNameLength}, {"zone", c.Zone, gossip.MaxZoneLength}, {"advertise", c.Advertise, gossip.MaxHostLength}} {
 		if len(s.text) > s.limit {
 			errs = append(errs, fmt.Errorf("%s has %d bytes; the limit is %d", s.key, len(s.text), s.limit))
 		}

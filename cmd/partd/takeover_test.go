@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/minio/miniocompat"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/ports"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/minio/miniocompat"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/partstore/partstore/internal/transit"
+	"github.com/partstore/partstore/node/auth/transit"
 )
 
 // isVaultCredential reports whether a setting names a file with which the node signs in to Vault.

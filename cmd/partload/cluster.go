@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )

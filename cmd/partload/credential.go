@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/cmd/partload/load"
 	"github.com/partstore/partstore/internal/textfile"
 )
 

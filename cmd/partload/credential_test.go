@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/cmd/partload/load"
 )
 
 func TestAKeyComesFromOneFamilyOfVariables(t *testing.T) {

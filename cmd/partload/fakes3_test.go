@@ -18,11 +18,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/qsclient"
-	"github.com/partstore/partstore/internal/load/report"
-	"github.com/partstore/partstore/node/s3/chunked"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/report"
+	"github.com/partstore/partstore/internal/signature"
+	"github.com/partstore/partstore/node/api/s3/chunked"
 )
 
 // s3Page is how many parts fakeS3 lists at a time, whatever it is asked for.

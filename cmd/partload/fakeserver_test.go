@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 )
 
 // fakeServer keeps uploads and objects in memory and breaks promises on demand.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/ledger"
-	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/ledger"
+	"github.com/partstore/partstore/cmd/partload/load/store"
 )
 
 func newVerify(e env) *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testrand"
 )
 

@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/analysis"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/mix"
 	"github.com/partstore/partstore/internal/cliflag"
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/analysis"
-	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/mix"
 )
 
 // options is what the flags and the environment say about a run.

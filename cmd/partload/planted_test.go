@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 

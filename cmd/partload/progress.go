@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/cmd/partload/load"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/load/analysis"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/analysis"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 func newReport(e env) *cobra.Command {

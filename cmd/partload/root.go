@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/agent"
+	"github.com/partstore/partstore/cmd/partload/load/mix"
 	"github.com/partstore/partstore/internal/cliflag"
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/agent"
-	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
 )

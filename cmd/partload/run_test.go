@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/analysis"
+	"github.com/partstore/partstore/cmd/partload/load/analysis"
 	"github.com/partstore/partstore/internal/terminal"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // summarize describes a run for a person. The totals and the verdict come last, so that they stay on the screen.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/cmd/partload/load/store"
 )
 
 // detectTimeout limits the wait for an endpoint to show its API.

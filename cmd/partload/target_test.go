@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/store"
 )
 
 // variables returns a getenv for a list such as "A=1 B=2".

@@ -1,6 +1,6 @@
 // Package inuse tracks whose data a node is reading, so that garbage collection can free what no reader needs, and keep
 // the rest. Data is identified by its upload ID, which the copies of an object share. See "Readers" in
-// node/repair/DESIGN.md.
+// node/storage/repair/DESIGN.md.
 package inuse
 
 import (

@@ -30,7 +30,7 @@ type Forecast struct {
 // forecastRounds is the maximum number of planning rounds in a Forecast.
 const forecastRounds = 8
 
-// Forecast plans the moves as the controller (package node/control) would. If rebalance is true, it includes moves
+// Forecast plans the moves as the controller (package node/cluster/control) would. If rebalance is true, it includes moves
 // that only even out the load of the drives. f.Bytes and f.Pending must be set.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	f = f.withSortedTakers()

@@ -2,7 +2,7 @@ package sse
 
 import "encoding/binary"
 
-// The first byte of a stored data key is 1 for SSE-S3 (see node/sealing) and kmsFormat for SSE-KMS. The second
+// The first byte of a stored data key is 1 for SSE-S3 (see internal/sealing) and kmsFormat for SSE-KMS. The second
 // format is:
 //
 //	size  field

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/storage/repair"
 )
 
 // These tests run the garbage collector against the real state machine. They are in this package because they

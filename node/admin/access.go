@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // AccessService manages the users of the client APIs and their access keys.

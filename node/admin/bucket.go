@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // BucketService reports the usage of buckets.

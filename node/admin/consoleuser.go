@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // MaxOwnKeys is the number of keys at which a user who manages only its own keys can create no more.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // None is the request of an endpoint without parameters, or a response without a body (204).

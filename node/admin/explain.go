@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // ExplainService says how requests of the client APIs are authorized.

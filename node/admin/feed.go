@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // FeedService shows and controls the consumers of the buckets' change feeds.

@@ -3,7 +3,7 @@ package admin
 import (
 	"time"
 
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
 )
 
 // Work is the progress of one kind of background work.

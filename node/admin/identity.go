@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // IdentityService manages what AccessService does not: scoped keys, restricted users, named

@@ -1,6 +1,6 @@
 package admin
 
-import "github.com/partstore/partstore/internal/systemd"
+import "github.com/partstore/partstore/internal/host/systemd"
 
 // Installation says how a node is run, so that health can suggest commands that work there. The zero value is a
 // plain process of root. Health assumes that all nodes are installed like the one that responds.

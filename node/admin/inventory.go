@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
 )
 
 // Stored is what all buckets hold. Sizes are those of the objects, without redundancy.

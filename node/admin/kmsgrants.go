@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // MissingGrant says that someone with access to a bucket may not use the KMS key of its default encryption.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // NodeRef names a node.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // OverviewService gathers what an Overview is made of.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
 )
 
 // The sentence must never promise more than the worst part has.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // PolicyService manages named identity policies.

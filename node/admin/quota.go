@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // QuotaService manages the quotas of buckets and users.

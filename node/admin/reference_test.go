@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
 )
 
 func TestReferenceListsEveryRouteAndErrorCode(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/internal/traffic"
 )
 
 // TrafficService observes the client requests on all nodes.

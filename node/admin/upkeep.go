@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/node/front"
 )
 
 // Upkeep lists the nodes that need an operator's attention for a reason of their own.

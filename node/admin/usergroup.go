@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // UserGroupService manages groups of users. They are unrelated to placement groups.

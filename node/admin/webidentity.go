@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // WebIdentityService manages OIDC providers and the roles that trust them.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // This file writes, finds and erases the plaintext copies of a node's secrets on its drives. shares.go has the

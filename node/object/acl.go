@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // ACL is the access control list of a bucket: the permissions that its owner grants to other users or to the

@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
+	"github.com/partstore/partstore/node/auth/policy"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/policy"
 )
 
 // aclBench is a test fixture: a Service on the real registry state machine, with a bucket that holds the empty

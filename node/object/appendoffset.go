@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // Errors of Extend.

@@ -2,7 +2,7 @@ package object
 
 import (
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // Layer is one source of permissions, such as the bucket policy or ownership of the bucket. This file combines the

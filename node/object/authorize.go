@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // This file decides whether a request is allowed. The entry point is Judge.Check.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // After a backup is restored onto other machines, objects exist before their data does. This file refuses the requests

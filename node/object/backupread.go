@@ -10,8 +10,8 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/object/erasure"
+	"github.com/partstore/partstore/node/object/holders"
 )
 
 // This file reads parts for a backup. It checks no permissions and decrypts nothing.

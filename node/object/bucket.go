@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/auth/iam"
 )
 
 // BucketRights looks up a bucket together with the settings that are needed to authorize its requests. The result

@@ -9,8 +9,8 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
+	"github.com/partstore/partstore/node/auth/policy"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/policy"
 )
 
 // contendedRegistry calls compete after each lookup of an object.

@@ -7,10 +7,10 @@ import (
 	"maps"
 
 	"github.com/partstore/partstore/internal/checksum"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/front"
 )
 
 // Copy is a request to copy an object. Bucket and Key name the destination.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
-	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // lazyBody opens the source of a copy at the first call of Read. A write waits until it can reserve memory, and

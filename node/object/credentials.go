@@ -3,7 +3,7 @@ package object
 import (
 	"context"
 
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/auth/iam"
 )
 
 // Keyring looks up access keys.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/front"
 )
 
 // Bindable reports whether host can be bound to a bucket as a custom domain, so that requests to that host address

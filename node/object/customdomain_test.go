@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/internal/front"
 )
 
 // domains is a registry that records which domains are looked up.

@@ -18,8 +18,8 @@ import (
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/object/erasure"
+	"github.com/partstore/partstore/node/object/holders"
 )
 
 // drive is a chunk store on its own in-memory file system, with a single segment file.

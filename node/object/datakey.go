@@ -7,9 +7,9 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // This file manages the keys for SSE-S3 and SSE-KMS, which encrypt with keys that the server manages. Each object

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // versioned is a registry whose Require returns err, to simulate an old cluster version.

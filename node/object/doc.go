@@ -19,5 +19,5 @@
 //
 // The S3 and QingStor packages convert requests into calls of a Service, and convert its results and errors back.
 // Those packages never write to the registry or look up objects in it themselves. Vocabulary lists the errors that
-// they must translate. Package node/front manages the client connections of both APIs.
+// they must translate. Package internal/front manages the client connections of both APIs.
 package object

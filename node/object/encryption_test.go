@@ -11,10 +11,10 @@ import (
 	"testing/iotest"
 
 	"github.com/partstore/partstore/internal/digest"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/front"
 )
 
 var testCustomerKey = CustomerKey{1, 2, 3}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // These are the errors with which a Service refuses requests. A Service also passes on errors from the packages

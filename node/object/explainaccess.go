@@ -8,9 +8,9 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/kms"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // This file explains to an operator why a request would be allowed or denied. A layer is one source of permissions

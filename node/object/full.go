@@ -7,7 +7,7 @@ import (
 	"maps"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // fullDrives has one element for each chunk of a payload that was refused for lack of space, in any attempt.

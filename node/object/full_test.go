@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // The view of a driveBench always shows writable drives, as a real one does after the drives have passed a trial.

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/holders"
+	"github.com/partstore/partstore/node/object/erasure"
+	"github.com/partstore/partstore/node/object/holders"
 )
 
 // This file implements the read path. It looks up an object's part records, and opens byte ranges of single parts.

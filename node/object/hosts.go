@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/auth/iam"
 )
 
 // This file decides which user controls a host name. A name can be claimed in three ways:

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
-	"github.com/partstore/partstore/node/front"
 )
 
 // Release 0.4 did not check host name bindings against bucket names, so conflicting ones may be stored. Each host

@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/storage/schedule"
+	"github.com/partstore/partstore/node/object/schedule"
 )
 
 const (

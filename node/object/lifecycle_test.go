@@ -12,7 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // rulebook is a fake Settings. It treats a lifecycle document as the name of a list of rules.

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // Buckets returns a page of the buckets that the caller `who` may see in a listing, and their total number. It

@@ -11,7 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/keys/kms"
+	"github.com/partstore/partstore/node/auth/kms"
 )
 
 // Source gives access to the stores that buckets are being migrated from. A stub is an object version that a

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // These are the object lock permissions that a request may need in addition to the permission for its operation.

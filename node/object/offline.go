@@ -3,10 +3,10 @@ package object
 import (
 	"io"
 
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/auth/kms"
 )
 
 // This file decrypts the data in a backup, without a node.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/internal/storage/schedule"
+	"github.com/partstore/partstore/node/object/schedule"
 )
 
 // abortOldUploads aborts the uploads in all buckets that have been open for longer than the maximum age.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/partstore/partstore/internal/checksum"
 	"github.com/partstore/partstore/internal/digest"
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // Payload is the data of a write, together with what the client has declared about it.

@@ -2,7 +2,7 @@ package object
 
 import (
 	"github.com/partstore/partstore/internal/cache"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // maxParsedBytes limits the estimated memory of each policyCache. It is enough for 150 bucket policies in the

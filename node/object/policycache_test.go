@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // A policy is parsed only once while it is cached, a different document is parsed separately, and the cache stays

@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // This file checks permissions for all keys under a prefix at once. A Judge authorizes one request.

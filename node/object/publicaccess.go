@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // PublicAccess is a bucket's Block Public Access configuration. It overrides ACLs and policies that grant access

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // This file implements the write path; see "Writing a part" in docs/design/architecture.md. A Payload is the body

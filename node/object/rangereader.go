@@ -11,10 +11,10 @@ import (
 
 	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // newObject stores an object with parts of the given sizes, encrypted if key is not nil. It returns a Reader and

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // A client controls how long its request stays open, and its permissions may be revoked during that time. For a

@@ -8,12 +8,12 @@ import (
 
 	"github.com/partstore/partstore/internal/inuse"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/holders"
-	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/auth/kms"
+	"github.com/partstore/partstore/node/auth/policy"
+	"github.com/partstore/partstore/node/object/erasure"
+	"github.com/partstore/partstore/node/object/holders"
 )
 
 // Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.

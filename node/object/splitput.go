@@ -7,8 +7,8 @@ import (
 	"io"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/shares"
 )
 
 // The payload of a PUT that is too large for one part is stored as the parts of a hidden upload: a multipart

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // storeAgainPause is the least time before a failed rewrite is repeated. Nearly full drives may have space by then,

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/node/auth/iam"
 )
 
 // ErrAmbiguousHost wraps ErrInvalid. It reports a request whose host name and path name different buckets.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // If a policy tests an object tag, setting that tag changes which users have access. A write that sets such a tag

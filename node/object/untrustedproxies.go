@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/policy"
 	"github.com/partstore/partstore/node/object"
-	"github.com/partstore/partstore/node/policy"
 )
 
 func (b aclBench) target(id metadata.VersionID) object.Target {

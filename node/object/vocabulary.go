@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/erasure"
-	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/keys/kms"
-	"github.com/partstore/partstore/node/policy"
-	"github.com/partstore/partstore/node/shares"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/kms"
+	"github.com/partstore/partstore/node/auth/policy"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // Vocabulary describes how a client API, S3 or QingStor, covers the actions and errors of this package. A test in

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/policy"
+	"github.com/partstore/partstore/node/auth/policy"
 )
 
 // declaredErrors returns the names of the exported errors that a file declares.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tlsbatch"
-	"github.com/partstore/partstore/node/internal/cluster/links"
+	"github.com/partstore/partstore/node/peer/links"
 )
 
 // chunkConn is the client's end of a chunk connection: a connection that is upgraded from HTTP to transfer chunks

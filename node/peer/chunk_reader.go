@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/cluster/links"
+	"github.com/partstore/partstore/node/peer/links"
 )
 
 // This file is the client's side of reading a chunk from a drive on another node. One request to read a chunk,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/internal/cluster/links"
+	"github.com/partstore/partstore/node/peer/links"
 )
 
 // This file is the client's side of writing a chunk to a drive on another node. The client sends a request, the

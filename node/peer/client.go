@@ -14,7 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tlsbatch"
-	"github.com/partstore/partstore/node/internal/cluster/links"
+	"github.com/partstore/partstore/node/peer/links"
 )
 
 // ClientConfig configures a Client. Fields that are not marked as required have working defaults.

@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tlsbatch"
-	"github.com/partstore/partstore/node/internal/cluster/links"
+	"github.com/partstore/partstore/node/peer/links"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"

@@ -20,12 +20,12 @@ import (
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/provision/manifest"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
 // inProcess are the faults that need other nodes, drives or settings than the compose cluster

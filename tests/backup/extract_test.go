@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/internal/transit/transittest"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
 )
 
 func TestObjectsAreExtractedWithoutANode(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
 const (

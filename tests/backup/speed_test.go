@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/signature"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
@@ -127,17 +127,17 @@ func TestGoalsAreEvaluated(t *testing.T) {
 }
 
 const goBench = `goos: linux
-pkg: github.com/partstore/partstore/node/erasure
+pkg: github.com/partstore/partstore/node/object/erasure
 BenchmarkWrite-2         	      12	  95000000 ns/op	 706.41 MB/s	         2.500 CPU-s/GiB	    2048 B/op	      12 allocs/op
 BenchmarkRead/degraded-2 	       3	  10000000 ns/op
 PASS
-ok  	github.com/partstore/partstore/node/erasure	3.2s
+ok  	github.com/partstore/partstore/node/object/erasure	3.2s
 `
 
 func TestGoBenchmarksAreRead(t *testing.T) {
 	testtier.Gate(t)
 	list := parseMicro([]byte(goBench))
-	if len(list) != 2 || list[0].Package != "github.com/partstore/partstore/node/erasure" || list[0].Name != "Write" || list[1].Name != "Read/degraded" ||
+	if len(list) != 2 || list[0].Package != "github.com/partstore/partstore/node/object/erasure" || list[0].Name != "Write" || list[1].Name != "Read/degraded" ||
 		list[0].Values["mb/s"] != 706.41 || list[0].Values["cpu-s/gib"] != 2.5 || list[1].Values["ns/op"] != 1e7 {
 		t.Errorf("parseMicro = %+v", list)
 	}
@@ -163,7 +163,7 @@ func TestPartloadResultsArePrinted(t *testing.T) {
 	}
 	for _, want := range []string{
 		"commit c0ffee", "| put 5MiB × 8 | 310 ±3% | 310 ±3% |", "| put 5MiB × 8, TLS |", "an <other>:", "| get 256MiB × 4 (3 requests failed and were repeated) |",
-		"| node/erasure Write | 95000 | 706 | 2.50 |",
+		"| node/object/erasure Write | 95000 | 706 | 2.50 |",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &text)

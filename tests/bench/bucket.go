@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/load/store"
+	"github.com/partstore/partstore/cmd/partload/load/content"
+	"github.com/partstore/partstore/cmd/partload/load/store"
 )
 
 // bucket is a new bucket in a running store. All of the run's requests to that store go to it.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 )
 
 // certificate is a self-signed certificate that all nodes of a store share.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/content"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 )
 
 // The AWS CLI's defaults for multipart uploads.

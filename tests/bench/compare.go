@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	loadgen "github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/load/report"
+	loadgen "github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // outcome is the result of one workload.

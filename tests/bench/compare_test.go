@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/content"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 

@@ -12,7 +12,7 @@ import (
 
 // microPackages have benchmarks of what a part goes through: checksums and the
 // drive, coding, the wire.
-var microPackages = []string{"./chunkstore", "./node/erasure", "./node/peer"}
+var microPackages = []string{"./chunkstore", "./node/object/erasure", "./node/peer"}
 
 // microTime is how long each runs, for each repeat.
 const microTime = "200ms"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/exec"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 )
 
 // Between loopback addresses, nodes skip the send window and packets are 64 KiB. A namespace for each node makes them run

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // record is one line of a file of results: first the machine, then figures in

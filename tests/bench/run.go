@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // own is what results call this project's store.

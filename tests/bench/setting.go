@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/partstore/partstore/internal/load/analysis"
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/analysis"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // settingRows are small requests, on which a cost for each request shows most.

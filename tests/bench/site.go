@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 )
 
 // site is where the nodes of one store run.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // series is one figure over all repeats.

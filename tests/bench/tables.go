@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // comparison is everything that the default run reports.

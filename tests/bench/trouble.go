@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
 )
 
 // victims are the nodes that meet trouble: the last ones, and no leader, whose

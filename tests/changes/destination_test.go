@@ -22,7 +22,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/transfer/remote"
 )
 
 // bucketClient reads and writes one bucket of any S3 store.

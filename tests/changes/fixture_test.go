@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 const adminToken = "admin token of the test cluster"

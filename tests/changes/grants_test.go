@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // as sends a request with another key, and expects a status.

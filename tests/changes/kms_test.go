@@ -15,11 +15,11 @@ import (
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/remote"
-	"github.com/partstore/partstore/node/target"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
+	"github.com/partstore/partstore/node/transfer/remote"
+	"github.com/partstore/partstore/node/transfer/target"
 )
 
 const kmsObjectsOff = "<SourceSelectionCriteria><SseKmsEncryptedObjects><Status>Disabled</Status></SseKmsEncryptedObjects></SourceSelectionCriteria>"

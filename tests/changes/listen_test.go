@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/notify"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/node/transfer/notify"
 )
 
 // eventStream is a response of the listen API.

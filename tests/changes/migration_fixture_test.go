@@ -20,8 +20,8 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 func (b bucketClient) wantStatus(status int, method, key string) {

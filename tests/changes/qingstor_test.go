@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"

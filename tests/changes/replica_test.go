@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/transfer/remote"
 )
 
 // addReplica is addPartstore for a bucket in replica mode.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/transfer/remote"
 )
 
 func TestReplicationSettings(t *testing.T) {

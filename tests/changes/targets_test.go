@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/support"
+	"github.com/partstore/partstore/node/ops/support"
 )
 
 // subscribeHook makes the bucket notify the target "hook".

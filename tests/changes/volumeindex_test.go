@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/target"
+	"github.com/partstore/partstore/node/transfer/target"
 )
 
 // BenchmarkIndexVolume measures how long a bucket of a MinIO volume is closed to clients.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/load/faults/drive"
+	"github.com/partstore/partstore/cmd/partload/load/faults/drive"
 )
 
 func main() {

@@ -201,7 +201,7 @@ func (c webCluster) revokeSessions(t *testing.T, token string) {
 	}
 }
 
-// Only node 0 has cached the keys. The tests of node/oidc move the clock to check when it fetches them again.
+// Only node 0 has cached the keys. The tests of node/auth/oidc move the clock to check when it fetches them again.
 func (c webCluster) replaceKeyAndStop(t *testing.T, old string) {
 	c.provider.replaceKey(t)
 	token := c.provider.signIn(t, storeClient)

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/api"
 )
 
 // An access key that one node made works on every node at once, and stops
@@ -104,13 +104,13 @@ func checkAccessLog(c *testcluster.Cluster, path, user string, key admin.NewKey)
 		if bytes.Contains(text, []byte(key.Secret)) {
 			c.T.Fatalf("%s has a secret", path)
 		}
-		want := map[string]dialect.Access{
+		want := map[string]api.Access{
 			"a put":             {Status: 201, User: user, AccessKey: key.ID, BytesIn: 1, DecidedBy: "ownership"},
 			"a wrong signature": {Status: 401, Code: "signature_not_matched"},
 			"another user":      {Status: 403, Code: "permission_denied", User: "usr-root", AccessKey: c.Client(1).AccessKeyID, DecidedBy: "default"},
 		}
 		for line := range bytes.Lines(text) {
-			var a dialect.Access
+			var a api.Access
 			if err := json.Unmarshal(line, &a); err != nil {
 				return err
 			}

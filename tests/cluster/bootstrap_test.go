@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/auth/iam"
 )
 
 // filteredConn fails the writes that its filter rejects.

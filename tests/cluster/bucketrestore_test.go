@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"

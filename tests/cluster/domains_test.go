@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"

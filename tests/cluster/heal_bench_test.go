@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/storage/repair"
 )
 
 // How fast a store that came back empty is filled, without a throttle: chunks a

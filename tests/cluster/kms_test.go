@@ -21,9 +21,9 @@ import (
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/internal/transit/transittest"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/auth/transit/transittest"
 )
 
 // encryptions has the request headers for each kind of key that createKMSKeys prepares.

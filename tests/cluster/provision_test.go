@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/provision/manifest"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
 const provisionedKeys = 40

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 

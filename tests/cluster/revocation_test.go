@@ -19,8 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/fanout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"

@@ -15,9 +15,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testtier"
+	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/support"
-	"github.com/partstore/partstore/node/traffic"
+	"github.com/partstore/partstore/node/ops/support"
 )
 
 // Operators see where a session came from, and never its token or secret.

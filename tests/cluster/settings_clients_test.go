@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // clientRow shows the effect of a setting on a client.

@@ -15,8 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcluster"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
@@ -24,7 +25,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // spanning sends uploads through node 1 that stop half-way until they are released.

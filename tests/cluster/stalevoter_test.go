@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"

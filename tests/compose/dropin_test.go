@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 const minioImage = "partstore:minio"

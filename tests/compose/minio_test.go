@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // composeProject returns a function that runs Compose on a project of its own.

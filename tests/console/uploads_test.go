@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/node"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // application is a web site that signs URLs and forms for its page.

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/ledger"
-	"github.com/partstore/partstore/internal/load/mix"
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/ledger"
+	"github.com/partstore/partstore/cmd/partload/load/mix"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 

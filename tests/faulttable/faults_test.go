@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/faults/drive"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/faults/drive"
-	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
 )

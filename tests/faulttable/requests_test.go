@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/cmd/partload/load"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/lan"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/history"
 	"github.com/partstore/partstore/internal/test/testnodes"
 )

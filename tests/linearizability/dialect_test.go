@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/history"
 	"github.com/partstore/partstore/internal/test/testnodes"
 )

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/faults"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/faults"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"

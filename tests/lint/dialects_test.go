@@ -11,7 +11,7 @@ import (
 )
 
 // belowDialects are the packages that serve every dialect alike, with those inside them.
-var belowDialects = []string{"metadata", "chunkstore", "node/object", "node/holders", "node/erasure", "node/front", "node/shares"}
+var belowDialects = []string{"metadata", "chunkstore", "node/object", "internal/front", "internal/shares"}
 
 // keptNames is where rows have names that are words of a dialect too.
 const keptNames = "node/object/attributes.go"

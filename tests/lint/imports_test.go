@@ -11,38 +11,45 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
-// layers orders the packages from the bottom up. A package may import from its own layer and from
-// lower ones; its tests may import anything. A package belongs to the longest prefix that matches it,
-// so most new packages need no entry. A prefix that ends with $ matches one package only.
-var layers = []struct{ name, prefixes string }{
-	{"libraries", `internal/ internal/load/qsclient node/s3/signature node/shares node/traffic node/sealing node/front
-		cmd/partprobe cmd/partctl/internal/durability cmd/partctl/internal/simulation`},
+// layers orders the folders from the bottom up. A package may import from its own layer and from lower ones; its tests
+// may import anything. A package belongs to the longest folder that contains it.
+var layers = []struct{ name, folders string }{
+	{"libraries", "internal"},
+	{"the machine", "internal/host"},
 	{"state machine", "metadata/internal/catalog metadata/internal/codec metadata/internal/disk"},
-	{"storage", "metadata chunkstore node/erasure node/holders node/peer node/cluster node/internal/cluster/links"},
-	{"objects", `node/object node/policy node/repair node/control node/datadir
-		node/internal/capability node/internal/storage/schedule node/internal/keys/kms$`},
-	{"services", "node/ internal/backup/nodebackup"},
-	{"client APIs", "node/s3 node/qingstor"},
-	{"management", "node/console node/provision node/internal/ops/manage node/internal/ops/publish node/internal/transfer/bucketsettings"},
-	{"node components", `node/internal/servers node/internal/minio/takeover node/internal/cluster/upgrade node/internal/cluster/groups
-		node/internal/ops/configured node/internal/ops/status node/internal/ops/operator`},
-	{"node", "node$"},
-	{"programs", "cmd/ internal/embedded internal/load internal/minio/miniocompat"},
-	{"test support", `tests/ internal/test/ partstoretest chunkstore/chunkstoretest metadata/metadatatest
-		internal/minio/miniovolume/volumetest internal/transit/transittest`},
+	{"chunks and the registry", "chunkstore metadata"},
+	{"users, permissions and keys", "node/auth"},
+	{"admin API", "node/admin"},
+	{"other nodes", "node/peer"},
+	{"data directory", "node/datadir"},
+	{"objects", "node/object"},
+	{"members and placement", "node/cluster"},
+	{"backups", "node/backup"},
+	{"drives", "node/storage"},
+	{"other stores and brokers", "node/transfer"},
+	{"client protocols", "node/api"},
+	{"operations", "node/ops"},
+	{"replacing MinIO", "node/minio"},
+	{"wiring", "node"},
+	{"embedded clusters", "node/embedded"},
+	{"programs", "cmd"},
+	{"test support", "tests internal/test partstoretest"},
 }
 
-// independent lists pairs of groups in one layer that must not import each other.
+// independent lists pairs of folders that must not import each other.
 var independent = [][2]string{
-	{"metadata", "chunkstore node/"},
-	{"node/s3", "node/qingstor"},
+	{"metadata", "chunkstore"},
+	{"node/api/s3", "node/api/qingstor"},
 }
 
-// longestPrefix returns the length of the longest prefix that matches a package, or 0.
-func longestPrefix(prefixes, pkg string) (length int) {
-	for prefix := range strings.FieldsSeq(prefixes) {
-		if strings.HasPrefix(pkg+"$", prefix) {
-			length = max(length, len(prefix))
+// standalone folders import only libraries and their own packages, so that they share no code with a node.
+const standalone = "cmd/partprobe cmd/partload/load/qsclient cmd/partctl/internal/durability cmd/partctl/internal/simulation"
+
+// longestFolder returns the length of the longest folder that contains a package, or 0.
+func longestFolder(folders, pkg string) (length int) {
+	for folder := range strings.FieldsSeq(folders) {
+		if strings.HasPrefix(pkg+"/", folder+"/") {
+			length = max(length, len(folder))
 		}
 	}
 	return length
@@ -50,24 +57,30 @@ func longestPrefix(prefixes, pkg string) (length int) {
 
 func layerOf(pkg string) (layer int) {
 	for i, l := range layers {
-		if longestPrefix(l.prefixes, pkg) > longestPrefix(layers[layer].prefixes, pkg) {
+		if longestFolder(l.folders, pkg) > longestFolder(layers[layer].folders, pkg) {
 			layer = i
 		}
 	}
 	return layer
 }
 
+func supportsTests(pkg string) bool {
+	return layerOf(pkg) == len(layers)-1 || strings.HasSuffix(pkg, "test")
+}
+
 // checkImport returns an error if pkg must not import dep.
 func checkImport(pkg, dep string) error {
-	if own, other := layerOf(pkg), layerOf(dep); other > own {
+	switch own, other := layerOf(pkg), layerOf(dep); {
+	case other > own && (!supportsTests(pkg) || other < len(layers)-1):
 		return fmt.Errorf("%s (%s) imports %s from a higher layer (%s)", pkg, layers[own].name, dep, layers[other].name)
-	}
-	if strings.HasPrefix(pkg+"/", "metadata/") && strings.HasPrefix(dep+"/", "node/") {
-		return fmt.Errorf("%s imports %s, but metadata must import nothing from node, in any layer", pkg, dep)
+	case supportsTests(dep) && !supportsTests(pkg):
+		return fmt.Errorf("%s imports %s, which is only for tests", pkg, dep)
+	case longestFolder(standalone, pkg) > 0 && other > 0 && longestFolder(standalone, dep) == 0:
+		return fmt.Errorf("%s imports %s, but must import only libraries", pkg, dep)
 	}
 	for _, pair := range independent {
 		for i := range pair {
-			if layerOf(pkg) == layerOf(dep) && layerOf(pkg) == layerOf(pair[0]) && longestPrefix(pair[i], pkg) > 0 && longestPrefix(pair[1-i], dep) > 0 {
+			if longestFolder(pair[i], pkg) > 0 && longestFolder(pair[1-i], dep) > 0 {
 				return fmt.Errorf("%s imports %s, but they must stay independent", pkg, dep)
 			}
 		}
@@ -84,27 +97,27 @@ var owner = map[string][]string{
 	"go.etcd.io/bbolt":                        {"metadata"},
 	"github.com/cockroachdb/pebble/v2":        {"metadata", "metadata/metadatatest"},
 	"github.com/hashicorp/go-hclog":           {"metadata"},
-	"github.com/hashicorp/memberlist":         {"node/cluster"},
-	"github.com/klauspost/reedsolomon":        {"node/erasure"},
+	"github.com/hashicorp/memberlist":         {"node/peer/gossip"},
+	"github.com/klauspost/reedsolomon":        {"node/object/erasure"},
 	"github.com/spf13/cobra":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
 	"github.com/spf13/pflag":                  {"cmd/partd", "cmd/partctl", "cmd/partload", "internal/cliflag", "internal/test/testcli"},
 	"github.com/jedib0t/go-pretty/v6":         {"cmd/partd", "cmd/partctl", "cmd/partload"},
-	"github.com/HdrHistogram/hdrhistogram-go": {"internal/load/report"},
-	"github.com/aws/smithy-go":                {"internal/load/store", "internal/minio/mc", "node/s3"},
+	"github.com/HdrHistogram/hdrhistogram-go": {"cmd/partload/load/report"},
+	"github.com/aws/smithy-go":                {"cmd/partload/load/store", "cmd/partd/internal/mc", "node/api/s3"},
 	"go.yaml.in/yaml/v3": {
-		"cmd/partd", "internal/backup/nodebackup", "internal/load/mix", "internal/load/faults", "node/provision/manifest", "tests/alerts",
+		"cmd/partd", "node/backup/nodebackup", "cmd/partload/load/mix", "cmd/partload/load/faults", "node/ops/provision/manifest", "tests/alerts",
 		"tests/monitoring",
 	},
-	"golang.org/x/time":                      {"node/remote"},
-	"golang.org/x/text":                      {"node/qingstor", "internal/textfile", "node/console"},
-	"github.com/pires/go-proxyproto":         {"node/front"},
+	"golang.org/x/time":                      {"node/transfer/remote"},
+	"golang.org/x/text":                      {"node/api/qingstor", "internal/textfile", "node/api/console"},
+	"github.com/pires/go-proxyproto":         {"internal/front"},
 	"golang.org/x/crypto/x509roots/fallback": {"internal/authorities"},
-	"github.com/nats-io/nats.go":             {"node/target"},
-	"github.com/twmb/franz-go":               {"node/target"},
-	"github.com/coreos/go-oidc/v3":           {"node/oidc"},
-	"github.com/go-jose/go-jose/v4":          {"node/oidc"},
-	"golang.org/x/image":                     {"node/qingstor/picture"},
-	"github.com/hajimehoshi/bitmapfont/v3":   {"node/qingstor/picture"},
+	"github.com/nats-io/nats.go":             {"node/transfer/target"},
+	"github.com/twmb/franz-go":               {"node/transfer/target"},
+	"github.com/coreos/go-oidc/v3":           {"node/auth/oidc"},
+	"github.com/go-jose/go-jose/v4":          {"node/auth/oidc"},
+	"golang.org/x/image":                     {"node/api/qingstor/picture"},
+	"github.com/hajimehoshi/bitmapfont/v3":   {"node/api/qingstor/picture"},
 	"github.com/cespare/xxhash/v2":           {"internal/checksum"},
 	"github.com/zeebo/xxh3":                  {"internal/checksum"},
 	"github.com/secure-io/sio-go": {
@@ -117,7 +130,7 @@ var owner = map[string][]string{
 	"github.com/hanwen/go-fuse/v2":      {"tests/slowdisk"},
 	"github.com/anishathalye/porcupine": {"internal/test/history"},
 	"github.com/aws/aws-sdk-go-v2": {
-		"internal/load/store", "internal/minio/mc", "node/s3", "partstoretest", "tests/cluster", "tests/console", "tests/released",
+		"cmd/partload/load/store", "cmd/partd/internal/mc", "node/api/s3", "partstoretest", "tests/cluster", "tests/console", "tests/released",
 	},
 }
 
@@ -134,6 +147,16 @@ func TestImportsRunDownwards(t *testing.T) {
 	}
 }
 
+// A new folder in node would otherwise count as wiring, and could import anything.
+func TestEveryFolderOfNodeIsALayer(t *testing.T) {
+	testtier.Gate(t)
+	for _, s := range sources(t) {
+		if s.dir != "node" && layerOf(s.dir) == layerOf("node") {
+			t.Errorf("%s is in no folder of the table of layers", s.path)
+		}
+	}
+}
+
 func TestWrongImportsAreRecognized(t *testing.T) {
 	testtier.Gate(t)
 	for pkg, dep := range map[string]string{
@@ -141,14 +164,15 @@ func TestWrongImportsAreRecognized(t *testing.T) {
 		"metadata":          "node/peer",
 		catalogDir + "/txn": "metadata/internal/journal",
 		"internal/new":      "chunkstore",
-		"node/object":       "node/dialect",
-		"node/qingstor":     "node/s3",
-		"node/internal/new": "node",
+		"node/object":       "node/api",
+		"node/api/qingstor": "node/api/s3",
+		"node/storage/new":  "node/transfer/feed",
+		"node/ops/status":   "metadata/metadatatest",
 		"cmd/partd":         "internal/test/testwait",
 
-		"internal/load/qsclient": "node/qingstor",
-		catalogDir + "/verify":   "node/sealing",
-		"metadata/metadatatest":  "node",
+		"cmd/partload/load/qsclient": "node/api/qingstor",
+		catalogDir + "/verify":       "node/auth/iam",
+		"metadata/metadatatest":      "node",
 	} {
 		if checkImport(pkg, dep) == nil {
 			t.Errorf("%s may import %s", pkg, dep)
@@ -162,7 +186,7 @@ func TestThirdPartyModulesHaveOneOwner(t *testing.T) {
 		for _, imp := range importsOf(s.file) {
 			for mod, owners := range owner {
 				dir, _, _ := strings.Cut(s.dir, "/internal/") // what a package keeps to itself is part of it
-				if (imp == mod || strings.HasPrefix(imp, mod+"/")) && !slices.Contains(owners, dir) {
+				if (imp == mod || strings.HasPrefix(imp, mod+"/")) && !slices.Contains(owners, dir) && !slices.Contains(owners, s.dir) {
 					t.Errorf("%s imports %s, which belongs to %v", s.path, imp, owners)
 				}
 			}

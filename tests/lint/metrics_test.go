@@ -36,7 +36,7 @@ func named(t *testing.T, pattern string) (names []string) {
 // The manual explains every metric, and alerts are about metrics that there are.
 func TestMetricsAreExplainedAndExist(t *testing.T) {
 	testtier.Gate(t)
-	exported := named(t, "node/internal/ops/status/*.go")
+	exported := named(t, "node/ops/status/*.go")
 	explained := named(t, "docs/reference/metrics.md")
 	for _, name := range exported {
 		if !slices.Contains(explained, name) {

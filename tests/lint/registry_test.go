@@ -17,7 +17,7 @@ import (
 )
 
 // apiPackages translate requests. Every rule about objects belongs to object.Service.
-var apiPackages = []string{"node/s3", "node/qingstor"}
+var apiPackages = []string{"node/api/s3", "node/api/qingstor"}
 
 // registryReads are the only registry methods that an API package may use. Object lookups are
 // not among them, because the service authorizes the row that it returns.

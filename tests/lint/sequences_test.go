@@ -49,7 +49,7 @@ func TestUncheckedStepsAreRecognized(t *testing.T) {
 
 var (
 	// The state machine only fills a batch, which is dropped after an error. The others are test support.
-	exemptFromSequences = regexp.MustCompile(`^(metadata/internal/catalog|tests|internal/load|cmd/partload)/|test/`)
+	exemptFromSequences = regexp.MustCompile(`^(metadata/internal/catalog|tests|cmd/partload)/|test/`)
 
 	deleting   = regexp.MustCompile(`(^|\.)(?i:remove|delete|unlink|clear|discard|truncate|trim|punch|prune)([A-Z]\w*)?$`)
 	committing = regexp.MustCompile(`(^|\.)(?i:sync|rename|link|commit|propose|save|update|replace|relabel)([A-Z]\w*)?$`)

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testprocess"

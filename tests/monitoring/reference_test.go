@@ -53,7 +53,7 @@ var (
 
 // declaredMetrics returns the names of the metrics in the source of package status.
 func declaredMetrics(c *testcluster.Cluster) (names []string) {
-	files, err := filepath.Glob("../../node/internal/ops/status/*.go")
+	files, err := filepath.Glob("../../node/ops/status/*.go")
 	c.Must(err)
 	for _, file := range files {
 		source, err := os.ReadFile(file)

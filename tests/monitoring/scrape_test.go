@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testcluster"
@@ -21,6 +20,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

@@ -2,7 +2,7 @@ package main
 
 const (
 	chunkstore = "chunkstore"
-	repair     = "node/repair"
+	repair     = "node/storage/repair"
 	powerCuts  = "TestPowerLossAnywhere|TestVisibleIsDurable|TestWriteOrder"
 )
 
@@ -49,42 +49,42 @@ var chunkMutants = []mutant{
 		new:   "_ = footer\n	return nil",
 		tests: "TestPowerLossWhileADamagedChunkIsMoved", in: chunkstore,
 	}, {
-		name: "moved chunks are deleted despite KeepsChunks", file: "node/repair/movedchunks.go",
+		name: "moved chunks are deleted despite KeepsChunks", file: "node/storage/repair/movedchunks.go",
 		old:   "a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks()",
 		new:   "false",
 		tests: "TestFormerHolderDeletesItsChunks", in: repair,
 	}, {
-		name: "moved chunks are deleted although the slot is back", file: "node/repair/movedchunks.go",
+		name: "moved chunks are deleted although the slot is back", file: "node/storage/repair/movedchunks.go",
 		old:   " || t.Groups[id.group].Slots[id.slot] != s.holder",
 		new:   "",
 		tests: "TestFormerHolderDeletesItsChunks", in: repair,
 	}, {
-		name: "moved chunks are deleted without asking the holder", file: "node/repair/movedchunks.go",
+		name: "moved chunks are deleted without asking the holder", file: "node/storage/repair/movedchunks.go",
 		old:   "err := a.holderHas(ctx, s)",
 		new:   "var err error",
 		tests: "TestChunksOfWhichTheRegistryKnowsNothingReturn", in: repair,
 	}, {
-		name: "garbage that is still referenced is deleted", file: "node/repair/garbage.go",
+		name: "garbage that is still referenced is deleted", file: "node/storage/repair/garbage.go",
 		old:   "if named[i] {",
 		new:   "if named[i] && false {",
 		tests: "TestReferencedGarbageStays", in: repair,
 	}, {
-		name: "garbage is deleted within its grace period", file: "node/repair/garbage.go",
+		name: "garbage is deleted within its grace period", file: "node/storage/repair/garbage.go",
 		old:   "if g.Since+grace > now {",
 		new:   "if g.Since+0*grace > now {",
 		tests: "TestGarbageWaitsOutItsGrace", in: repair,
 	}, {
-		name: "an orphan is deleted before its attempt is fenced", file: "node/repair/orphans.go",
+		name: "an orphan is deleted before its attempt is fenced", file: "node/storage/repair/orphans.go",
 		old:   "if !free[s.ID.Attempt] {",
 		new:   "if !free[s.ID.Attempt] && false {",
 		tests: "TestOrphansAreFreedPastTheirFence", in: repair,
 	}, {
-		name: "a walk reports an orphan before its attempt is fenced", file: "node/repair/walk.go",
+		name: "a walk reports an orphan before its attempt is fenced", file: "node/storage/repair/walk.go",
 		old:   "if free[id.Attempt] {",
 		new:   "if free[id.Attempt] || true {",
 		tests: "TestOrphansAreFreedPastTheirFence", in: repair,
 	}, {
-		name: "an orphan that a restore needs is deleted", file: "node/repair/orphans.go",
+		name: "an orphan that a restore needs is deleted", file: "node/storage/repair/orphans.go",
 		old:   "		pass.Needed++\n		return nil\n",
 		new:   "		pass.Needed++\n",
 		tests: "TestWalkFreesOnlyOrphansPastTheirFence", in: repair,

@@ -5,7 +5,7 @@ const fleetsim = "cmd/partctl/internal/fleetsim"
 // moveMutants are wrong decisions and forecasts about moving slots. The fleet simulation must find them.
 var moveMutants = []mutant{
 	{
-		name: "a returning drive does not take its slots back", file: "node/control/undo.go",
+		name: "a returning drive does not take its slots back", file: "node/cluster/control/undo.go",
 		old:   "return t.Duty(origin).Since > move.At",
 		new:   "return false",
 		tests: "TestAnOutageOfAnHourCostsLessThanAnHourOfHealing", in: fleetsim,
@@ -15,7 +15,7 @@ var moveMutants = []mutant{
 		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))",
 		tests: "TestASmallNodeTakesWhatFits", in: fleetsim,
 	}, {
-		name: "a new node gets all its slots at once", file: "node/control/movelimits.go",
+		name: "a new node gets all its slots at once", file: "node/cluster/control/movelimits.go",
 		old:   "case m.count >= m.limit || ",
 		new:   "case false && ",
 		tests: "TestAFullClusterReopensAndHeals", in: fleetsim,

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
+	"github.com/partstore/partstore/internal/signature"
 )
 
 // useAndMisuseSecrets puts secrets where they belong, and where people put them by mistake.

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testprocess"

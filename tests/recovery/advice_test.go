@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	filler "github.com/partstore/partstore/internal/load/faults/drive"
-	"github.com/partstore/partstore/internal/load/lan"
+	filler "github.com/partstore/partstore/cmd/partload/load/faults/drive"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // site is a cluster with a victim: the last drive of its last node. Health is asked on the first node.

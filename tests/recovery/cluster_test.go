@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"

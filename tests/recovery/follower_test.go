@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 // ledger is what the cluster acknowledged, and the key to read it with.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 	"github.com/partstore/partstore/internal/test/testprocess"
 )
 

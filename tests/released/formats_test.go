@@ -53,7 +53,7 @@ func TestReleasesReadAndDecideTheSame(t *testing.T) {
 	}
 	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", "-run", "^TestRelease",
 		"github.com/partstore/partstore/metadata", "github.com/partstore/partstore/metadata/internal/catalog",
-		"github.com/partstore/partstore/metadata/internal/link", "github.com/partstore/partstore/metadata/internal/snapshot", "github.com/partstore/partstore/node/cluster",
+		"github.com/partstore/partstore/metadata/internal/link", "github.com/partstore/partstore/metadata/internal/snapshot", "github.com/partstore/partstore/node/peer/gossip",
 		"-readers", strings.Join(programs, ",")).CombinedOutput()
 	if passed := strings.Count(string(out), "\n--- PASS: TestRelease"); err != nil || passed != 6 {
 		t.Errorf("%d tests passed, want 6: %v\n%s", passed, err, out)

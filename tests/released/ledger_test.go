@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 )
 
 // ledger is what clients were told about objects.

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/ports"
+	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testcert"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testprocess"
@@ -30,7 +31,6 @@ import (
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/s3/signature"
 )
 
 const (

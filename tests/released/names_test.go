@@ -82,7 +82,7 @@ func routesOf(t *testing.T, source string) (all []string) {
 func operationsOf(t *testing.T, source string) (all []string) {
 	t.Helper()
 	for _, api := range []string{"qingstor", "s3"} {
-		b, err := os.ReadFile(filepath.Join(source, "node", api, "testdata", "routes.txt"))
+		b, err := os.ReadFile(filepath.Join(source, "node", "api", api, "testdata", "routes.txt"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/faults/drive"
+	"github.com/partstore/partstore/cmd/partload/load/faults/drive"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/released"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/mix"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testrand"
 	"github.com/partstore/partstore/internal/test/testtier"

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/load/ledger"
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/content"
+	"github.com/partstore/partstore/cmd/partload/load/ledger"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/internal/load"
-	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/ledger"
-	"github.com/partstore/partstore/internal/load/mix"
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load"
+	"github.com/partstore/partstore/cmd/partload/load/faults"
+	"github.com/partstore/partstore/cmd/partload/load/ledger"
+	"github.com/partstore/partstore/cmd/partload/load/mix"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 )
 
 // book is a ledger of loads that follow each other.

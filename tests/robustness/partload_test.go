@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testtier"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // logged returns the complete lines of a JSON log. It fails the test for a key that a line has twice.
@@ -92,11 +92,11 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 		running = append(running, victim)
 	}
 	for range 2 { // the second failure is no repetition of the first
-		step(cluster.MessageUnreachable, "WARN", func() { victim.Stop(syscall.SIGKILL) })
-		step(cluster.MessageBack, "INFO", restart)
+		step(gossip.MessageUnreachable, "WARN", func() { victim.Stop(syscall.SIGKILL) })
+		step(gossip.MessageBack, "INFO", restart)
 	}
 	victim.Eventually("three nodes", func() bool { return victim.m.alive() == 3 })
-	step(cluster.MessageStopped, "INFO", func() { victim.Stop(syscall.SIGTERM) })
+	step(gossip.MessageStopped, "INFO", func() { victim.Stop(syscall.SIGTERM) })
 
 	for _, p := range running {
 		starts := p.loggedAs("starting Partstore")

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/backup/nodebackup"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/internal/sealing"
 )
 
 // Unit is the form in which a backup has the data of objects.

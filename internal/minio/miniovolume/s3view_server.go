@@ -6,7 +6,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/signature"
 )
 
 // Handler serves the S3 API of Transport over HTTP. It answers only requests that are signed with the given key.

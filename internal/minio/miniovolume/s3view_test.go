@@ -13,7 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/minio/miniovolume/volumetest"
-	"github.com/partstore/partstore/node/remote"
+	"github.com/partstore/partstore/node/transfer/remote"
 )
 
 func viewClient(t testing.TB, w *volumetest.Writer, bucket string) *remote.Client {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/partstore/partstore/node/s3/signature"
+	"github.com/partstore/partstore/internal/signature"
 )
 
 // S3 sends signed requests to one endpoint. It never retries.

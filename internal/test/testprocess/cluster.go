@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
-	"github.com/partstore/partstore/internal/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/internal/test/testbin"
 	"github.com/partstore/partstore/internal/test/testnodes"
 	"github.com/partstore/partstore/internal/test/testwait"

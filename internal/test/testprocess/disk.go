@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/lan"
+	"github.com/partstore/partstore/cmd/partload/load/lan"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/partstore/partstore/internal/load/processes"
+	"github.com/partstore/partstore/cmd/partload/load/processes"
 	"github.com/partstore/partstore/internal/test/testwait"
 )
 

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/internal/test/testprocess"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/control"
+	"github.com/partstore/partstore/node/cluster/control"
 )
 
 // The defaults of out_grace and gc_grace.

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Healing is modelled as in node/repair. A drive heals all its arriving slots in one sweep and settles
+// Healing is modelled as in node/storage/repair. A drive heals all its arriving slots in one sweep and settles
 // them at its end. It copies what an online drive has and rebuilds the rest. rates.go says how fast.
 // Former holders free their copies after gc_grace.
 

@@ -1,5 +1,5 @@
 // Package rolling drives "partctl cluster restart". It repeatedly looks at the cluster and takes the next step, so it can
-// continue an earlier run, or work beside another one. See node/internal/ops/restart/DESIGN.md.
+// continue an earlier run, or work beside another one. See node/ops/restart/DESIGN.md.
 package rolling
 
 import (

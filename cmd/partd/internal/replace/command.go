@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/partstore/partstore/internal/nextboot"
+	"github.com/partstore/partstore/internal/host/nextboot"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/tick"

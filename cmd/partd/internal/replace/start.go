@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/partstore/partstore/internal/systemd"
+	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"

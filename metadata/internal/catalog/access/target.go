@@ -42,7 +42,7 @@ const (
 )
 
 // Target is an external server that the operator allows nodes to contact, for notifications, replication or
-// migration. Package node/target checks which fields each type needs.
+// migration. Package node/transfer/target checks which fields each type needs.
 type Target struct {
 	Name   string
 	Type   TargetType

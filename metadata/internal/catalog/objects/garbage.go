@@ -14,7 +14,7 @@ import (
 )
 
 // The garbage queue lists chunks that are no longer needed. The state machine adds entries to the queue. The
-// garbage collector in node/repair deletes their chunks, and then proposes FreeGarbage to remove the entries.
+// garbage collector in node/storage/repair deletes their chunks, and then proposes FreeGarbage to remove the entries.
 //
 // Each part record is stored in a part row, a key-value pair under the upload ID and part number. The record says
 // where the part's chunks are, so it must be kept until they are deleted. An entry for a single part contains a

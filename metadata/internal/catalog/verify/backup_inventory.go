@@ -10,10 +10,10 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sealing"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
-	"github.com/partstore/partstore/node/sealing"
 )
 
 // WriteBackupWithInventory is like WriteBackup, but begins with the inventory of the rows. It calls proceed for each

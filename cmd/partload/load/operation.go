@@ -1,0 +1,225 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/partstore/partstore/cmd/partload/load/ledger"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
+	"github.com/partstore/partstore/cmd/partload/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/store"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/tick"
+)
+
+var (
+	// errGaveUp reports an operation whose outcome is unknown: every attempt ended in a 503 or a broken connection.
+	errGaveUp = errors.New("gave up")
+	// errMoot reports a retry that cannot succeed because an earlier attempt may have taken effect.
+	errMoot = errors.New("an earlier try may have taken effect")
+	// errSpent reports a request that would exceed a limit of the run.
+	errSpent = errors.New("--max-bytes or --max-requests is reached")
+)
+
+// refusal is an error that ends the run: an unexpected 4xx response, for example to wrong credentials, or a failure to
+// write the ledger.
+type refusal struct {
+	op  string
+	err error
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("%s refused: %v", r.op, r.err) }
+func (r *refusal) Unwrap() error { return r.err }
+
+// breach is the error for a response that violates a guarantee of the store.
+type breach struct{ report.Finding }
+
+func (b *breach) Error() string { return b.Kind + ": " + b.Detail }
+
+func broken(kind, format string, args ...any) *breach {
+	return &breach{report.Finding{Kind: kind, Detail: fmt.Sprintf(format, args...)}}
+}
+
+// operation is one user action. It may take several requests.
+type operation struct {
+	name, key, upload string
+	known             bool             // the target is known to exist, so a 404 is a finding
+	writes            ledger.Intent    // without key and upload; zero for a read
+	register          *ledger.Register // the key's history, if clients share the key
+	send              func(ctx context.Context, to store.Store) (bytes int64, err error)
+
+	opened    string // set by send: the upload it opened
+	requestID string // from the last response
+	doubtful  bool   // an earlier attempt may still take effect
+	cut       int    // the number of attempts with a truncated body
+}
+
+// sample begins to measure an operation.
+func (c *client) sample(name string) report.Sample {
+	now := time.Now()
+	return report.Sample{Operation: name, Began: now, Due: cmp.Or(c.due, now)}
+}
+
+// do sends an operation to one endpoint after another until it succeeds, is refused, or violates a guarantee. Only
+// success returns nil.
+func (c *client) do(ctx context.Context, o *operation) error {
+	s := c.sample(o.name)
+	s.Writes, c.due = o.writes.Do != "", time.Time{}
+	defer c.ops.Add(1)
+	for try := 0; ctx.Err() == nil; try++ {
+		s.Node, s.Sent = c.pickNode(try), time.Now()
+		size, err := c.try(ctx, s.Node, o)
+		if err == nil {
+			s.Operation, s.Bytes, s.Error = o.name, size, ""
+			c.meter.Record(s)
+			return nil
+		}
+		if b := o.breach(err, try == c.cfg.Retries); b != nil {
+			return c.note(b, o, s.Node)
+		}
+		if _, ours := errors.AsType[*refusal](err); ours || errors.Is(err, errSpent) {
+			return err
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		s.Error, s.GaveUp = codeOf(err), errors.Is(err, errMoot) || passing(err) && try == c.cfg.Retries
+		c.meter.Record(s)
+		switch {
+		case s.GaveUp:
+			return fmt.Errorf("%s: %w: %w", o.name, errGaveUp, err)
+		case !passing(err):
+			return &refusal{o.name, err}
+		}
+		_ = tick.Sleep(ctx, tick.Backoff{First: 50 * time.Millisecond, Max: time.Second}.Pause(try))
+	}
+	if errors.Is(context.Cause(ctx), errOverdue) {
+		s.Error, s.GaveUp = errOverdue.Error(), true
+		c.meter.Record(s)
+	}
+	return context.Cause(ctx)
+}
+
+// try sends an operation once. It records a write in the ledger and the model.
+func (c *client) try(ctx context.Context, node int, o *operation) (int64, error) {
+	if err := c.spend(o.writes); err != nil {
+		return 0, err
+	}
+	end, err := c.beginWrite(o)
+	if err != nil {
+		return 0, &refusal{"ledger", err}
+	}
+	o.requestID = ""
+	ctx, cancel := context.WithTimeout(store.NoteRequestID(ctx, &o.requestID), c.cfg.Timeout)
+	defer cancel()
+	sent := time.Now()
+	size, err := o.send(ctx, c.stores[node-1])
+	if c.cfg.Observe != nil {
+		c.cfg.Observe(Request{Operation: o.name, Endpoint: c.cfg.Endpoints[node-1], ID: o.requestID, Sent: sent, Ended: time.Now(), Err: err})
+	}
+	outcome := ledger.Outcome{End: ledger.EndOf(err), Node: node, RequestID: o.requestID, Opened: o.opened}
+	o.doubtful = o.doubtful || outcome.End == ledger.Unknown
+	if err := end(outcome); err != nil {
+		return 0, &refusal{"ledger", err}
+	}
+	return size, err
+}
+
+func (c *client) beginWrite(o *operation) (end func(ledger.Outcome) error, err error) {
+	var n int64
+	if c.ledger != nil && o.writes.Do != "" {
+		o.writes.Key, o.writes.Upload = o.key, o.upload
+		if n, err = c.ledger.Begin(o.writes); err != nil {
+			return nil, err
+		}
+	}
+	var w *ledger.Write
+	if o.register != nil && o.writes.Do == ledger.Complete {
+		w = c.model.BeginComplete(o.register, o.writes.Object())
+	} else if o.register != nil {
+		w = c.model.Begin(o.register, o.writes.Object())
+	}
+	return func(outcome ledger.Outcome) error {
+		if w != nil {
+			c.model.End(o.register, w, outcome.End)
+		}
+		if n == 0 {
+			return nil
+		}
+		return c.ledger.End(n, outcome)
+	}, nil
+}
+
+// spend counts a request against the limits of the run. A request that frees space is always sent.
+func (l *Load) spend(i ledger.Intent) error {
+	switch {
+	case l.requests.Add(1) > l.cfg.MaxRequests:
+		l.Stop("max-requests")
+	case l.written.Add(i.Size) > l.cfg.MaxBytes:
+		l.Stop("max-bytes")
+	default:
+		return nil
+	}
+	if i.Do == ledger.Delete || i.Do == ledger.Abort {
+		return nil
+	}
+	return errSpent
+}
+
+// cutTries is the number of truncated bodies that one read tolerates.
+const cutTries = 2
+
+// breach returns the violation that the error of an attempt shows, or nil.
+func (o *operation) breach(err error, last bool) *breach {
+	if codeOf(err) == errCutBody.Error() {
+		if o.cut++; last && o.cut > cutTries {
+			return broken(report.CutBody, "%d tries: %v", o.cut, err)
+		}
+	}
+	if o.known && isStatus(err, http.StatusNotFound) && !errors.Is(err, errMoot) {
+		return broken(report.False404, "%v", err)
+	}
+	b, _ := errors.AsType[*breach](err)
+	return b
+}
+
+// note adds the details of the request to a breach, and records it as a finding.
+func (l *Load) note(b *breach, o *operation, node int) error {
+	b.Time, b.Operation, b.Endpoint = time.Now(), o.name, l.cfg.Endpoints[node-1]
+	b.RequestID, b.Key, b.UploadID = o.requestID, o.key, o.upload
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.found.Note(b.Finding)
+	return b
+}
+
+// codeOf returns the code under which the report counts an error.
+func codeOf(err error) string {
+	switch e, answered := errors.AsType[*qsclient.Error](err); {
+	case answered && e.Code != "":
+		return strconv.Itoa(e.Status) + " " + terminal.Line(e.Code)
+	case answered:
+		return strconv.Itoa(e.Status)
+	case errors.Is(err, context.DeadlineExceeded):
+		return "timeout"
+	case errors.Is(err, errCutBody):
+		return errCutBody.Error()
+	}
+	return "connection"
+}
+
+// passing reports whether an error is transient, so that a retry may succeed.
+func passing(err error) bool {
+	e, answered := errors.AsType[*qsclient.Error](err)
+	return !answered || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout ||
+		slices.Contains([]string{"RequestTimeout", "request_timeout", "OperationAborted"}, e.Code)
+}
+
+// isStatus reports whether err is a response with the given status.
+func isStatus(err error, status int) bool { return qsclient.StatusOf(err) == status }

@@ -1,0 +1,64 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/internal/shares"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/auth/iam"
+	"github.com/partstore/partstore/node/auth/policy"
+	"github.com/partstore/partstore/node/object"
+)
+
+// This file keeps a request within its permissions and its memory for as long as it is open.
+
+// PinBuckets returns a request that can only ever use the buckets it is authorized for, and no
+// later ones with their names.
+func PinBuckets(r *http.Request, now time.Time) *http.Request {
+	return r.WithContext(metadata.PinBuckets(r.Context(), now))
+}
+
+// FindKey looks up an access key, and makes sure that the credential has the ID to look it up again.
+func FindKey(ctx context.Context, keys object.Keyring, id string) (iam.Credential, bool, error) {
+	c, ok, err := keys.Credential(ctx, id)
+	c.ID = cmp.Or(c.ID, id)
+	return c, ok, err
+}
+
+// Reads reports whether the method of a request is GET or HEAD.
+func Reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+// GuardWrites has a request authorized again before it commits data. It is not for reads: what they
+// store, such as a mirrored object, is stored for the bucket and may outlast the request.
+func GuardWrites(ctx context.Context, j *object.Judge, reauthorize func(context.Context) error) context.Context {
+	return j.Guard(ctx, reauthorize)
+}
+
+// listingMemory is for building a page of 1,000 typical entries.
+const listingMemory = 1 << 20
+
+// ReserveListing waits for memory before a listing is built, or each request in the queue would hold a
+// page. It does nothing for other actions.
+func ReserveListing(ctx context.Context, action policy.Action, body *front.Body, memory *shares.Pool) error {
+	if action != policy.ListObjects && action != policy.ListVersions && action != policy.ListUploads && action != policy.ListParts {
+		return nil
+	}
+	return body.Reserve(ctx, memory, listingMemory)
+}
+
+// freeResponse is the size of a response document that does not count against the memory budget.
+const freeResponse = 32 << 10
+
+// HoldResponse takes memory for the response to a read, which a client can leave unread. The
+// response to a write is covered by its request: it must not fail once the write is done.
+func HoldResponse(r *http.Request, body *front.Body, size int) error {
+	defer body.Unreserve()
+	if size <= freeResponse || r.Method != http.MethodGet {
+		return nil
+	}
+	return body.Hold(int64(size))
+}

@@ -1,0 +1,214 @@
+package nodebackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/backup/filetree"
+)
+
+// extractBatch limits the objects and part records in memory. Each batch costs one more read of the registry.
+const extractBatch = 100_000
+
+// ExtractOptions says what Extract writes, and where.
+type ExtractOptions struct {
+	Selection
+	Dir      string    // each object becomes the file Dir/KEY
+	Stream   io.Writer // instead of Dir, for a single Key
+	Skipped  func(SkippedObject) error
+	Progress Progress
+}
+
+// Extracted counts the objects of an extraction.
+type Extracted struct {
+	Written   int   `json:"written"`
+	Bytes     int64 `json:"written_bytes"`
+	Unchanged int   `json:"unchanged"` // their files were already there, with the same content
+	Skipped   int   `json:"not_written"`
+}
+
+// SkippedObject is an object that was not written.
+type SkippedObject struct {
+	Key     string             `json:"key"`
+	Version metadata.VersionID `json:"version_id"`
+	Reason  SkipReason         `json:"reason"`
+	Message string             `json:"message"`
+}
+
+// SkipReason says why an object was not written.
+type SkipReason string
+
+// The values of SkipReason.
+const (
+	SkipName      SkipReason = "invalid_name"
+	SkipExists    SkipReason = "path_taken"
+	SkipTooLarge  SkipReason = "too_large"
+	SkipEncrypted SkipReason = "encrypted"
+	SkipAtSource  SkipReason = "not_migrated"
+	SkipDamaged   SkipReason = "damaged"
+)
+
+// skipReason returns "" unless err concerns only one object.
+func skipReason(err error) SkipReason {
+	switch {
+	case errors.Is(err, filetree.ErrName):
+		return SkipName
+	case errors.Is(err, filetree.ErrExists):
+		return SkipExists
+	case errors.Is(err, syscall.EFBIG):
+		return SkipTooLarge
+	case errors.Is(err, errNoKey):
+		return SkipEncrypted
+	case errors.Is(err, errAtSource):
+		return SkipAtSource
+	case errors.Is(err, errBadData):
+		return SkipDamaged
+	}
+	return ""
+}
+
+// extraction is one call of Extract.
+type extraction struct {
+	*Contents
+	options ExtractOptions
+	reader  *objectReader
+	tree    *filetree.Tree // nil for a stream
+	pending []*wantedObject
+	records int // of the pending objects and their parts
+	status  Status
+	result  Extracted
+}
+
+// Extract verifies, decrypts and writes the selected objects. In a directory, it continues after an object that cannot
+// be written.
+func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, err error) {
+	defer c.pinFor(o)()
+	x := &extraction{Contents: c, options: o, status: Status{Stage: "Extracting"}}
+	if err := c.List(ctx, o.Selection, x.measure); err != nil {
+		return x.result, err
+	}
+	if o.Stream == nil {
+		if x.tree, err = filetree.Open(o.Dir, c.dir.path); err != nil {
+			return x.result, err
+		}
+		defer func() { err = errors.Join(err, x.tree.Close()) }()
+	}
+	if x.reader, err = c.newObjectReader(x.advance); err != nil {
+		return x.result, err
+	}
+	defer x.reader.store.close()
+	err = c.walk(ctx, o.Selection, func(o metadata.Object, _ bool) error { return x.add(ctx, o) })
+	if err == nil {
+		err = x.flush(ctx)
+	}
+	if err != nil {
+		err = cmp.Or(c.checkNotPruned(), err)
+	}
+	return x.result, err
+}
+
+func (x *extraction) measure(o metadata.Object, _ bool) error {
+	if o.DeleteMarker {
+		return fmt.Errorf("version %q of %q is a delete marker, which has no data; choose an older version", o.Version(), o.Key)
+	}
+	x.status.Total += o.Size
+	return nil
+}
+
+func (x *extraction) advance(bytes int64) {
+	if bytes > 0 {
+		x.status.Done += bytes
+		x.options.Progress(x.status)
+	}
+}
+
+func (x *extraction) add(ctx context.Context, o metadata.Object) error {
+	x.pending = append(x.pending, x.reader.want(&o))
+	x.records += 1 + o.Parts
+	if x.records < x.batch {
+		return nil
+	}
+	return x.flush(ctx)
+}
+
+// flush writes the pending objects.
+func (x *extraction) flush(ctx context.Context) error {
+	if err := x.findParts(ctx); err != nil {
+		return err
+	}
+	for _, o := range x.pending {
+		end := x.status.Done + o.size
+		err := x.write(ctx, o)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if reason := skipReason(err); reason != "" && x.tree != nil {
+			x.result.Skipped++
+			err = x.options.Skipped(SkippedObject{o.key, o.version, reason, err.Error()})
+		}
+		if err != nil {
+			return fmt.Errorf("cannot extract %q: %w", o.key, err)
+		}
+		x.advance(end - x.status.Done)
+	}
+	x.pending, x.records = nil, 0
+	return nil
+}
+
+func (x *extraction) findParts(ctx context.Context) error {
+	parts := make(map[layout.UploadID][]metadata.Part, len(x.pending))
+	for _, o := range x.pending {
+		parts[o.upload] = nil
+	}
+	err := x.dir.scan(ctx, x.Backup, metadata.BackupVisitor{
+		WantsUpload: func(upload layout.UploadID) bool {
+			_, wanted := parts[upload]
+			return wanted
+		},
+		Record: func(upload layout.UploadID, p metadata.Part) error {
+			parts[upload] = append(parts[upload], p)
+			return nil
+		},
+	})
+	for _, o := range x.pending {
+		o.parts = parts[o.upload]
+	}
+	return err
+}
+
+func (x *extraction) write(ctx context.Context, o *wantedObject) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	created, err := x.deliver(ctx, o)
+	switch {
+	case err != nil:
+	case created:
+		x.result.Written++
+		x.result.Bytes += o.size
+	default:
+		x.result.Unchanged++
+	}
+	return err
+}
+
+func (x *extraction) deliver(ctx context.Context, o *wantedObject) (created bool, _ error) {
+	if x.tree == nil {
+		return true, x.reader.copy(ctx, x.options.Stream, o)
+	}
+	if folder, isFolder := strings.CutSuffix(o.key, "/"); isFolder && o.size == 0 {
+		return true, x.tree.Mkdir(folder)
+	}
+	return x.tree.Add(filetree.File{
+		Key: o.key, Size: o.size, Modified: o.modified,
+		Write:   func(w io.Writer) error { return x.reader.copy(ctx, w, o) },
+		Matches: func(file io.Reader) bool { return x.reader.matches(ctx, file, o) },
+	})
+}

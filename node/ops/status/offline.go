@@ -1,0 +1,84 @@
+package status
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer/calls"
+)
+
+// lastSeenPeers is the maximum number of other nodes that LastSeen asks.
+const lastSeenPeers = 3
+
+// LastSeen returns, for each offline node, the most recent record of when and at which address that node was seen.
+// Every node keeps such records about the other nodes. This node's own records may be missing or old, because this
+// node may have been offline, or not yet a member, when the offline node last ran. If any member is offline,
+// LastSeen therefore also asks a few online nodes for their records.
+func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
+	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, len(cl.open.View.FormerMembers()) > 0
+	for _, node := range cl.open.View.Nodes() {
+		if _, alive := cl.cfg.Calls.Gossip.Member(node.ID); !alive {
+			anyDown = true
+		} else if node.ID != cl.cfg.Self && len(ask) <= lastSeenPeers {
+			ask = append(ask, node)
+		}
+	}
+	if !anyDown {
+		ask = ask[:1]
+	}
+	responses, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
+	latest := map[layout.NodeID]datadir.Peer{}
+	for _, p := range slices.Concat(responses...) {
+		if other, found := latest[p.Node]; !found || p.Seen.After(other.Seen) {
+			if p.Drives == nil {
+				p.Drives = other.Drives
+			}
+			latest[p.Node] = p
+		}
+	}
+	return latest
+}
+
+// Locate copies the last known address, last-seen time and drive directories of an offline node into node. The
+// argument `last` is that node's entry in the result of LastSeen. Locate does nothing if the node is online.
+func Locate(node *admin.Node, last datadir.Peer) {
+	if node.Alive {
+		return
+	}
+	node.LastAddress, node.LastSeen = last.Addr, last.Seen
+	if last.Drives == nil {
+		return
+	}
+	for _, d := range *last.Drives {
+		if i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == d.ID }); i >= 0 {
+			node.Stores[i].Dir = d.Dir
+		}
+	}
+}
+
+// Responds reports whether a node answers a call, even if gossip does not show it as alive.
+func (cl *Cluster) Responds(ctx context.Context, id layout.NodeID) bool {
+	return cl.contact(ctx, id) == admin.ContactRunning
+}
+
+// contact calls a node that gossip does not show as alive, to tell a stopped node from one that is cut off. Most such
+// nodes never respond, so it waits less than for others.
+func (cl *Cluster) contact(ctx context.Context, id layout.NodeID) admin.Contact {
+	if cl.cfg.Calls.Gossip.Stopped(id) {
+		return admin.ContactStopped
+	}
+	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout/3)
+	defer cancel()
+	switch _, err := cl.Of(ctx, id); {
+	case err == nil:
+		return admin.ContactRunning
+	case strings.Contains(err.Error(), syscall.ECONNREFUSED.Error()): // package peer keeps only the text
+		return admin.ContactStopped
+	}
+	return ""
+}
