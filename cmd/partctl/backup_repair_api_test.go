@@ -51,7 +51,7 @@ func (s *repairSite) keyOf(p admin.NeededPart) string {
 // savedPart reads a part of one block from the backup of a single node, where each of its chunks is a whole copy.
 func (s *repairSite) savedPart(p admin.NeededPart) offeredPart {
 	ctx := s.t.Context()
-	report, err := s.cluster.Admin(1).InspectObject(ctx, "plain", s.keyOf(p))
+	report, err := s.cluster.Admin(1).InspectVersion(ctx, "plain", s.keyOf(p), "")
 	s.cluster.Must(err)
 	chunks, err := chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: filepath.Join(s.dir, "chunks")})
 	s.cluster.Must(err)
@@ -91,7 +91,7 @@ func (s *repairSite) offer(what string, want admin.PartOutcome, p offeredPart) {
 func (s *repairSite) loseEveryPart() map[string]offeredPart {
 	s.must("backup create", s.dir)
 	for path := range s.objects {
-		report, err := s.cluster.Admin(1).InspectObject(s.t.Context(), "plain", filepath.Base(path))
+		report, err := s.cluster.Admin(1).InspectVersion(s.t.Context(), "plain", filepath.Base(path), "")
 		s.cluster.Must(err)
 		s.cluster.Damage(1, []byte(s.savedPart(admin.NeededPart{Ref: backuppart.Ref{Upload: report.ID}}).data))
 	}

@@ -223,7 +223,7 @@ func TestBackupRepairOfOneNode(t *testing.T) {
 func (s *repairSite) attempts() map[string]layout.AttemptID {
 	attempts := map[string]layout.AttemptID{}
 	for path := range s.objects {
-		report, err := s.cluster.Admin(1).InspectObject(s.t.Context(), "plain", filepath.Base(path))
+		report, err := s.cluster.Admin(1).InspectVersion(s.t.Context(), "plain", filepath.Base(path), "")
 		s.cluster.Must(err)
 		attempts[path] = report.Parts[0].Attempt
 	}

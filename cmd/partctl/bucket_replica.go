@@ -31,14 +31,12 @@ run "partctl feed resume" there.`,
 		Example: "  partctl bucket replica photos\n  partctl bucket replica photos --reuse",
 		Args:    exactly("NAME"),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-			change := c.MakeReplica
 			if reuse {
-				change = c.ReuseAsReplica
 				if err := e.askFirst(ctx, yes, fmt.Sprintf("Bucket %s will become read-only for clients. Its objects stay until you run \"partctl feed resume\" on its new source.", terminal.Word(args[0]))); err != nil {
 					return err
 				}
 			}
-			if err := change(ctx, args[0]); err != nil {
+			if _, err := admin.MakeReplica.Call(ctx, c, admin.ReplicaModeRequest{Bucket: args[0], Reuse: reuse}); err != nil {
 				return err
 			}
 			return e.showBucket(ctx, c, args[0])

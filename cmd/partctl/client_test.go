@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // Partctl finds the token of a node on its own machine, and reads no other file that
@@ -36,15 +37,15 @@ func TestTheTokenIsFound(t *testing.T) {
 		{noToken, ""},
 		{filepath.Join(dir, "none", datadir.TokenName), ""},
 	} {
-		node := admin.NewHandler(admin.Config{Service: newFakeCluster(), Metrics: http.NotFoundHandler(), Access: admin.Access{Own: func() (string, string) { return token, tc.named }}})
+		node := testadmin.Handler(newFakeCluster(), server.Config{Access: server.Access{Own: func() (string, string) { return token, tc.named }}})
 		var sent []string
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			sent = append(sent, r.Header.Get("Authorization"))
 			node.ServeHTTP(w, r)
 		}))
 		var out, errs bytes.Buffer
-		status := run(t.Context(), []string{"status", "--admin", server.URL}, &out, &errs, func(string) string { return "" })
-		server.Close()
+		status := run(t.Context(), []string{"status", "--admin", listener.URL}, &out, &errs, func(string) string { return "" })
+		listener.Close()
 		if status != 0 || strings.Join(sent, ",") != ","+tc.sent {
 			t.Errorf("%s: status %d, sent %q, want %q: %s", tc.named, status, sent, tc.sent, errs.String())
 		}
@@ -64,7 +65,7 @@ func TestTheFirstNodeThatAnswersIsAsked(t *testing.T) {
 	defer half.Close()
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
-	sound := httptest.NewServer(admin.NewHandler(admin.Config{Service: newFakeCluster(), Metrics: http.NotFoundHandler()}))
+	sound := httptest.NewServer(testadmin.Handler(newFakeCluster(), server.Config{}))
 	defer sound.Close()
 	for _, tc := range []struct {
 		command, nodes string

@@ -13,12 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/internal/test/testadmin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // typeAhead runs partctl on a pseudo-terminal on which answer was typed. It returns the exit status,
 // the screen, and whether a request other than a preview tried to change the cluster.
-func typeAhead(t *testing.T, f admin.Service, answer string, redirected bool, args ...string) (status int, screen string, changed bool) {
+func typeAhead(t *testing.T, f testadmin.Cluster, answer string, redirected bool, args ...string) (status int, screen string, changed bool) {
 	t.Helper()
 	must := func(err error) {
 		t.Helper()
@@ -45,19 +46,19 @@ func typeAhead(t *testing.T, f admin.Service, answer string, redirected bool, ar
 	}()
 
 	var changes atomic.Bool
-	api := admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	api := testadmin.Handler(f, server.Config{Access: server.Access{Token: "sesame"}})
+	listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.URL.Query().Get("dry_run") != "true" {
 			changes.Store(true)
 		}
 		api.ServeHTTP(w, r)
 	}))
-	defer server.Close()
+	defer listener.Close()
 	var out io.Writer = tty
 	if redirected {
 		out = io.Discard
 	}
-	env := map[string]string{addressEnv: server.URL, tokenEnv: "sesame"}
+	env := map[string]string{addressEnv: listener.URL, tokenEnv: "sesame"}
 	status = runWithInput(t.Context(), args, tty, out, tty, func(name string) string { return env[name] })
 	must(tty.Close())
 	return status, <-shown, changes.Load()

@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // fakeDomains is a service with one domain.
 type fakeDomains struct {
-	admin.Service
+	testadmin.Cluster
 	unbound string
 }
 

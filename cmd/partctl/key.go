@@ -224,7 +224,7 @@ func (e *env) keyRotate(ctx context.Context, c *admin.Client, id string, expires
 	if expires.IsZero() && !old.Expires.IsZero() {
 		expires = time.Now().Add(old.Expires.Sub(old.Created))
 	}
-	k, err := createKey(ctx, c, admin.KeyRequest{User: old.User, Scope: old.Scope, Expires: expires, Description: old.Description})
+	k, err := c.AddKey(ctx, admin.KeyRequest{User: old.User, Scope: old.Scope, Expires: expires, Description: old.Description})
 	if err != nil && disable && !old.Disabled {
 		return fmt.Errorf("%w\nThe old key still works. To disable it, run: partctl key disable %s", err, terminal.Word(id))
 	}

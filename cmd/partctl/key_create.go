@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -80,7 +79,7 @@ func newKeyCreate(e *env) *cobra.Command {
 				return err
 			}
 		}
-		k, err := createKey(ctx, c, request)
+		k, err := c.AddKey(ctx, request)
 		if err != nil {
 			return err
 		}
@@ -196,19 +195,6 @@ func parseExpiry(text string, now time.Time) (time.Time, error) {
 		return at, fmt.Errorf("%w: --expires %s is not in the future", errUsage, text)
 	}
 	return at.UTC(), nil
-}
-
-// createKey uses the route that all releases have, unless the request has more than a user.
-func createKey(ctx context.Context, c *admin.Client, r admin.KeyRequest) (admin.NewKey, error) {
-	if r == (admin.KeyRequest{User: r.User}) {
-		return c.CreateKey(ctx, r.User)
-	}
-	k, err := c.AddKey(ctx, r)
-	if errors.Is(err, admin.ErrInvalid) && (strings.Contains(err.Error(), `unknown field "more_buckets"`) ||
-		r.Access == admin.ReplicationAccess && strings.Contains(err.Error(), "access must be")) {
-		err = fmt.Errorf("%w; the node runs an older release, so upgrade the cluster first, or use --scope", err)
-	}
-	return k, err
 }
 
 // formEnv is the output format of the commands that print a new key as environment variables.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -16,14 +15,16 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
-// fakeCluster is a Service with one upload and one object.
+// fakeCluster is a cluster with one upload and one object.
 type fakeCluster struct {
-	paused        bool // the change of scheme
-	admin.Service      // what no test asks for
+	paused            bool // the change of scheme
+	testadmin.Cluster      // what no test asks for
 
 	down    bool // there is no leader
 	broken  bool // the object has a corrupt chunk
@@ -322,11 +323,11 @@ func (f *fakeCluster) RegistryBackup(_ context.Context, w io.Writer) error {
 func (f *fakeCluster) Ready(context.Context) error { return f.registry() }
 
 // partctl runs one command line against the cluster.
-func partctl(t *testing.T, f admin.Service, args ...string) (status int, stdout, stderr string) {
+func partctl(t *testing.T, f testadmin.Cluster, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
-	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}}))
-	defer server.Close()
-	env := map[string]string{addressEnv: server.URL, tokenEnv: "sesame"}
+	listener := httptest.NewServer(testadmin.Handler(f, server.Config{Access: server.Access{Token: "sesame"}}))
+	defer listener.Close()
+	env := map[string]string{addressEnv: listener.URL, tokenEnv: "sesame"}
 	var out, errs bytes.Buffer
 	status = run(t.Context(), args, &out, &errs, func(name string) string { return env[name] })
 	return status, out.String(), errs.String()
@@ -658,9 +659,9 @@ func TestTokenComesFromItsFile(t *testing.T) {
 		if got, _, stderr := partctl(t, newFakeCluster(), "status", "--token-file", path); got != tc.want {
 			t.Errorf("status with token %q = %d (%s), want %d", tc.token, got, stderr, tc.want)
 		}
-		server := httptest.NewServer(admin.NewHandler(admin.Config{Service: newFakeCluster(), Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}}))
-		t.Cleanup(server.Close)
-		env := map[string]string{addressEnv: server.URL, tokenFileEnv: path}
+		listener := httptest.NewServer(testadmin.Handler(newFakeCluster(), server.Config{Access: server.Access{Token: "sesame"}}))
+		t.Cleanup(listener.Close)
+		env := map[string]string{addressEnv: listener.URL, tokenFileEnv: path}
 		if got := run(t.Context(), []string{"status"}, io.Discard, io.Discard, func(name string) string { return env[name] }); got != tc.want {
 			t.Errorf("status with token %q in %s = %d, want %d", tc.token, tokenFileEnv, got, tc.want)
 		}

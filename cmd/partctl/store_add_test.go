@@ -3,13 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 func TestDriveAddDoesNotGuessTheNode(t *testing.T) {
@@ -18,9 +19,9 @@ func TestDriveAddDoesNotGuessTheNode(t *testing.T) {
 		asked <- q.Node
 		return admin.AddedDrive{Done: true}, nil
 	})
-	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}, Endpoints: []admin.Binding{add}}))
-	defer server.Close()
-	for address, want := range map[string]int{server.URL: 0, server.URL + "," + server.URL: 2} {
+	listener := httptest.NewServer(testadmin.Handler(f, server.Config{Access: server.Access{Token: "sesame"}, Endpoints: []admin.Binding{add}}))
+	defer listener.Close()
+	for address, want := range map[string]int{listener.URL: 0, listener.URL + "," + listener.URL: 2} {
 		env := map[string]string{addressEnv: address, tokenEnv: "sesame"}
 		var out bytes.Buffer
 		status := run(t.Context(), strings.Fields("drive add /mnt/b"), &out, &out, func(name string) string { return env[name] })

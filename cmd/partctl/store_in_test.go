@@ -3,13 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // fencedCluster has one fenced drive, which becomes `after` when it is marked in.
@@ -54,11 +55,11 @@ func TestDriveInSaysWhatBecameOfAFence(t *testing.T) {
 		if lifted {
 			f.after.State = admin.StoreUp
 		}
-		server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler()}))
+		listener := httptest.NewServer(testadmin.Handler(f, server.Config{}))
 		var out bytes.Buffer
-		args := []string{"drive", "in", layout.StoreID{1}.String(), "--wait", tc.wait, "--admin", server.URL}
+		args := []string{"drive", "in", layout.StoreID{1}.String(), "--wait", tc.wait, "--admin", listener.URL}
 		status := run(t.Context(), args, &out, &out, func(string) string { return "" })
-		server.Close()
+		listener.Close()
 		if status != tc.status || !strings.Contains(out.String(), tc.want) || strings.Contains(out.String(), "Returned") != lifted {
 			t.Errorf("%+v: status %d: %s", tc, status, &out)
 		}

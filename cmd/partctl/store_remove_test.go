@@ -3,14 +3,15 @@ package main
 import (
 	"bytes"
 	"context"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // removingCluster has one drive, which is in the state after once its removal has begun.
@@ -49,9 +50,9 @@ func TestDriveRemoveWaitsUntilTheDriveIsClosed(t *testing.T) {
 			f.begun.Store(true)
 			return admin.RemovedDrive{StorePlan: admin.StorePlan{Done: true}, Duty: "draining"}, nil
 		})
-		server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: http.NotFoundHandler(), Access: admin.Access{Token: "sesame"}, Endpoints: []admin.Binding{remove}}))
-		t.Cleanup(server.Close)
-		env := map[string]string{addressEnv: server.URL, tokenEnv: "sesame"}
+		listener := httptest.NewServer(testadmin.Handler(f, server.Config{Access: server.Access{Token: "sesame"}, Endpoints: []admin.Binding{remove}}))
+		t.Cleanup(listener.Close)
+		env := map[string]string{addressEnv: listener.URL, tokenEnv: "sesame"}
 		var out bytes.Buffer
 		status := run(t.Context(), strings.Fields("drive remove n1:/p --wait "+tc.wait), &out, &out, func(name string) string { return env[name] })
 		if status != tc.status || !strings.Contains(out.String(), tc.want) {

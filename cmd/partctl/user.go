@@ -72,7 +72,7 @@ does not start with "usr-".`,
 			return err
 		}
 		r.Name = args[0]
-		u, err := createUser(ctx, c, r)
+		u, err := c.AddUser(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -86,14 +86,6 @@ does not start with "usr-".`,
 	cmd.Flags().StringArrayVar(&r.Groups, "group", nil, "add the user to the group with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&r.Restricted, "restricted", false, "allow the user only what policies grant")
 	return cmd
-}
-
-// createUser uses the route that all releases have, unless the user is restricted.
-func createUser(ctx context.Context, c *admin.Client, r admin.UserRequest) (admin.User, error) {
-	if r.Restricted || len(r.Policies) > 0 || len(r.Groups) > 0 {
-		return c.AddUser(ctx, r)
-	}
-	return c.CreateUser(ctx, r.ID, r.Name)
 }
 
 func newUserShow(e *env) *cobra.Command {

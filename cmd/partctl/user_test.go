@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 // fakeAccess is a service with users and keys.
 type fakeAccess struct {
-	admin.Service
+	testadmin.Cluster
 	userList []admin.User
 	keyList  []admin.Key
 	lost     int

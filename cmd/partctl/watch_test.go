@@ -9,14 +9,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // What is watched is shown again until somebody interrupts it, a document a line.
 func TestWatchShowsItAgain(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	looks, api := 0, admin.NewHandler(admin.Config{Service: newFakeCluster(), Metrics: http.NotFoundHandler()})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	looks, api := 0, testadmin.Handler(newFakeCluster(), server.Config{})
+	listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/status" {
 			if looks++; looks == 4 {
 				cancel()
@@ -24,9 +26,9 @@ func TestWatchShowsItAgain(t *testing.T) {
 		}
 		api.ServeHTTP(w, r)
 	}))
-	defer server.Close()
+	defer listener.Close()
 	var out, errs bytes.Buffer
-	run(ctx, []string{"status", "--watch=1ms", "-o", "json", "--admin", server.URL}, &out, &errs, func(string) string { return "" })
+	run(ctx, []string{"status", "--watch=1ms", "-o", "json", "--admin", listener.URL}, &out, &errs, func(string) string { return "" })
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) != 3 {
 		t.Fatalf("%d lines, want 3: %s%s", len(lines), out.String(), errs.String())

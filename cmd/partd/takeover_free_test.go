@@ -150,7 +150,7 @@ func TestFreeingAsCopiedRefusesUntilNothingIsInItsWay(t *testing.T) {
 	w.DamageData("photos", "repaired") // this changes the byte back
 	s.wantFreeAsCopiedRefused(w, "is paused")
 
-	_, err = s.admin.StartMigration(t.Context(), "photos", "")
+	_, err = s.admin.StartMigrationFor(t.Context(), admin.MigrationStart{Bucket: "photos"})
 	s.must(err)
 	w.DamageData("photos", "rots")
 	s.wantFreeAsCopiedRefused(w, "photos/rots")

@@ -60,7 +60,7 @@ func TestABucketDeletedDuringItsCopyIsOneFinding(t *testing.T) {
 	s.must(s.free(false))
 	s.wantOneFinding(finding)
 
-	_, err := s.admin.StartMigration(t.Context(), "photos", admin.TakeoverTarget)
+	_, err := s.admin.StartMigrationFor(t.Context(), admin.MigrationStart{Bucket: "photos", From: admin.TakeoverTarget})
 	s.must(err)
 	if got := s.await(admin.TakeoverIncomplete); got.Failed != 2 || len(got.Uncopied) != 0 {
 		t.Fatalf("want the bucket to be indexed again, and no finding: %+v", got)

@@ -94,7 +94,7 @@ var (
 			withLimit("limit", MaxNeededLimit, 1, MaxNeededLimit)
 
 	StoreParts = UploadEndpoint[None, PartResults](
-		changes[None, PartResults]("POST /v1/backup/repair/parts", noEvent, "store parts from a backup").withToken())
+		changes[None, PartResults]("POST /v1/backup/repair/parts", NoEvent, "store parts from a backup").withToken())
 	ListPartOwners = reveals[PartOwnerQuery, LostList]("POST /v1/backup/repair/objects").withToken()
 
 	BeginBackupRepair = changes[BackupRepairRequest, BackupRepairPlan](

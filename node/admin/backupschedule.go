@@ -27,8 +27,8 @@ type BackupSchedule struct {
 
 // These routes decide only what health reports. The cluster does not run the backups.
 var (
-	ExpectBackups   = changes[ExpectedBackups, None]("POST /v1/backup/schedule", noEvent, "expect scheduled backups").withToken()
-	ExpectNoBackups = changes[None, None]("POST /v1/backup/schedule/off", noEvent, "stop expecting scheduled backups").withToken()
+	ExpectBackups   = changes[ExpectedBackups, None]("POST /v1/backup/schedule", NoEvent, "expect scheduled backups").withToken()
+	ExpectNoBackups = changes[None, None]("POST /v1/backup/schedule/off", NoEvent, "stop expecting scheduled backups").withToken()
 )
 
 // Describe returns the interval and the destination.

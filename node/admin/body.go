@@ -82,8 +82,8 @@ func hasBody(r *http.Request) bool {
 	return err != nil || !slices.Contains([]string{"", "{}", "null"}, strings.TrimSpace(string(body)))
 }
 
-// noRouteMessage matches the error of noRoute in this release and in earlier ones.
-var noRouteMessage = regexp.MustCompile(`^invalid request: (this node has no route [A-Z]+ /\S*|no [A-Z]+ /\S* here)$`)
+// noRouteMessage matches a node's error for an unknown route. It has no code of its own.
+var noRouteMessage = regexp.MustCompile(`^invalid request: this node has no route [A-Z]+ /\S*$`)
 
 // IsNoRoute reports whether a request failed because the node runs a release without that route.
 func IsNoRoute(err error) bool {

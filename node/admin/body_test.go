@@ -2,8 +2,7 @@ package admin
 
 import (
 	"context"
-	"errors"
-	"log/slog"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -22,19 +21,35 @@ type sampleBody struct {
 
 // sampleEndpoint is not added to routes.
 func sampleEndpoint(pattern string) Endpoint[sampleBody, sampleBody] {
-	return Endpoint[sampleBody, sampleBody]{route: &route{pattern: pattern, audit: auditRule{event: "kind", what: "change"}}}
+	return Endpoint[sampleBody, sampleBody]{route: &Route{Pattern: pattern, Audit: AuditRule{Event: "kind", What: "change"}}}
+}
+
+// served answers without the guard and the audit of a node's server.
+func served(b Binding) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		v, err := b.Answer(w, r)
+		if err != nil {
+			status, code := StatusOf(err)
+			w.WriteHeader(status)
+			v = Error{Code: code, Message: err.Error()}
+		}
+		json.NewEncoder(w).Encode(v)
+	})
 }
 
 func TestJSONBodies(t *testing.T) {
-	for _, tc := range []struct{ name, query, body, problem, event string }{
-		{name: "valid", body: `{"name":"a\nb","secret":"SECRET"}` + "\n", event: `change name="a\nb"`},
-		{name: "dry run", body: `{"name":"a","dry_run":true}`},
+	for _, tc := range []struct {
+		name, query, body, problem string
+		notes                      AuditNotes
+	}{
+		{name: "valid", body: `{"name":"a\nb","secret":"SECRET"}` + "\n", notes: AuditNotes{Details: ` name="a\nb"`}},
+		{name: "dry run", body: `{"name":"a","dry_run":true}`, notes: AuditNotes{Details: ` name="a"`, DryRun: true}},
 		{name: "empty", problem: "needs a JSON body"},
 		{name: "unknown field", body: `{"label":"SECRET"}`, problem: `unknown field \"label\"`},
 		{name: "repeated field", body: `{"dry_run":true,"Dry_Run":false}`, problem: `\"dry_run\" is given more than once`},
 		{name: "repeated inner field", body: `{"rules":[null, {"days":1,"days":2}]}`, problem: "more than once"},
 		{name: "repeated map key", body: `{"env":{"a":"SECRET","a":""}}`, problem: "more than once"},
-		{name: "map keys that differ in case", body: `{"env":{"a":"","A":""},"rules":null}`, event: "change"},
+		{name: "map keys that differ in case", body: `{"env":{"a":"","A":""},"rules":null}`},
 		{name: "null", body: `null`, problem: "has null"},
 		{name: "null switch", body: `{"dry_run":null}`, problem: "has null"},
 		{name: "Latin-1", body: "{\"name\":\"caf\xe9\"}", problem: "not valid UTF-8"},
@@ -47,33 +62,28 @@ func TestJSONBodies(t *testing.T) {
 		{name: "query", query: "?secret=SECRET", body: `{}`, problem: "no query parameters"},
 		{name: "too large", body: `{"name":"` + strings.Repeat("a", maxBody) + `"}`, problem: "larger than 4 MiB"},
 	} {
-		var log strings.Builder
-		event := ""
-		h := &handler{log: slog.New(slog.NewTextHandler(&log, nil)), cfg: Config{Record: func(_ context.Context, _, reason string) {
-			event, _, _ = strings.Cut(reason, " (")
-		}}}
+		var notes AuditNotes
 		w := httptest.NewRecorder()
-		h.answer(h.audited(sampleEndpoint("POST /").run(func(ctx context.Context, b sampleBody) error {
+		r := httptest.NewRequestWithContext(WithAuditNotes(t.Context(), &notes), http.MethodPost, "/"+tc.query, strings.NewReader(tc.body))
+		served(sampleEndpoint("POST /").HandleChange(func(ctx context.Context, b sampleBody) error {
 			AuditDetail(ctx, "name", b.Name)
 			if b.DryRun {
 				AuditDryRun(ctx)
 			}
 			return nil
-		}))).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/"+tc.query, strings.NewReader(tc.body)))
+		})).ServeHTTP(w, r)
 		if failed := w.Code == http.StatusBadRequest; failed != (tc.problem != "") || !strings.Contains(w.Body.String(), tc.problem) {
 			t.Errorf("%s: status %d, %s; want %q", tc.name, w.Code, w.Body, tc.problem)
 		}
-		if event != tc.event || strings.Contains(log.String()+w.Body.String(), "SECRET") {
-			t.Errorf("%s: event %q, log %q, response %s; want event %q and no secret", tc.name, event, &log, w.Body, tc.event)
+		if notes != tc.notes || strings.Contains(w.Body.String(), "SECRET") {
+			t.Errorf("%s: notes %+v, response %s; want %+v and no secret", tc.name, notes, w.Body, tc.notes)
 		}
 	}
 }
 
 func TestBodyReachesTheNextNode(t *testing.T) {
-	h := &handler{}
 	echo, mux := sampleEndpoint("POST /echo"), http.NewServeMux()
-	mux.Handle("/", h.answer(noRoute))
-	mux.Handle(echo.route.pattern, h.answer(echo.Handle(func(_ context.Context, b sampleBody) (sampleBody, error) { return b, nil }).answer))
+	mux.Handle(echo.route.Pattern, served(echo.Handle(func(_ context.Context, b sampleBody) (sampleBody, error) { return b, nil })))
 	up := httptest.NewServer(mux)
 	defer up.Close()
 	down := httptest.NewServer(nil)
@@ -82,8 +92,5 @@ func TestBodyReachesTheNextNode(t *testing.T) {
 	second, _ := NewClient(up.URL, "")
 	if got, err := echo.Call(t.Context(), first.Else(second), sampleBody{Name: "a"}); err != nil || got.Name != "a" {
 		t.Errorf("got %+v, %v", got, err)
-	}
-	if err := sampleEndpoint("POST /new").do(t.Context(), second, sampleBody{}); !IsNoRoute(err) || !errors.Is(err, ErrInvalid) {
-		t.Errorf("unknown route: %v", err)
 	}
 }

@@ -7,12 +7,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// BucketService reports the usage of buckets.
-type BucketService interface {
-	// Buckets lists all buckets by name.
-	Buckets(ctx context.Context) ([]Bucket, error)
-}
-
 // Bucket describes the owner and usage of a bucket.
 type Bucket struct {
 	Name    string    `json:"name"`
@@ -49,14 +43,9 @@ type BucketList struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
-var listBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster)
+var ListBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster)
 
 // Buckets lists all buckets by name.
 func (c *Client) Buckets(ctx context.Context) (BucketList, error) {
-	return listBuckets.Call(ctx, c, None{})
-}
-
-func (h *handler) buckets(ctx context.Context, _ None) (BucketList, error) {
-	buckets, err := h.cfg.Service.Buckets(ctx)
-	return BucketList{Buckets: buckets}, err
+	return ListBuckets.Call(ctx, c, None{})
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -10,21 +9,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/policy"
 )
-
-// BucketRestorer restores buckets to an earlier time.
-type BucketRestorer interface {
-	// PlanRestore returns what a restore would do to the next keys after the given one.
-	PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error)
-
-	// BeginRestore closes the bucket to clients and starts a restore, which the leader carries out.
-	BeginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error)
-
-	// AbortRestore reopens the bucket. Keys that are already restored stay restored.
-	AbortRestore(ctx context.Context, bucket string) (BucketRestore, error)
-
-	// BucketRestore returns the running or most recent restore of a bucket.
-	BucketRestore(ctx context.Context, bucket string) (BucketRestore, error)
-}
 
 // RestoreRequest says what to restore.
 type RestoreRequest struct {
@@ -37,7 +21,7 @@ type RestoreRequest struct {
 // MaxRestorePrefix limits RestoreRequest.Prefix, in bytes. No object key is longer.
 const MaxRestorePrefix = 1024
 
-func (q RestoreRequest) validate() error {
+func (q RestoreRequest) Check() error {
 	switch {
 	case q.Bucket == "":
 		return fmt.Errorf("%w: bucket is required", ErrInvalid)
@@ -102,13 +86,13 @@ type RestorePlan struct {
 }
 
 var (
-	showRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket").inConsole(policy.ManageAccess)
-	planRestore  = reveals[restorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan").inConsole(policy.ManageAccess)
-	beginRestore = changes[RestoreRequest, BucketRestore]("POST /v1/bucket/restore", metadata.EventBucketRestore, "restore bucket").inConsole(policy.ManageAccess)
-	abortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket").inConsole(policy.ManageAccess)
+	ShowRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket").inConsole(policy.ManageAccess)
+	PlanRestore  = reveals[RestorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan").inConsole(policy.ManageAccess)
+	BeginRestore = changes[RestoreRequest, BucketRestore]("POST /v1/bucket/restore", metadata.EventBucketRestore, "restore bucket").inConsole(policy.ManageAccess)
+	AbortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket").inConsole(policy.ManageAccess)
 )
 
-type restorePlanQuery struct {
+type RestorePlanQuery struct {
 	Bucket  string    `query:"bucket,required"`
 	To      time.Time `query:"to,required"`
 	Prefix  string    `query:"prefix"`
@@ -118,47 +102,22 @@ type restorePlanQuery struct {
 
 // PlanRestore returns one page of a dry run. after is "" or the Next of the previous page.
 func (c *Client) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
-	return planRestore.Call(ctx, c, restorePlanQuery{req.Bucket, req.To, req.Prefix, req.Inexact, after})
-}
-
-func (h *handler) planRestore(ctx context.Context, q restorePlanQuery) (RestorePlan, error) {
-	after, err := hex.DecodeString(q.After)
-	if err != nil {
-		return RestorePlan{}, fmt.Errorf("%w: after must be the field next of the previous page", ErrInvalid)
-	}
-	req := RestoreRequest{Bucket: q.Bucket, To: q.To, Prefix: q.Prefix, Inexact: q.Inexact}
-	if err := req.validate(); err != nil {
-		return RestorePlan{}, err
-	}
-	plan, err := h.cfg.Restores.PlanRestore(ctx, req, string(after))
-	plan.Next = hex.EncodeToString([]byte(plan.Next))
-	return plan, err
+	return PlanRestore.Call(ctx, c, RestorePlanQuery{req.Bucket, req.To, req.Prefix, req.Inexact, after})
 }
 
 // BeginRestore starts a restore, and does not wait for it.
 func (c *Client) BeginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error) {
-	return beginRestore.Call(ctx, c, req)
-}
-
-func (h *handler) beginRestore(ctx context.Context, req RestoreRequest) (BucketRestore, error) {
-	if err := req.validate(); err != nil {
-		return BucketRestore{}, err
-	}
-	AuditDetail(ctx, "bucket", req.Bucket)
-	AuditDetail(ctx, "to", req.To.UTC().Format(time.RFC3339Nano))
-	AuditDetail(ctx, "prefix", req.Prefix)
-	AuditDetail(ctx, "inexact", when(req.Inexact, "true"))
-	return h.cfg.Restores.BeginRestore(ctx, req)
+	return BeginRestore.Call(ctx, c, req)
 }
 
 // AbortRestore ends the running restore of a bucket.
 func (c *Client) AbortRestore(ctx context.Context, bucket string) (BucketRestore, error) {
-	return abortRestore.Call(ctx, c, bucket)
+	return AbortRestore.Call(ctx, c, bucket)
 }
 
 // BucketRestore returns the running or most recent restore of a bucket.
 func (c *Client) BucketRestore(ctx context.Context, bucket string) (BucketRestore, error) {
-	return showRestore.Call(ctx, c, bucket)
+	return ShowRestore.Call(ctx, c, bucket)
 }
 
 // RunningRestore is a restore in a Status. It leaves out the prefix, which a support bundle would

@@ -45,7 +45,7 @@ func ruleEndpoints[R any](kind string) RuleEndpoints[R] {
 	return RuleEndpoints[R]{
 		Show:   shows[string, Rules[R]]("GET" + path).parameter("bucket,required"),
 		Set:    changes[RuleChange[R], Rules[R]]("POST"+path, metadata.EventSettings, "set "+kind+" rule"),
-		Remove: changes[RuleRemoval, Rules[R]]("DELETE"+path, metadata.EventSettings, "remove "+kind+" rules", "bucket", "id", "all", dryRunParam),
+		Remove: changes[RuleRemoval, Rules[R]]("DELETE"+path, metadata.EventSettings, "remove "+kind+" rules", "bucket", "id", "all", DryRunParam),
 	}
 }
 

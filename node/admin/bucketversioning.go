@@ -8,15 +8,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// VersioningService reads and changes the versioning and object lock settings of buckets.
-type VersioningService interface {
-	// BucketVersioning returns the settings of a bucket.
-	BucketVersioning(ctx context.Context, bucket string) (BucketVersioning, error)
-
-	// SetBucketVersioning applies all of a change or none of it.
-	SetBucketVersioning(ctx context.Context, change VersioningChange) error
-}
-
 // The versioning states of a bucket.
 const (
 	VersioningOff       = "off" // it was never enabled
@@ -68,32 +59,16 @@ type VersioningChange struct {
 }
 
 var (
-	showVersioning = shows[string, BucketVersioning]("GET /v1/bucket/versioning").parameter("bucket")
-	setVersioning  = changes[VersioningChange, None]("POST /v1/bucket/versioning", metadata.EventSettings, "set bucket versioning")
+	ShowVersioning = shows[string, BucketVersioning]("GET /v1/bucket/versioning").parameter("bucket")
+	SetVersioning  = changes[VersioningChange, None]("POST /v1/bucket/versioning", metadata.EventSettings, "set bucket versioning")
 )
 
 // BucketVersioning returns the versioning and object lock settings of a bucket.
 func (c *Client) BucketVersioning(ctx context.Context, bucket string) (BucketVersioning, error) {
-	return showVersioning.Call(ctx, c, bucket)
+	return ShowVersioning.Call(ctx, c, bucket)
 }
 
 // SetBucketVersioning changes the versioning and object lock settings of a bucket.
 func (c *Client) SetBucketVersioning(ctx context.Context, change VersioningChange) error {
-	return setVersioning.do(ctx, c, change)
-}
-
-func (h *handler) setBucketVersioning(ctx context.Context, change VersioningChange) error {
-	switch {
-	case change == VersioningChange{Bucket: change.Bucket}:
-		return fmt.Errorf("%w: give versioning, object_lock or default_retention", ErrInvalid)
-	case change.ObjectLock != nil && !*change.ObjectLock:
-		return fmt.Errorf("%w: object lock cannot be disabled", ErrInvalid)
-	}
-	AuditDetail(ctx, "bucket", change.Bucket)
-	AuditDetail(ctx, "versioning", change.Versioning)
-	AuditDetail(ctx, "object_lock", when(change.ObjectLock != nil, "true"))
-	if change.DefaultRetention != nil {
-		AuditDetail(ctx, "default_retention", change.DefaultRetention.String())
-	}
-	return h.cfg.Versioning.SetBucketVersioning(ctx, change)
+	return SetVersioning.do(ctx, c, change)
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
@@ -77,7 +78,11 @@ func (u *Upkeep) invalidCertificates() Lapses {
 // ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.
 func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Connection", "close")
-	writeJSON(w, http.StatusBadRequest, &Error{Code: "tls_required", Message: "this node requires TLS for remote connections: use https:// instead of http://"})
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusBadRequest)
+	json.NewEncoder(w).Encode(&Error{
+		Code: "tls_required", Message: "this node requires TLS for remote connections: use https:// instead of http://",
+	})
 }
 
 // Trust makes the client trust these CAs instead of the system's, unless the pool is nil. Call it before the first

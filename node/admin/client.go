@@ -51,7 +51,7 @@ func (c *Client) FollowToken(path string) { c.file = tokenfile.Follow(path, c.to
 
 // TokenFile asks for the file on the node's machine that holds its token.
 func (c *Client) TokenFile(ctx context.Context) (TokenFile, error) {
-	return public[TokenFile](tokenFilePath).Call(ctx, c, None{})
+	return public[TokenFile](TokenFilePath).Call(ctx, c, None{})
 }
 
 // Ready returns nil if the node can serve.
@@ -61,7 +61,7 @@ func (c *Client) Ready(ctx context.Context) error {
 
 // public returns the client's side of a route that needs no token.
 func public[R any](path string) Endpoint[None, R] {
-	return Endpoint[None, R]{route: &route{pattern: "GET " + path, request: reflect.TypeFor[None]()}}
+	return Endpoint[None, R]{route: &Route{Pattern: "GET " + path, request: reflect.TypeFor[None]()}}
 }
 
 // Else returns a client that falls back to next if the node of c does not respond.
@@ -130,7 +130,7 @@ func (c *Client) request(ctx context.Context, route string, params url.Values, b
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	if account, _ := ctx.Value(accountKey{}).(string); account != "" {
-		req.Header.Set(accountHeader, url.PathEscape(account))
+		req.Header.Set(AccountHeader, url.PathEscape(account))
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {

@@ -6,13 +6,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// ClusterService bootstraps clusters.
-type ClusterService interface {
-	// FoundCluster bootstraps a cluster from this node and all nodes that it sees. A dry run only lists them. If a cluster
-	// exists or may exist, the error wraps ErrRefused.
-	FoundCluster(ctx context.Context, dryRun bool) (Founding, error)
-}
-
 // Founding describes the cluster that an operator's bootstrap request creates.
 type Founding struct {
 	Cluster layout.ClusterID `json:"cluster_id"` // zero if it was not bootstrapped
@@ -21,9 +14,9 @@ type Founding struct {
 	Before string `json:"before,omitempty"`
 }
 
-var bootstrap = changes[bool, Founding]("POST /v1/cluster", noEvent, "bootstrap cluster", dryRunParam).parameter("dry_run,required").beforeStart()
+var Bootstrap = changes[bool, Founding]("POST /v1/cluster", NoEvent, "bootstrap cluster", DryRunParam).parameter("dry_run,required").beforeStart()
 
 // FoundCluster bootstraps a cluster from the node and all nodes that it sees. A dry run only lists them.
 func (c *Client) FoundCluster(ctx context.Context, dryRun bool) (Founding, error) {
-	return bootstrap.Call(ctx, c, dryRun)
+	return Bootstrap.Call(ctx, c, dryRun)
 }

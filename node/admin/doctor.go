@@ -1,15 +1,6 @@
 package admin
 
-import (
-	"context"
-	"slices"
-)
-
-// DoctorService examines machines and settings.
-type DoctorService interface {
-	// Doctor runs the checks on every node. A node that is starting checks only itself.
-	Doctor(ctx context.Context) []Check
-}
+import "context"
 
 // Check is one thing that was examined on a node.
 type Check struct {
@@ -43,14 +34,9 @@ type Diagnosis struct {
 	Checks []Check `json:"checks"`
 }
 
-var runDoctor = shows[None, Diagnosis]("GET /v1/doctor").beforeStart()
+var RunDoctor = shows[None, Diagnosis]("GET /v1/doctor").beforeStart()
 
 // Doctor has every node examine itself.
 func (c *Client) Doctor(ctx context.Context) (Diagnosis, error) {
-	return runDoctor.Call(ctx, c, None{})
-}
-
-func (h *handler) doctor(ctx context.Context, _ None) (Diagnosis, error) {
-	checks := h.cfg.Service.Doctor(ctx)
-	return Diagnosis{OK: !slices.ContainsFunc(checks, func(c Check) bool { return !c.OK }), Checks: checks}, nil
+	return RunDoctor.Call(ctx, c, None{})
 }

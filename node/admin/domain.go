@@ -7,15 +7,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// DomainService manages the host names of buckets.
-type DomainService interface {
-	// Domains lists the host names that users bound to buckets.
-	Domains(ctx context.Context) ([]Domain, error)
-
-	// UnbindDomain removes a host name from its bucket. If the name is not bound, the error wraps ErrNotFound.
-	UnbindDomain(ctx context.Context, name string) error
-}
-
 // Domain is a host name that a user bound to a bucket.
 type Domain struct {
 	Name    string    `json:"name"`
@@ -32,21 +23,16 @@ type DomainList struct {
 }
 
 var (
-	listDomains  = shows[None, DomainList]("GET /v1/domains")
-	unbindDomain = changes[string, None]("DELETE /v1/domain", metadata.EventSettings, "unbind domain", "id").parameter("id,required")
+	ListDomains  = shows[None, DomainList]("GET /v1/domains")
+	UnbindDomain = changes[string, None]("DELETE /v1/domain", metadata.EventSettings, "unbind domain", "id").parameter("id,required")
 )
 
 // Domains lists the host names that users bound to buckets.
 func (c *Client) Domains(ctx context.Context) (DomainList, error) {
-	return listDomains.Call(ctx, c, None{})
-}
-
-func (h *handler) domains(ctx context.Context, _ None) (DomainList, error) {
-	domains, err := h.cfg.Service.Domains(ctx)
-	return DomainList{Domains: domains}, err
+	return ListDomains.Call(ctx, c, None{})
 }
 
 // UnbindDomain takes a host name from its bucket.
 func (c *Client) UnbindDomain(ctx context.Context, name string) error {
-	return unbindDomain.do(ctx, c, name)
+	return UnbindDomain.do(ctx, c, name)
 }

@@ -65,14 +65,14 @@ type RemovedDrive struct {
 var (
 	// AddDrive adds a drive, through any node. It can be repeated. If the directory holds a drive of the
 	// node that is not open, it opens that. A directory that cannot be used is ErrRefused.
-	AddDrive = changes[DriveAddition, AddedDrive]("POST /v1/store/add", metadata.EventLayout, "add drive", "node", "path", "allow_unmounted", dryRunParam)
+	AddDrive = changes[DriveAddition, AddedDrive]("POST /v1/store/add", metadata.EventLayout, "add drive", "node", "path", "allow_unmounted", DryRunParam)
 
 	// ReplaceDrive adds a drive like AddDrive, and retires another. Unless it is a dry run, it fails
 	// with ErrMargin, and changes nothing, if that is not safe.
 	ReplaceDrive = changes[DriveReplacement, ReplacedDrive]("POST /v1/store/replace", metadata.EventLayout, "replace drive",
-		"store", "path", "allow_unmounted", "no_room", dryRunParam)
+		"store", "path", "allow_unmounted", "no_room", DryRunParam)
 
 	// RemoveDrive moves or rebuilds a drive's data elsewhere. The drive's node then marks it dead and closes it.
 	// Unless it is a dry run, it fails with ErrMargin, and changes nothing, if that is not safe or cannot finish.
-	RemoveDrive = changes[DriveRemoval, RemovedDrive]("POST /v1/store/remove", metadata.EventLayout, "remove drive", "store", "no_room", dryRunParam)
+	RemoveDrive = changes[DriveRemoval, RemovedDrive]("POST /v1/store/remove", metadata.EventLayout, "remove drive", "store", "no_room", DryRunParam)
 )

@@ -21,7 +21,7 @@ type None struct{}
 type Endpoint[Q, R any] struct {
 	// Each package that uses an endpoint compiles all its methods again, also promoted ones. So route is not
 	// embedded, and has the code that does not depend on Q and R.
-	route    *route
+	route    *Route
 	defaults Q
 }
 
@@ -36,14 +36,14 @@ func shows[Q, R any](pattern string) Endpoint[Q, R] {
 // reveals declares an endpoint that changes nothing, but is too sensitive or expensive for the role read.
 func reveals[Q, R any](pattern string) Endpoint[Q, R] {
 	e := shows[Q, R](pattern)
-	e.route.needs = RightAdmin
+	e.route.Needs = RightAdmin
 	return e
 }
 
 // changes declares an endpoint that leaves an audit record with the given text and query parameters.
 func changes[Q, R any](pattern, event, what string, recorded ...string) Endpoint[Q, R] {
 	e := reveals[Q, R](pattern)
-	e.route.audit = auditRule{event, what, recorded}
+	e.route.Audit = AuditRule{event, what, recorded}
 	return e
 }
 
@@ -59,7 +59,7 @@ func (e Endpoint[Q, R]) withLimit(name string, initial, least, most int64) Endpo
 	return e
 }
 
-func (ro *route) setLimit(defaults any, name string, initial, least, most int64) {
+func (ro *Route) setLimit(defaults any, name string, initial, least, most int64) {
 	p := &ro.parameters[slices.IndexFunc(ro.parameters, func(p parameter) bool { return p.name == name })]
 	p.in(reflect.ValueOf(defaults).Elem()).SetInt(initial)
 	p.least, p.most = least, most
@@ -79,13 +79,13 @@ func (e Endpoint[Q, R]) inConsole(actions policy.AdminActions) Endpoint[Q, R] {
 
 // beforeStart lets a node serve the endpoint while it is starting.
 func (e Endpoint[Q, R]) beforeStart() Endpoint[Q, R] {
-	e.route.early = true
+	e.route.Early = true
 	return e
 }
 
 // withToken makes the endpoint need a token, even on a node that lets local users make changes without one.
 func (e Endpoint[Q, R]) withToken() Endpoint[Q, R] {
-	e.route.token = true
+	e.route.Token = true
 	return e
 }
 
@@ -100,7 +100,7 @@ func (e Endpoint[Q, R]) do(ctx context.Context, c *Client, q Q) error {
 	return e.route.call(ctx, c, q, new(R))
 }
 
-func (ro *route) call(ctx context.Context, c *Client, q, response any) error {
+func (ro *Route) call(ctx context.Context, c *Client, q, response any) error {
 	resp, err := ro.send(ctx, c, q)
 	if err != nil {
 		return err
@@ -110,19 +110,19 @@ func (ro *route) call(ctx context.Context, c *Client, q, response any) error {
 }
 
 // receive decodes body into the value that response points to.
-func (ro *route) receive(ctx context.Context, body io.Reader, response any) error {
+func (ro *Route) receive(ctx context.Context, body io.Reader, response any) error {
 	if _, empty := response.(*None); empty {
 		return nil
 	}
 	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(response); err != nil {
-		return fmt.Errorf("response from %s: %w", ro.pattern, unreachable(ctx, err))
+		return fmt.Errorf("response from %s: %w", ro.Pattern, unreachable(ctx, err))
 	}
 	return nil
 }
 
-func (ro *route) send(ctx context.Context, c *Client, q any) (*http.Response, error) {
+func (ro *Route) send(ctx context.Context, c *Client, q any) (*http.Response, error) {
 	if !ro.takesJSON() {
-		return c.send(ctx, ro.pattern, ro.encodeQuery(reflect.ValueOf(q)), nil)
+		return c.send(ctx, ro.Pattern, ro.encodeQuery(reflect.ValueOf(q)), nil)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -131,32 +131,45 @@ func (ro *route) send(ctx context.Context, c *Client, q any) (*http.Response, er
 	if len(body) > maxBody {
 		return nil, fmt.Errorf("%w: the request is larger than %d MiB", ErrInvalid, maxBody>>20)
 	}
-	return c.send(ctx, ro.pattern, nil, body)
+	return c.send(ctx, ro.Pattern, nil, body)
 }
+
+// AnswerFunc returns the value to send as the JSON response: nil for none, a Download, or Written.
+type AnswerFunc func(http.ResponseWriter, *http.Request) (any, error)
+
+// Written is the value of an AnswerFunc that has written its whole response, including any error.
+type Written struct{}
 
 // Binding is an endpoint with the function that serves it.
 type Binding struct {
-	route  *route
-	answer answerFunc
-	upload bool // the request has a binary body
+	Route  *Route
+	Answer AnswerFunc
+	Upload bool // the request has a binary body
 }
 
 // Handle binds the endpoint to a function. The function is not called if the request has anything
 // that Q cannot hold, such as an unknown or repeated parameter.
 func (e Endpoint[Q, R]) Handle(f func(context.Context, Q) (R, error)) Binding {
-	if f == nil {
-		return Binding{route: e.route, answer: noRoute}
-	}
 	return e.route.bind(&e.defaults, func(ctx context.Context, q any) (any, error) {
 		response, err := f(ctx, *q.(*Q))
 		return &response, err
 	})
 }
 
+// HandleRead is Handle for a function that needs no request.
+func (e Endpoint[Q, R]) HandleRead(f func(context.Context) (R, error)) Binding {
+	return e.Handle(func(ctx context.Context, _ Q) (R, error) { return f(ctx) })
+}
+
+// HandleChange is Handle for a function that returns no response.
+func (e Endpoint[Q, R]) HandleChange(f func(context.Context, Q) error) Binding {
+	return e.Handle(func(ctx context.Context, q Q) (empty R, _ error) { return empty, f(ctx, q) })
+}
+
 // bind is Handle without types. The defaults, and the request and response of f, are pointers.
-func (ro *route) bind(defaults any, f func(context.Context, any) (any, error)) Binding {
+func (ro *Route) bind(defaults any, f func(context.Context, any) (any, error)) Binding {
 	initial := reflect.ValueOf(defaults).Elem()
-	return Binding{route: ro, answer: func(r *http.Request) (any, error) {
+	return Binding{Route: ro, Answer: func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := reflect.New(initial.Type())
 		q.Elem().Set(initial)
 		if err := ro.decode(r, q.Interface()); err != nil {
@@ -185,4 +198,12 @@ func fillLists(v reflect.Value) {
 			}
 		}
 	}
+}
+
+// list makes an absent list an empty one: [] in JSON, not null.
+func list[T any](s []T) []T {
+	if s == nil {
+		return []T{}
+	}
+	return s
 }

@@ -6,16 +6,12 @@ import (
 	"io"
 	"net/http"
 	"reflect"
-	"time"
 )
 
 const binaryContent = "application/octet-stream"
 
-// streamStall is how long a client may neither send nor receive before its stream ends, and frees the node's memory.
-const streamStall = 5 * time.Minute
-
-// download is an answer that writes a binary response.
-type download func(io.Writer) error
+// Download is an answer that writes a binary response.
+type Download func(io.Writer) error
 
 // DownloadEndpoint declares a route with request Q and a binary response.
 type DownloadEndpoint[Q any] Endpoint[Q, None]
@@ -23,12 +19,12 @@ type DownloadEndpoint[Q any] Endpoint[Q, None]
 // HandleDownload is like Endpoint.Handle. An error of f after its first write cuts the
 // connection, so that the response lacks its end.
 func (e DownloadEndpoint[Q]) HandleDownload(f func(context.Context, Q, io.Writer) error) Binding {
-	return Binding{route: e.route, answer: func(r *http.Request) (any, error) {
+	return Binding{Route: e.route, Answer: func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := e.defaults
 		if err := e.route.decode(r, &q); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-		return download(func(w io.Writer) error { return f(r.Context(), q, w) }), nil
+		return Download(func(w io.Writer) error { return f(r.Context(), q, w) }), nil
 	}}
 }
 
@@ -41,29 +37,22 @@ func (e DownloadEndpoint[Q]) Download(ctx context.Context, c *Client, q Q) (io.R
 	return resp.Body, nil
 }
 
-func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, write download) {
-	conn := http.NewResponseController(w)
-	h.stream(w, r, func(out io.Writer) Binding {
-		return Binding{answer: func(*http.Request) (any, error) { return nil, write(timedWriter{out, conn}) }}
-	})
-}
-
 // UploadEndpoint declares a route with a binary request body and response R. Q must be None or have query parameters.
 type UploadEndpoint[Q, R any] Endpoint[Q, R]
 
 // HandleUpload is like Endpoint.Handle, and also passes the body to f.
 func (e UploadEndpoint[Q, R]) HandleUpload(f func(context.Context, Q, io.Reader) (R, error)) Binding {
-	return Binding{route: e.route, upload: true, answer: func(r *http.Request) (any, error) {
+	return Binding{Route: e.route, Upload: true, Answer: func(w http.ResponseWriter, r *http.Request) (any, error) {
 		withoutBody := *r
 		withoutBody.Body = http.NoBody
-		return Endpoint[Q, R](e).Handle(func(ctx context.Context, q Q) (R, error) { return f(ctx, q, r.Body) }).answer(&withoutBody)
+		return Endpoint[Q, R](e).Handle(func(ctx context.Context, q Q) (R, error) { return f(ctx, q, r.Body) }).Answer(w, &withoutBody)
 	}}
 }
 
 // Upload is like Endpoint.Call, and sends body with the request. It does not close body.
 func (e UploadEndpoint[Q, R]) Upload(ctx context.Context, c *Client, q Q, body io.Reader) (response R, _ error) {
 	for {
-		resp, err := c.request(ctx, e.route.pattern, e.route.encodeQuery(reflect.ValueOf(q)), io.NopCloser(body), binaryContent)
+		resp, err := c.request(ctx, e.route.Pattern, e.route.encodeQuery(reflect.ValueOf(q)), io.NopCloser(body), binaryContent)
 		switch {
 		case err == nil:
 			defer resp.Body.Close()
@@ -74,37 +63,4 @@ func (e UploadEndpoint[Q, R]) Upload(ctx context.Context, c *Client, q Q, body i
 		}
 		c = c.next
 	}
-}
-
-// withTimedBody applies streamStall to the body of each request.
-func withTimedBody(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		timed := *r
-		timed.Body = timedReader{r.Body, http.NewResponseController(w)}
-		next.ServeHTTP(w, &timed)
-	})
-}
-
-// timedWriter and timedReader apply streamStall to each call, if the connection supports deadlines.
-type (
-	timedWriter struct {
-		io.Writer
-		conn *http.ResponseController
-	}
-	timedReader struct {
-		io.ReadCloser
-		conn *http.ResponseController
-	}
-)
-
-func (t timedWriter) Write(p []byte) (int, error) {
-	_ = t.conn.SetWriteDeadline(time.Now().Add(streamStall))
-	n, err := t.Writer.Write(p)
-	_ = t.conn.Flush() // callers have their own buffer; the next write reports an error
-	return n, err
-}
-
-func (t timedReader) Read(p []byte) (int, error) {
-	_ = t.conn.SetReadDeadline(time.Now().Add(streamStall))
-	return t.ReadCloser.Read(p)
 }

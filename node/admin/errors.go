@@ -31,8 +31,8 @@ var (
 	ErrInternal = errors.New("internal error")
 )
 
-// errForbidden reports a token whose role does not allow a request.
-var errForbidden = errors.New("forbidden")
+// ErrForbidden reports a token whose role does not allow a request.
+var ErrForbidden = errors.New("forbidden")
 
 // errorTable is the only place where an error becomes a status and a code, and
 // a code becomes an error again. The first row that matches wins; an error with
@@ -44,7 +44,7 @@ var errorTable = []struct {
 	means  error // the error that the client returns for the code
 }{
 	{ErrUnauthorized, http.StatusUnauthorized, "unauthorized", ErrUnauthorized},
-	{errForbidden, http.StatusForbidden, "forbidden", ErrUnauthorized},
+	{ErrForbidden, http.StatusForbidden, "forbidden", ErrUnauthorized},
 	{ErrInvalid, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{layout.ErrBadID, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{metadata.ErrInvalid, http.StatusBadRequest, "invalid_request", ErrInvalid},
@@ -93,7 +93,7 @@ var errorTable = []struct {
 	{context.Canceled, http.StatusServiceUnavailable, "unavailable", ErrUnavailable},
 }
 
-func statusOf(err error) (status int, code string) {
+func StatusOf(err error) (status int, code string) {
 	for _, row := range errorTable {
 		if errors.Is(err, row.err) {
 			return row.status, row.code

@@ -9,13 +9,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// EventService lists the cluster's events.
-type EventService interface {
-	// Events returns the last events, at most limit, oldest first. It reads this node's copy of the registry, which may
-	// lag.
-	Events(ctx context.Context, limit int) ([]Event, error)
-}
-
 // Event is a decision or a change that is recorded in the registry.
 type Event struct {
 	Sequence       uint64          `json:"sequence"`                 // increases by one with each event
@@ -43,14 +36,9 @@ const (
 	MaxEventLimit     = metadata.MaxEvents
 )
 
-var listEvents = shows[int, EventList]("GET /v1/events").parameter("limit,orempty").withLimit("limit", DefaultEventLimit, 1, MaxEventLimit).inConsole(policy.ViewCluster)
+var ListEvents = shows[int, EventList]("GET /v1/events").parameter("limit,orempty").withLimit("limit", DefaultEventLimit, 1, MaxEventLimit).inConsole(policy.ViewCluster)
 
 // Events asks for the last events.
 func (c *Client) Events(ctx context.Context, limit int) (EventList, error) {
-	return listEvents.Call(ctx, c, limit)
-}
-
-func (h *handler) events(ctx context.Context, limit int) (EventList, error) {
-	events, err := h.cfg.Service.Events(ctx, limit)
-	return EventList{events}, err
+	return ListEvents.Call(ctx, c, limit)
 }

@@ -7,12 +7,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// ExplainService says how requests of the client APIs are authorized.
-type ExplainService interface {
-	// Explain evaluates a request without running it.
-	Explain(ctx context.Context, q Question) (Explanation, error)
-}
-
 // Question asks whether a request would be allowed. It has exactly one of Key, User and Anonymous.
 type Question struct {
 	Key           string   `json:"key,omitempty"`  // ID of an access key
@@ -60,21 +54,14 @@ const (
 	VerdictNoMatch Verdict = "no_match"
 )
 
-var explainPolicy = reveals[Question, Explanation]("POST /v1/policy/explain").inConsole(policy.ManageAccess) // bucket policies and object tags
+var ExplainPolicy = reveals[Question, Explanation]("POST /v1/policy/explain").inConsole(policy.ManageAccess) // bucket policies and object tags
 
 // Explain evaluates a request without running it.
 func (c *Client) Explain(ctx context.Context, q Question) (Explanation, error) {
-	return explainPolicy.Call(ctx, c, q)
+	return ExplainPolicy.Call(ctx, c, q)
 }
 
-func (h *handler) explain(ctx context.Context, q Question) (Explanation, error) {
-	if err := q.check(); err != nil {
-		return Explanation{}, err
-	}
-	return h.cfg.Identities.Explain(ctx, q)
-}
-
-func (q Question) check() error {
+func (q Question) Check() error {
 	callers := 0
 	for _, given := range []bool{q.Key != "", q.User != "", q.Anonymous} {
 		if given {

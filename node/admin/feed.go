@@ -8,21 +8,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// FeedService shows and controls the consumers of the buckets' change feeds.
-type FeedService interface {
-	// FeedStatus reads this node's copy of the registry, so it works without a leader.
-	FeedStatus(ctx context.Context) (FeedStatus, error)
-
-	// FeedFailures returns up to limit keys of a bucket that replication has failed to copy.
-	FeedFailures(ctx context.Context, bucket string, limit int) (FeedFailures, error)
-
-	// ResumeFeed resumes the paused consumers of a bucket, or of all buckets for "".
-	ResumeFeed(ctx context.Context, bucket string) error
-
-	// AcknowledgeLost ends the finding about lost notifications for a bucket, or for all buckets.
-	AcknowledgeLost(ctx context.Context, bucket string) error
-}
-
 // FeedStatus describes all change feeds.
 type FeedStatus struct {
 	Consumers        []FeedConsumer `json:"consumers"` // by bucket
@@ -93,44 +78,33 @@ const (
 )
 
 var (
-	showFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster)
-	listFeedFailures = reveals[feedFailuresQuery, FeedFailures]("GET /v1/feed/failures").withLimit("limit", DefaultFeedFailures, 1, MaxFeedFailures)
-	resumeFeed       = changes[string, struct{}]("POST /v1/feed/resume", metadata.EventSettings, "resume change feeds", "bucket").parameter("bucket")
-	acknowledgeLost  = changes[string, struct{}]("POST /v1/feed/acknowledge", metadata.EventSettings, "acknowledge lost notifications", "bucket").parameter("bucket")
+	ShowFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster)
+	ListFeedFailures = reveals[FeedFailuresQuery, FeedFailures]("GET /v1/feed/failures").withLimit("limit", DefaultFeedFailures, 1, MaxFeedFailures)
+	ResumeFeed       = changes[string, struct{}]("POST /v1/feed/resume", metadata.EventSettings, "resume change feeds", "bucket").parameter("bucket")
+	AcknowledgeLost  = changes[string, struct{}]("POST /v1/feed/acknowledge", metadata.EventSettings, "acknowledge lost notifications", "bucket").parameter("bucket")
 )
 
-type feedFailuresQuery struct {
+type FeedFailuresQuery struct {
 	Bucket string `query:"bucket,required"`
 	Limit  int    `query:"limit"`
 }
 
 // FeedStatus returns the lag, backlog and errors of every consumer.
 func (c *Client) FeedStatus(ctx context.Context) (FeedStatus, error) {
-	return showFeed.Call(ctx, c, None{})
-}
-
-func (h *handler) feedStatus(ctx context.Context, _ None) (FeedStatus, error) {
-	if h.cfg.Replication.ConfirmedStatus == nil || ActorOf(ctx).User.ID != "" { // the console asks every few seconds
-		return h.cfg.Feeds.FeedStatus(ctx)
-	}
-	return h.cfg.Replication.ConfirmedStatus(ctx)
+	return ShowFeed.Call(ctx, c, None{})
 }
 
 // FeedFailures returns up to limit keys of a bucket that replication has failed to copy.
 func (c *Client) FeedFailures(ctx context.Context, bucket string, limit int) (FeedFailures, error) {
-	return listFeedFailures.Call(ctx, c, feedFailuresQuery{bucket, limit})
-}
-
-func (h *handler) feedFailures(ctx context.Context, q feedFailuresQuery) (FeedFailures, error) {
-	return h.cfg.Feeds.FeedFailures(ctx, q.Bucket, q.Limit)
+	return ListFeedFailures.Call(ctx, c, FeedFailuresQuery{bucket, limit})
 }
 
 // ResumeFeed resumes the paused and diverged consumers of a bucket, or of all buckets for "".
 func (c *Client) ResumeFeed(ctx context.Context, bucket string) error {
-	return resumeFeed.do(ctx, c, bucket)
+	return ResumeFeed.do(ctx, c, bucket)
 }
 
 // AcknowledgeLost ends the finding about lost notifications for a bucket, or for all buckets for "".
 func (c *Client) AcknowledgeLost(ctx context.Context, bucket string) error {
-	return acknowledgeLost.do(ctx, c, bucket)
+	return AcknowledgeLost.do(ctx, c, bucket)
 }

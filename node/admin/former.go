@@ -8,7 +8,7 @@ import (
 // IsFormer reports whether n is the former identity of a node that has joined again under the same name.
 func (n Node) IsFormer() bool { return !n.Successor.IsZero() }
 
-func splitFormer(nodes []Node) NodeList {
+func SplitFormer(nodes []Node) NodeList {
 	l := NodeList{Nodes: make([]Node, 0, len(nodes))}
 	for _, n := range nodes {
 		if n.IsFormer() {
@@ -23,7 +23,7 @@ func splitFormer(nodes []Node) NodeList {
 // Machines is like Present, but shows the drives that a former identity still needs as those of its successor. The result is
 // only for display.
 func Machines(all []Node) []Node {
-	l := splitFormer(Present(all))
+	l := SplitFormer(Present(all))
 	for _, former := range l.Former {
 		if i := slices.IndexFunc(l.Nodes, func(n Node) bool { return n.ID == former.Successor }); i >= 0 {
 			l.Nodes[i].Stores = append(l.Nodes[i].Stores, slices.DeleteFunc(former.Stores, Store.Retired)...)

@@ -7,15 +7,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// GarbageService collects garbage.
-type GarbageService interface {
-	// Garbage describes the data that waits to be freed. It reads this node's copy of the registry, which may lag.
-	Garbage(ctx context.Context) (GarbageStatus, error)
-
-	// SweepGarbage has the leader free what is due.
-	SweepGarbage(ctx context.Context) (GarbageSwept, error)
-}
-
 // Amount is a number of chunks and the payload bytes in them.
 type Amount struct {
 	Chunks int   `json:"chunks"`
@@ -61,8 +52,8 @@ type GarbageSwept struct {
 }
 
 var (
-	showGarbage  = shows[None, GarbageStatus]("GET /v1/gc")
-	sweepGarbage = changes[None, GarbageSwept]("POST /v1/gc/run", noEvent, "collect garbage")
+	ShowGarbage  = shows[None, GarbageStatus]("GET /v1/gc")
+	SweepGarbage = changes[None, GarbageSwept]("POST /v1/gc/run", NoEvent, "collect garbage")
 
 	// SkipGrace has the leader free all data that has been deleted so far, without waiting for gc_grace. It fails with
 	// ErrRefused during a hold.
@@ -71,10 +62,10 @@ var (
 
 // Garbage asks what waits to be freed.
 func (c *Client) Garbage(ctx context.Context) (GarbageStatus, error) {
-	return showGarbage.Call(ctx, c, None{})
+	return ShowGarbage.Call(ctx, c, None{})
 }
 
 // SweepGarbage has the leader free now what is due.
 func (c *Client) SweepGarbage(ctx context.Context) (GarbageSwept, error) {
-	return sweepGarbage.Call(ctx, c, None{})
+	return SweepGarbage.Call(ctx, c, None{})
 }

@@ -190,7 +190,7 @@ func TestObjectIsAsGoodAsItsWorstPart(t *testing.T) {
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			r := ObjectReport{Parts: tc.parts}
-			r.assess()
+			r.Assess()
 			if r.State != tc.want {
 				t.Errorf("assess = %s, want %s", r.State, tc.want)
 			}
@@ -200,7 +200,7 @@ func TestObjectIsAsGoodAsItsWorstPart(t *testing.T) {
 
 func TestAStubIsNotReportedAsWhole(t *testing.T) {
 	r := ObjectReport{Stub: true}
-	if r.assess(); r.State != PartNotCopied {
+	if r.Assess(); r.State != PartNotCopied {
 		t.Errorf("state %q", r.State)
 	}
 }

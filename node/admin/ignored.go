@@ -15,13 +15,13 @@ const ignoredWarning = `299 - "ignored unknown query parameters: `
 const maxIgnored, maxIgnoredName = 10, 40
 
 // ignoresUnknown reports whether a route is one under /v1 that changes nothing.
-func (ro *route) ignoresUnknown() bool {
-	return ro.request != nil && (strings.HasPrefix(ro.pattern, http.MethodGet) || ro.audit.what == "" && ro.takesJSON())
+func (ro *Route) ignoresUnknown() bool {
+	return ro.request != nil && (strings.HasPrefix(ro.Pattern, http.MethodGet) || ro.Audit.What == "" && ro.takesJSON())
 }
 
-// withoutUnknown removes the query parameters that a route does not have, such as one that defeats
+// WithoutUnknown removes the query parameters that a route does not have, such as one that defeats
 // caches, and names them in a Warning header. Routes that change something refuse them instead.
-func (ro *route) withoutUnknown(next http.Handler) http.Handler {
+func (ro *Route) WithoutUnknown(next http.Handler) http.Handler {
 	if !ro.ignoresUnknown() {
 		return next
 	}

@@ -10,12 +10,13 @@ import (
 	"testing"
 )
 
-type noNodes struct{ Service }
-
-func (noNodes) Nodes(context.Context) ([]Node, error) { return nil, nil }
+func noNodes() http.Handler {
+	b := ListNodes.Handle(func(context.Context, *string) (NodeList, error) { return NodeList{}, nil })
+	return b.Route.WithoutUnknown(served(b))
+}
 
 func TestARouteThatChangesNothingNamesWhatItIgnores(t *testing.T) {
-	api := NewHandler(Config{Service: noNodes{}})
+	api := noNodes()
 	for query, want := range map[string]string{
 		"all=true":                  "",
 		"_=123":                     "_",
@@ -36,7 +37,7 @@ func TestARouteThatChangesNothingNamesWhatItIgnores(t *testing.T) {
 }
 
 func TestTheClientRefusesAResponseThatIgnoredItsParameter(t *testing.T) {
-	server := httptest.NewServer(NewHandler(Config{Service: noNodes{}}))
+	server := httptest.NewServer(noNodes())
 	defer server.Close()
 	c := &Client{base: server.URL, http: server.Client()}
 	resp, err := c.send(t.Context(), "GET /v1/nodes", url.Values{"newer": {"true"}}, nil)

@@ -6,21 +6,15 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// IndexService rebuilds the registry's index.
-type IndexService interface {
-	// Reindex deletes the index on every node. The leader then builds it again in the background.
-	Reindex(ctx context.Context) error
-}
-
 // IndexBuild is the progress of building the registry's index. Until the index is complete,
 // background tasks scan all objects and parts instead.
 type IndexBuild struct {
 	Rows uint64 `json:"rows"` // objects, versions, parts and garbage entries indexed so far
 }
 
-var reindex = changes[None, None]("POST /v1/registry/reindex", metadata.EventSettings, "rebuild the registry index")
+var Reindex = changes[None, None]("POST /v1/registry/reindex", metadata.EventSettings, "rebuild the registry index")
 
 // Reindex starts rebuilding the registry's index.
 func (c *Client) Reindex(ctx context.Context) error {
-	return reindex.do(ctx, c, None{})
+	return Reindex.do(ctx, c, None{})
 }

@@ -26,7 +26,7 @@ type Maintenance struct {
 var (
 	// StartMaintenance starts the maintenance of a node, or sets a new end. Unless it is a dry run or
 	// allows downtime, it fails with ErrMargin if the node cannot be stopped safely.
-	StartMaintenance = changes[MaintenanceRequest, Maintenance]("POST /v1/maintenance", metadata.EventMember, "start maintenance", "node", "for", "allow_downtime", dryRunParam)
+	StartMaintenance = changes[MaintenanceRequest, Maintenance]("POST /v1/maintenance", metadata.EventMember, "start maintenance", "node", "for", "allow_downtime", DryRunParam)
 
 	// EndMaintenance ends the maintenance of a node. It also succeeds if there is none.
 	EndMaintenance = changes[layout.NodeID, None]("DELETE /v1/maintenance", metadata.EventMember, "end maintenance", "node").parameter("node,required")

@@ -9,20 +9,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// MemberService manages the members of the registry.
-type MemberService interface {
-	// Members lists the members of the registry.
-	Members(ctx context.Context) (MemberList, error)
-
-	// ChangeMembers records an operator's decision; the cluster follows it
-	// afterwards. Errors are those of metadata.Raft.ChangeMembers.
-	ChangeMembers(ctx context.Context, c metadata.MembersChange) error
-
-	// TransferLeadership makes the given voter the leader, or any other voter if to is zero. It waits until that voter
-	// leads.
-	TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error)
-}
-
 // MemberList is the membership of the registry.
 type MemberList struct {
 	// Version identifies this membership. A change includes it, and is refused if the membership has changed since.
@@ -47,12 +33,12 @@ type Member struct {
 }
 
 var (
-	listMembers        = shows[None, MemberList]("GET /v1/members")
-	changeMembers      = changes[membersQuery, None]("POST /v1/members", noEvent, "change members", "verb", "node", "by", "force")
-	transferLeadership = changes[layout.NodeID, Leadership]("POST /v1/leader", noEvent, "transfer leadership", "node").parameter("node,omitzero")
+	ListMembers        = shows[None, MemberList]("GET /v1/members")
+	ChangeMembers      = changes[MembersQuery, None]("POST /v1/members", NoEvent, "change members", "verb", "node", "by", "force")
+	TransferLeadership = changes[layout.NodeID, Leadership]("POST /v1/leader", NoEvent, "transfer leadership", "node").parameter("node,omitzero")
 )
 
-type membersQuery struct {
+type MembersQuery struct {
 	Verb    string        `query:"verb,required"`
 	Node    layout.NodeID `query:"node,required"`
 	By      layout.NodeID `query:"by,omitzero,orempty"`
@@ -62,20 +48,12 @@ type membersQuery struct {
 
 // Members lists the members of the registry.
 func (c *Client) Members(ctx context.Context) (MemberList, error) {
-	return listMembers.Call(ctx, c, None{})
+	return ListMembers.Call(ctx, c, None{})
 }
 
 // ChangeMembers records a decision about the membership.
 func (c *Client) ChangeMembers(ctx context.Context, change metadata.MembersChange) error {
-	return changeMembers.do(ctx, c, membersQuery{change.Verb.String(), change.Node, change.By, change.Version, change.Force})
-}
-
-func (h *handler) changeMembers(ctx context.Context, q membersQuery) error {
-	i := slices.IndexFunc(membersVerbs, func(m metadata.MembersVerb) bool { return m.String() == q.Verb })
-	if i < 0 {
-		return fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
-	}
-	return h.cfg.Service.ChangeMembers(ctx, metadata.MembersChange{Verb: membersVerbs[i], Node: q.Node, By: q.By, Version: q.Version, Force: q.Force})
+	return ChangeMembers.do(ctx, c, MembersQuery{change.Verb.String(), change.Node, change.By, change.Version, change.Force})
 }
 
 // membersVerbs are the verbs by their names on the wire.
@@ -91,5 +69,14 @@ type Leadership struct {
 
 // TransferLeadership makes the given voter the leader, or any other voter if to is zero.
 func (c *Client) TransferLeadership(ctx context.Context, to layout.NodeID) (Leadership, error) {
-	return transferLeadership.Call(ctx, c, to)
+	return TransferLeadership.Call(ctx, c, to)
+}
+
+// Change returns the change that a request asks for.
+func (q MembersQuery) Change() (metadata.MembersChange, error) {
+	i := slices.IndexFunc(membersVerbs, func(m metadata.MembersVerb) bool { return m.String() == q.Verb })
+	if i < 0 {
+		return metadata.MembersChange{}, fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
+	}
+	return metadata.MembersChange{Verb: membersVerbs[i], Node: q.Node, By: q.By, Version: q.Version, Force: q.Force}, nil
 }

@@ -12,36 +12,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// MigrationService migrates buckets from other S3 stores.
-type MigrationService interface {
-	// Migrations returns the running or most recent migration of each bucket, without its failures.
-	Migrations(ctx context.Context) ([]Migration, error)
-
-	// Migration returns that of one bucket, with up to the given number of failures and of unverified copies.
-	Migration(ctx context.Context, bucket string, failures int) (Migration, error)
-
-	// StartMigration starts a migration, and creates the bucket if necessary. If the bucket has one,
-	// it resumes that and retries its failed versions; the target may then be "".
-	StartMigration(ctx context.Context, bucket, target string) (Migration, error)
-
-	// PauseMigration stops the background copy. Clients still read from the source.
-	PauseMigration(ctx context.Context, bucket string) (Migration, error)
-
-	// DropFailed gives up some of the failed versions. Repeat it until none is left.
-	DropFailed(ctx context.Context, bucket string) (Migration, error)
-
-	// RecheckSource lists one page of the source again. after is "" or the Next of the previous page.
-	RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error)
-
-	// FinishMigration ends a migration that has nothing left to copy, unless a comparison with the
-	// source finds differences.
-	FinishMigration(ctx context.Context, bucket string) (Migration, error)
-
-	// CancelMigration deletes an incomplete index, or gives up some of the versions that are not
-	// copied. Repeat it until the migration has ended.
-	CancelMigration(ctx context.Context, bucket string) (Migration, error)
-}
-
 // The values of Migration.State.
 const (
 	MigrationIndexing  = "indexing" // clients get 503
@@ -139,38 +109,34 @@ type SourceCheck struct {
 }
 
 var (
-	listMigrations  = shows[None, []Migration]("GET /v1/migrations").inConsole(policy.ViewCluster)
-	showMigration   = reveals[migrationQuery, Migration]("GET /v1/migration").withLimit("failures", DefaultMigrationFailures, 0, MaxMigrationFailures)
-	recheckSource   = reveals[sourceQuery, SourceCheck]("GET /v1/migration/source")
-	startMigration  = changes[MigrationStart, Migration]("POST /v1/migration", metadata.EventMigration, "start migration", "bucket", "from", "owner", "skip_settings")
-	pauseMigration  = changes[string, Migration]("POST /v1/migration/pause", metadata.EventMigration, "pause migration", "bucket").parameter("bucket")
-	dropFailed      = changes[string, Migration]("POST /v1/migration/drop-failed", metadata.EventMigration, "drop failed versions", "bucket").parameter("bucket")
-	finishMigration = changes[string, Migration]("POST /v1/migration/finish", metadata.EventMigration, "finish migration", "bucket").parameter("bucket")
-	cancelMigration = changes[string, Migration]("POST /v1/migration/cancel", metadata.EventMigration, "cancel migration", "bucket").parameter("bucket")
+	ListMigrations  = shows[None, []Migration]("GET /v1/migrations").inConsole(policy.ViewCluster)
+	ShowMigration   = reveals[MigrationQuery, Migration]("GET /v1/migration").withLimit("failures", DefaultMigrationFailures, 0, MaxMigrationFailures)
+	RecheckSource   = reveals[SourceQuery, SourceCheck]("GET /v1/migration/source")
+	StartMigration  = changes[MigrationStart, Migration]("POST /v1/migration", metadata.EventMigration, "start migration", "bucket", "from", "owner", "skip_settings")
+	PauseMigration  = changes[string, Migration]("POST /v1/migration/pause", metadata.EventMigration, "pause migration", "bucket").parameter("bucket")
+	DropFailed      = changes[string, Migration]("POST /v1/migration/drop-failed", metadata.EventMigration, "drop failed versions", "bucket").parameter("bucket")
+	FinishMigration = changes[string, Migration]("POST /v1/migration/finish", metadata.EventMigration, "finish migration", "bucket").parameter("bucket")
+	CancelMigration = changes[string, Migration]("POST /v1/migration/cancel", metadata.EventMigration, "cancel migration", "bucket").parameter("bucket")
 )
 
-type migrationQuery struct {
+type MigrationQuery struct {
 	Bucket   string `query:"bucket"`
 	Failures int    `query:"failures"`
 }
 
-type sourceQuery struct {
+type SourceQuery struct {
 	Bucket string `query:"bucket"`
 	After  string `query:"after"`
 }
 
 // Migrations returns all migrations.
 func (c *Client) Migrations(ctx context.Context) ([]Migration, error) {
-	return listMigrations.Call(ctx, c, None{})
+	return ListMigrations.Call(ctx, c, None{})
 }
 
 // Migration returns the migration of a bucket, with up to the given number of failures.
 func (c *Client) Migration(ctx context.Context, bucket string, failures int) (Migration, error) {
-	return showMigration.Call(ctx, c, migrationQuery{bucket, failures})
-}
-
-func (h *handler) migration(ctx context.Context, q migrationQuery) (Migration, error) {
-	return h.cfg.Migrations.Migration(ctx, q.Bucket, q.Failures)
+	return ShowMigration.Call(ctx, c, MigrationQuery{bucket, failures})
 }
 
 // MigrationStart starts or resumes a migration.
@@ -183,54 +149,35 @@ type MigrationStart struct {
 	SkipSettings bool `query:"skip_settings,omitzero"`
 }
 
-// StartMigration is StartMigrationFor with a bucket of root.
-func (c *Client) StartMigration(ctx context.Context, bucket, target string) (Migration, error) {
-	return c.StartMigrationFor(ctx, MigrationStart{Bucket: bucket, From: target})
-}
-
 // StartMigrationFor starts or resumes a migration, and does not wait for it.
 func (c *Client) StartMigrationFor(ctx context.Context, s MigrationStart) (Migration, error) {
-	return startMigration.Call(ctx, c, s)
-}
-
-func (h *handler) startMigration(ctx context.Context, s MigrationStart) (Migration, error) {
-	switch {
-	case s.Owner == "" && !s.SkipSettings:
-		return h.cfg.Migrations.StartMigration(ctx, s.Bucket, s.From)
-	case h.cfg.StartMigration == nil:
-		return Migration{}, fmt.Errorf("%w: this server does not support owner or skip_settings", ErrInvalid)
-	}
-	return h.cfg.StartMigration(ctx, s)
+	return StartMigration.Call(ctx, c, s)
 }
 
 // PauseMigration stops the background copy.
 func (c *Client) PauseMigration(ctx context.Context, bucket string) (Migration, error) {
-	return pauseMigration.Call(ctx, c, bucket)
+	return PauseMigration.Call(ctx, c, bucket)
 }
 
 // DropFailed gives up some of the failed versions.
 func (c *Client) DropFailed(ctx context.Context, bucket string) (Migration, error) {
-	return dropFailed.Call(ctx, c, bucket)
+	return DropFailed.Call(ctx, c, bucket)
 }
 
 // RecheckSource lists one page of the source again.
 func (c *Client) RecheckSource(ctx context.Context, bucket, after string) (SourceCheck, error) {
-	return recheckSource.Call(ctx, c, sourceQuery{bucket, after})
-}
-
-func (h *handler) recheckSource(ctx context.Context, q sourceQuery) (SourceCheck, error) {
-	return h.cfg.Migrations.RecheckSource(ctx, q.Bucket, q.After)
+	return RecheckSource.Call(ctx, c, SourceQuery{bucket, after})
 }
 
 // FinishMigration ends a migration that has nothing left to copy. It compares the bucket with its
 // source first, and returns ErrRefused if they differ.
 func (c *Client) FinishMigration(ctx context.Context, bucket string) (Migration, error) {
-	return finishMigration.Call(ctx, c, bucket)
+	return FinishMigration.Call(ctx, c, bucket)
 }
 
 // CancelMigration takes one step towards ending a migration without its remaining versions.
 func (c *Client) CancelMigration(ctx context.Context, bucket string) (Migration, error) {
-	return cancelMigration.Call(ctx, c, bucket)
+	return CancelMigration.Call(ctx, c, bucket)
 }
 
 // OpenMigration is an unfinished migration in a Status. It leaves out the text of errors, which can

@@ -2,9 +2,7 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
-	"strconv"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -200,30 +198,16 @@ type NodeList struct {
 	Former []Node `json:"former_identities,omitempty"`
 }
 
-var listNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
+var ListNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
 
 // Nodes lists the nodes and their drives, except those that were replaced.
 func (c *Client) Nodes(ctx context.Context) (NodeList, error) {
-	return listNodes.Call(ctx, c, nil)
+	return ListNodes.Call(ctx, c, nil)
 }
 
 // AllNodes lists every node and store that the registry knows.
 func (c *Client) AllNodes(ctx context.Context) (NodeList, error) {
-	return listNodes.Call(ctx, c, new("true"))
-}
-
-func (h *handler) nodes(ctx context.Context, all *string) (_ NodeList, err error) {
-	withReplaced := all != nil // "?all" needs no value
-	if withReplaced && *all != "" {
-		if withReplaced, err = strconv.ParseBool(*all); err != nil {
-			return NodeList{}, fmt.Errorf("%w: all must be true or false", ErrInvalid)
-		}
-	}
-	nodes, err := h.cfg.Service.Nodes(ctx)
-	if !withReplaced {
-		return splitFormer(Present(nodes)), err
-	}
-	return NodeList{Nodes: nodes}, err
+	return ListNodes.Call(ctx, c, new("true"))
 }
 
 // Ref names the node.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"io/fs"
-	"net/http"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -77,24 +76,14 @@ type BackupChunksRequest struct {
 
 // The routes of a node backup. The parameter of the last two is NodeBackup.Hold.
 var (
-	BeginBackup = changes[None, NodeBackup]("POST /v1/backup/begin", noEvent, "back up the node with its secrets")
+	BeginBackup = changes[None, NodeBackup]("POST /v1/backup/begin", NoEvent, "back up the node with its secrets")
 	RenewBackup = reveals[string, None]("POST /v1/backup/renew").parameter("hold,required")
 	EndBackup   = reveals[string, None]("POST /v1/backup/end").parameter("hold,required")
 
-	readBackupChunks = reveals[BackupChunksRequest, None]("POST /v1/backup/chunks") // the response is a binary stream
+	ReadBackupChunks = DownloadEndpoint[BackupChunksRequest](reveals[BackupChunksRequest, None]("POST /v1/backup/chunks"))
 )
 
 // BackupChunks returns a stream of those requested chunks that the node can read.
 func (c *Client) BackupChunks(ctx context.Context, q BackupChunksRequest) (io.ReadCloser, error) {
-	resp, err := readBackupChunks.route.send(ctx, c, q)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
-}
-
-func (h *handler) backupChunks(w http.ResponseWriter, r *http.Request) {
-	h.stream(w, r, func(out io.Writer) Binding {
-		return readBackupChunks.run(func(ctx context.Context, q BackupChunksRequest) error { return h.cfg.BackupChunks(ctx, q, out) })
-	})
+	return ReadBackupChunks.Download(ctx, c, q)
 }

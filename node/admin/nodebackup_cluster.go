@@ -68,8 +68,8 @@ type BackupReport struct {
 // These routes work for any cluster, together with RenewBackup and EndBackup. BeginBackup remains for an older
 // partctl, which would take a cluster for a single node.
 var (
-	StartBackup  = changes[None, BackupStart]("POST /v1/backup/start", noEvent, "back up the cluster with its secrets").withToken()
-	ReportBackup = changes[BackupReport, None]("POST /v1/backup/report", noEvent, "record a complete backup").withToken()
+	StartBackup  = changes[None, BackupStart]("POST /v1/backup/start", NoEvent, "back up the cluster with its secrets").withToken()
+	ReportBackup = changes[BackupReport, None]("POST /v1/backup/report", NoEvent, "record a complete backup").withToken()
 
 	// ReadBackupSnapshot responds with a backup of the registry.
 	ReadBackupSnapshot = DownloadEndpoint[BackupSnapshotRequest](reveals[BackupSnapshotRequest, None]("POST /v1/backup/snapshot").withToken())

@@ -2,28 +2,11 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
-
-// ObjectService inspects objects.
-type ObjectService interface {
-	// InspectObject reads every chunk of an object in full and reports what
-	// it found. The caller sets the State of parts and object;
-	// implementations leave them empty.
-	InspectObject(ctx context.Context, bucket, key string) (ObjectReport, error)
-}
-
-// VersionInspector is implemented by a Service that can also inspect noncurrent versions.
-type VersionInspector interface {
-	// InspectVersion is InspectObject for one version of an object.
-	InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error)
-}
-
-var errNoVersions = fmt.Errorf("%w: this node cannot inspect versions; upgrade it first", ErrRefused)
 
 // PartState says how readable a part is. An object has the state of its worst part.
 type PartState string
@@ -84,49 +67,21 @@ type ChunkReport struct {
 	Detail string         `json:"detail,omitempty"` // the error behind a state other than ok
 }
 
-var inspectObject = reveals[objectQuery, ObjectReport]("GET /v1/object")
+var InspectObject = reveals[ObjectQuery, ObjectReport]("GET /v1/object")
 
-type objectQuery struct {
+type ObjectQuery struct {
 	Bucket    string `query:"bucket,required"`
 	Key       string `query:"key,required"`
 	VersionID string `query:"version_id"`
 }
 
-// InspectObject has every chunk of an object read and verified.
-func (c *Client) InspectObject(ctx context.Context, bucket, key string) (ObjectReport, error) {
-	return c.InspectVersion(ctx, bucket, key, "")
-}
-
 // InspectVersion is InspectObject for one version of an object; "" is the current one.
 func (c *Client) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
-	report, err := inspectObject.Call(ctx, c, objectQuery{bucket, key, string(id)})
-	if err == nil && id != "" && report.VersionID != id { // earlier releases ignore the parameter
-		return ObjectReport{}, errNoVersions
-	}
-	return report, err
+	return InspectObject.Call(ctx, c, ObjectQuery{bucket, key, string(id)})
 }
 
-func (h *handler) inspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
-	if id == "" {
-		return h.cfg.Service.InspectObject(ctx, bucket, key)
-	}
-	versions, ok := h.cfg.Service.(VersionInspector)
-	if !ok {
-		return ObjectReport{}, errNoVersions
-	}
-	return versions.InspectVersion(ctx, bucket, key, id)
-}
-
-func (h *handler) inspectObject(ctx context.Context, q objectQuery) (ObjectReport, error) {
-	report, err := h.inspectVersion(ctx, q.Bucket, q.Key, metadata.VersionID(q.VersionID))
-	if err == nil {
-		report.assess()
-	}
-	return report, err
-}
-
-// assess sets the state of each part and of the object, the worst of them.
-func (r *ObjectReport) assess() {
+// Assess sets the state of each part and of the object, the worst of them.
+func (r *ObjectReport) Assess() {
 	if r.State = PartWhole; r.Stub {
 		r.State = PartNotCopied
 	}

@@ -6,18 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/auth/policy"
 )
-
-// OverviewService gathers what an Overview is made of.
-type OverviewService interface {
-	// Look queries all nodes. Like Status, it works without a leader.
-	Look(ctx context.Context) (Look, error)
-}
 
 // Look is the combined result of querying all nodes once.
 type Look struct {
@@ -76,43 +69,16 @@ type NodeBrief struct {
 // overviewEvents is how many events an Overview has.
 const overviewEvents = 8
 
-var showOverview = shows[None, Overview]("GET /v1/overview").inConsole(policy.ViewCluster)
+var ShowOverview = shows[None, Overview]("GET /v1/overview").inConsole(policy.ViewCluster)
 
 // Overview asks for the cluster at a glance.
 func (c *Client) Overview(ctx context.Context) (Overview, error) {
-	return showOverview.Call(ctx, c, None{})
+	return ShowOverview.Call(ctx, c, None{})
 }
 
-// lastOverview caches the overview for all viewers. A node spends at most 10% of its time querying the others, unless
-// the overview would then be older than overviewAge.
-type lastOverview struct {
-	mu    sync.Mutex
-	until time.Time
-	Overview
-}
-
-const overviewAge = 5 * time.Second
-
-func (h *handler) overview(ctx context.Context, _ None) (Overview, error) {
-	h.last.mu.Lock()
-	defer h.last.mu.Unlock()
-	began := time.Now()
-	if began.Before(h.last.until) {
-		return h.last.Overview, nil
-	}
-	ctx = context.WithoutCancel(ctx) // a canceled request must not make nodes appear offline to later viewers
-	look, err := h.cfg.Service.Look(ctx)
-	if err != nil {
-		return Overview{}, err
-	}
-	events, _ := h.cfg.Service.Events(ctx, MaxEventLimit) // the overview is useful even without events
-	h.last.Overview, h.last.until = look.overview(events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
-	return h.last.Overview, nil
-}
-
-func (l Look) overview(events []Event, now time.Time) Overview {
+func (l Look) Overview(events []Event, now time.Time) Overview {
 	l.Status.Assess()
-	l.Status.date(events)
+	l.Status.Date(events)
 	nodes := Present(l.Nodes)
 	summaries, drives := summarize(Machines(nodes), l.Status.Reasons), space(nodes, l.Growth, l.Status.Usable)
 	recent := slices.Clone(events[max(0, len(events)-overviewEvents):])

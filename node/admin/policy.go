@@ -10,27 +10,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// PolicyService manages named identity policies.
-type PolicyService interface {
-	// Policies lists all policies, including the built-in ones.
-	Policies(ctx context.Context) ([]Policy, error)
-
-	// Policy returns one policy with its document.
-	Policy(ctx context.Context, name string) (Policy, error)
-
-	// PutPolicy creates or replaces a policy. The warnings describe likely mistakes in it.
-	PutPolicy(ctx context.Context, name string, document Document) (warnings []string, err error)
-
-	// DeletePolicy deletes a policy that is not attached.
-	DeletePolicy(ctx context.Context, name string) error
-
-	// AttachPolicy gives a policy to a user or a group.
-	AttachPolicy(ctx context.Context, a Attachment) error
-
-	// DetachPolicy takes a policy from a user or a group.
-	DetachPolicy(ctx context.Context, a Attachment) error
-}
-
 // Document is the JSON text of a policy. In requests and responses it is a JSON object, not a string.
 type Document string
 
@@ -52,8 +31,8 @@ func (d *Document) UnmarshalJSON(b []byte) error {
 // unescapeHTML undoes the escapes that encoding/json adds, so a policy reads as it was written.
 var unescapeHTML = strings.NewReplacer(`\\`, `\\`, `\u0026`, "&", `\u003c`, "<", `\u003e`, ">").Replace
 
-// digest identifies a document in an audit record.
-func (d Document) digest() string {
+// Digest identifies a document in an audit record.
+func (d Document) Digest() string {
 	if d == "" {
 		return ""
 	}
@@ -75,33 +54,25 @@ type PolicyList struct {
 }
 
 var (
-	listPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess)
-	showPolicy   = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess)
-	putPolicy    = changes[policyRequest, SavedPolicy]("POST /v1/policy", metadata.EventUser, "put policy").inConsole(policy.ManageAccess)
-	deletePolicy = changes[string, None]("DELETE /v1/policy", metadata.EventUser, "delete policy", "name").parameter("name,required").inConsole(policy.ManageAccess)
-	attachPolicy = changes[Attachment, None]("POST /v1/policy/attach", metadata.EventUser, "attach policy").inConsole(policy.ManageAccess)
-	detachPolicy = changes[Attachment, None]("POST /v1/policy/detach", metadata.EventUser, "detach policy").inConsole(policy.ManageAccess)
+	ListPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess)
+	ShowPolicy   = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess)
+	PutPolicy    = changes[PolicyRequest, SavedPolicy]("POST /v1/policy", metadata.EventUser, "put policy").inConsole(policy.ManageAccess)
+	DeletePolicy = changes[string, None]("DELETE /v1/policy", metadata.EventUser, "delete policy", "name").parameter("name,required").inConsole(policy.ManageAccess)
+	AttachPolicy = changes[Attachment, None]("POST /v1/policy/attach", metadata.EventUser, "attach policy").inConsole(policy.ManageAccess)
+	DetachPolicy = changes[Attachment, None]("POST /v1/policy/detach", metadata.EventUser, "detach policy").inConsole(policy.ManageAccess)
 )
 
 // Policies lists all policies, without their documents.
 func (c *Client) Policies(ctx context.Context) (PolicyList, error) {
-	return listPolicies.Call(ctx, c, None{})
-}
-
-func (h *handler) policies(ctx context.Context, _ None) (PolicyList, error) {
-	all, err := h.cfg.Identities.Policies(ctx)
-	for i, p := range all {
-		all[i].Users, all[i].Groups, all[i].Document = list(p.Users), list(p.Groups), ""
-	}
-	return PolicyList{Policies: all}, err
+	return ListPolicies.Call(ctx, c, None{})
 }
 
 // Policy returns one policy with its document.
 func (c *Client) Policy(ctx context.Context, name string) (Policy, error) {
-	return showPolicy.Call(ctx, c, name)
+	return ShowPolicy.Call(ctx, c, name)
 }
 
-type policyRequest struct {
+type PolicyRequest struct {
 	Name     string   `json:"name"`
 	Document Document `json:"document"`
 }
@@ -114,22 +85,12 @@ type SavedPolicy struct {
 
 // PutPolicy creates or replaces a policy.
 func (c *Client) PutPolicy(ctx context.Context, name string, document Document) (SavedPolicy, error) {
-	return putPolicy.Call(ctx, c, policyRequest{name, document})
-}
-
-func (h *handler) putPolicy(ctx context.Context, p policyRequest) (SavedPolicy, error) {
-	if p.Document == "" {
-		return SavedPolicy{}, fmt.Errorf("%w: document is required", ErrInvalid)
-	}
-	AuditDetail(ctx, "name", p.Name)
-	AuditDetail(ctx, "document", p.Document.digest())
-	warnings, err := h.cfg.Identities.PutPolicy(ctx, p.Name, p.Document)
-	return SavedPolicy{Name: p.Name, Warnings: warnings}, err
+	return PutPolicy.Call(ctx, c, PolicyRequest{name, document})
 }
 
 // DeletePolicy deletes a policy that is not attached.
 func (c *Client) DeletePolicy(ctx context.Context, name string) error {
-	return deletePolicy.do(ctx, c, name)
+	return DeletePolicy.do(ctx, c, name)
 }
 
 // Attachment links a policy to either a user or a group.
@@ -141,26 +102,10 @@ type Attachment struct {
 
 // AttachPolicy gives a policy to a user or a group.
 func (c *Client) AttachPolicy(ctx context.Context, a Attachment) error {
-	return attachPolicy.do(ctx, c, a)
-}
-
-func (h *handler) attachPolicy(ctx context.Context, a Attachment) error {
-	a.audit(ctx)
-	return h.cfg.Identities.AttachPolicy(ctx, a)
+	return AttachPolicy.do(ctx, c, a)
 }
 
 // DetachPolicy takes a policy from a user or a group.
 func (c *Client) DetachPolicy(ctx context.Context, a Attachment) error {
-	return detachPolicy.do(ctx, c, a)
-}
-
-func (h *handler) detachPolicy(ctx context.Context, a Attachment) error {
-	a.audit(ctx)
-	return h.cfg.Identities.DetachPolicy(ctx, a)
-}
-
-func (a Attachment) audit(ctx context.Context) {
-	AuditDetail(ctx, "policy", a.Policy)
-	AuditDetail(ctx, "user", a.User)
-	AuditDetail(ctx, "group", a.Group)
+	return DetachPolicy.do(ctx, c, a)
 }

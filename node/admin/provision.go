@@ -2,18 +2,9 @@ package admin
 
 import (
 	"context"
-	"strconv"
-	"strings"
 
 	"github.com/partstore/partstore/metadata"
 )
-
-// Provisioner applies provisioning documents.
-type Provisioner interface {
-	// Provision applies a document, whatever its revision. If the result has a conflict that was
-	// known beforehand, nothing was written.
-	Provision(ctx context.Context, p Provisioning) (Provisioned, error)
-}
 
 // Provisioning is a provisioning document with everything that it refers to. It contains secrets.
 type Provisioning struct {
@@ -58,21 +49,9 @@ func (p Provisioned) Names(result string) (names []string) {
 	return names
 }
 
-var provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document")
+var Provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document")
 
 // Provision applies a provisioning document.
 func (c *Client) Provision(ctx context.Context, p Provisioning) (Provisioned, error) {
-	return provision.Call(ctx, c, p)
-}
-
-func (h *handler) provision(ctx context.Context, p Provisioning) (Provisioned, error) {
-	result, err := h.cfg.Provisioner.Provision(ctx, p)
-	if p.DryRun || err == nil && !result.Applied {
-		AuditDryRun(ctx)
-	}
-	AuditDetail(ctx, "revision", strconv.FormatUint(result.Revision, 10))
-	for _, outcome := range []string{ProvisionCreated, ProvisionChanged, ProvisionConflict} {
-		AuditDetail(ctx, outcome, strings.Join(result.Names(outcome), ", "))
-	}
-	return result, err
+	return Provision.Call(ctx, c, p)
 }

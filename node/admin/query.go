@@ -55,7 +55,7 @@ func (p parameter) in(request reflect.Value) reflect.Value {
 	return request.FieldByIndex(p.field)
 }
 
-func (ro *route) parameterList() string {
+func (ro *Route) parameterList() string {
 	if len(ro.parameters) == 0 {
 		return "it has no query parameters"
 	}
@@ -67,7 +67,7 @@ func (ro *route) parameterList() string {
 }
 
 // encodeQuery also sends false and 0, because earlier releases require some of them.
-func (ro *route) encodeQuery(request reflect.Value) url.Values {
+func (ro *Route) encodeQuery(request reflect.Value) url.Values {
 	query := url.Values{}
 	for _, p := range ro.parameters {
 		switch v := p.in(request); {
@@ -92,14 +92,14 @@ func formatValue(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-func (ro *route) decodeQuery(raw string, request reflect.Value) error {
+func (ro *Route) decodeQuery(raw string, request reflect.Value) error {
 	query, err := url.ParseQuery(raw) // URL.Query would drop the pairs that it cannot parse
 	if err != nil {
 		return errors.New("the query string is malformed; percent-encode each % and ; in it")
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if !slices.ContainsFunc(ro.parameters, func(p parameter) bool { return p.name == name }) {
-			return fmt.Errorf("%s does not take %.40q, and %s%s", ro.pattern, name, ro.parameterList(), ro.hint)
+			return fmt.Errorf("%s does not take %.40q, and %s%s", ro.Pattern, name, ro.parameterList(), ro.hint)
 		}
 	}
 	for _, p := range ro.parameters {

@@ -8,15 +8,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// QuotaService manages the quotas of buckets and users.
-type QuotaService interface {
-	// Quotas lists the buckets that have a quota by name, and then the users by ID.
-	Quotas(ctx context.Context) ([]QuotaStatus, error)
-
-	// SetQuota changes limits, and returns the quota with its current usage.
-	SetQuota(ctx context.Context, c QuotaChange) (QuotaStatus, error)
-}
-
 // Quota holds the limits of a bucket or user. Zero means no limit.
 type Quota struct {
 	Bytes   int64 `json:"bytes"`
@@ -103,46 +94,23 @@ func (c QuotaChange) Apply(q Quota) Quota {
 }
 
 var (
-	listQuotas  = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess)
-	setQuota    = changes[QuotaChange, QuotaStatus]("POST /v1/quota", metadata.EventSettings, "set quota", "bucket", "user", "bytes", "objects").inConsole(policy.ManageAccess)
-	removeQuota = changes[QuotaSubject, None]("DELETE /v1/quota", metadata.EventSettings, "remove quota", "bucket", "user").inConsole(policy.ManageAccess).
+	ListQuotas  = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess)
+	SetQuota    = changes[QuotaChange, QuotaStatus]("POST /v1/quota", metadata.EventSettings, "set quota", "bucket", "user", "bytes", "objects").inConsole(policy.ManageAccess)
+	RemoveQuota = changes[QuotaSubject, None]("DELETE /v1/quota", metadata.EventSettings, "remove quota", "bucket", "user").inConsole(policy.ManageAccess).
 			withHint("DELETE removes both limits; to remove one, POST it with the value 0")
 )
 
 // Quotas lists all quotas with their usage.
 func (c *Client) Quotas(ctx context.Context) (QuotaList, error) {
-	return listQuotas.Call(ctx, c, None{})
-}
-
-func (h *handler) listQuotas(ctx context.Context, _ None) (QuotaList, error) {
-	quotas, err := h.cfg.Quotas.Quotas(ctx)
-	return QuotaList{Quotas: quotas}, err
+	return ListQuotas.Call(ctx, c, None{})
 }
 
 // SetQuota changes the limits of a bucket or user.
 func (c *Client) SetQuota(ctx context.Context, change QuotaChange) (QuotaStatus, error) {
-	return setQuota.Call(ctx, c, change)
-}
-
-func (h *handler) setQuota(ctx context.Context, c QuotaChange) (QuotaStatus, error) {
-	invalid := func(limit *int64) bool { return limit != nil && (*limit < 0 || *limit > metadata.MaxQuota) }
-	switch {
-	case (c.Bucket == "") == (c.User == ""):
-		return QuotaStatus{}, fmt.Errorf("%w: give either one bucket or one user", ErrInvalid)
-	case c.Bytes == nil && c.Objects == nil:
-		return QuotaStatus{}, fmt.Errorf("%w: give bytes, objects or both", ErrInvalid)
-	case invalid(c.Bytes) || invalid(c.Objects):
-		return QuotaStatus{}, fmt.Errorf("%w: bytes and objects must be whole numbers from 0 (no limit) to %d", ErrInvalid, int64(metadata.MaxQuota))
-	}
-	return h.cfg.Quotas.SetQuota(ctx, c)
+	return SetQuota.Call(ctx, c, change)
 }
 
 // RemoveQuota removes both limits of a bucket or user. It succeeds if there are none.
 func (c *Client) RemoveQuota(ctx context.Context, s QuotaSubject) error {
-	return removeQuota.do(ctx, c, s)
-}
-
-func (h *handler) removeQuota(ctx context.Context, s QuotaSubject) error {
-	_, err := h.setQuota(ctx, QuotaChange{QuotaSubject: s, Bytes: new(int64), Objects: new(int64)})
-	return err
+	return RemoveQuota.do(ctx, c, s)
 }

@@ -22,11 +22,11 @@ func TestReferenceListsEveryRouteAndErrorCode(t *testing.T) {
 		rows[row[1]] = row[2:]
 	}
 	for _, r := range routes {
-		row, want := rows[r.pattern], declaredNames(r)
-		if delete(rows, r.pattern); row == nil || row[0] != r.needs.String() {
-			t.Errorf("no row starts with | `%s` | %s |", r.pattern, r.needs)
-		} else if got := documentedNames(row[1]); r.request != nil && r != updateTarget.route && !slices.Equal(got, want) {
-			t.Errorf("%s: the page lists the parameters %q, want %q", r.pattern, got, want)
+		row, want := rows[r.Pattern], declaredNames(r)
+		if delete(rows, r.Pattern); row == nil || row[0] != r.Needs.String() {
+			t.Errorf("no row starts with | `%s` | %s |", r.Pattern, r.Needs)
+		} else if got := documentedNames(row[1]); r.request != nil && r != UpdateTarget.route && !slices.Equal(got, want) {
+			t.Errorf("%s: the page lists the parameters %q, want %q", r.Pattern, got, want)
 		}
 	}
 	for pattern := range rows {
@@ -39,7 +39,7 @@ func TestReferenceListsEveryRouteAndErrorCode(t *testing.T) {
 	}
 }
 
-func declaredNames(r *route) (names []string) {
+func declaredNames(r *Route) (names []string) {
 	for _, p := range r.parameters {
 		names = append(names, p.name)
 	}

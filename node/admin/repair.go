@@ -8,15 +8,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// RepairService manages the healing settings.
-type RepairService interface {
-	// Repair returns the healing settings.
-	Repair(ctx context.Context) (RepairPolicy, error)
-
-	// ChangeRepair changes the healing settings of all nodes.
-	ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error
-}
-
 // RepairPolicy holds the healing settings that operators have set for all nodes.
 type RepairPolicy struct {
 	Paused              bool   `json:"paused"`
@@ -28,11 +19,11 @@ type RepairPolicy struct {
 }
 
 var (
-	showRepair   = shows[None, RepairPolicy]("GET /v1/repair")
-	changeRepair = changes[repairQuery, None]("POST /v1/repair", metadata.EventSettings, "change healing", "verb", "bytes_per_second", "chunks")
+	ShowRepair   = shows[None, RepairPolicy]("GET /v1/repair")
+	ChangeRepair = changes[RepairQuery, None]("POST /v1/repair", metadata.EventSettings, "change healing", "verb", "bytes_per_second", "chunks")
 )
 
-type repairQuery struct {
+type RepairQuery struct {
 	Verb           string  `query:"verb,required"`
 	BytesPerSecond *uint64 `query:"bytes_per_second"`
 	Chunks         *uint64 `query:"chunks"`
@@ -40,30 +31,18 @@ type repairQuery struct {
 
 // Repair returns the healing settings.
 func (c *Client) Repair(ctx context.Context) (RepairPolicy, error) {
-	return showRepair.Call(ctx, c, None{})
+	return ShowRepair.Call(ctx, c, None{})
 }
 
 // ChangeRepair pauses, prioritizes or throttles healing on all nodes. The limit is for throttling, in bytes per second
 // or in chunks.
 func (c *Client) ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error {
-	return changeRepair.do(ctx, c, newRepairQuery(verb, &limit))
-}
-
-func (h *handler) changeRepair(ctx context.Context, q repairQuery) error {
-	verb, known := repairVerbs[q.Verb]
-	if !known {
-		return fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
-	}
-	limit := cmp.Or(q.BytesPerSecond, q.Chunks, new(uint64))
-	if q.Verb = verb.String(); q != newRepairQuery(verb, limit) {
-		return fmt.Errorf("%w: throttle and throttle-total take bytes_per_second, at-once takes chunks, and other verbs take neither", ErrInvalid)
-	}
-	return h.cfg.Service.ChangeRepair(ctx, verb, *limit)
+	return ChangeRepair.do(ctx, c, newRepairQuery(verb, &limit))
 }
 
 // newRepairQuery puts the limit in the parameter that the verb takes, if any.
-func newRepairQuery(verb metadata.RepairVerb, limit *uint64) repairQuery {
-	q := repairQuery{Verb: verb.String()}
+func newRepairQuery(verb metadata.RepairVerb, limit *uint64) RepairQuery {
+	q := RepairQuery{Verb: verb.String()}
 	if verb == metadata.RepairAtOnce {
 		q.Chunks = limit
 	} else if verb.Throttles() {
@@ -85,4 +64,17 @@ var repairVerbs = map[string]metadata.RepairVerb{
 	// The client sends the names above, which older nodes know too.
 	"full-speed":   metadata.RepairHurry,
 	"low-priority": metadata.RepairYield,
+}
+
+// Change returns the verb of a request, and its limit if it takes one.
+func (q RepairQuery) Change() (metadata.RepairVerb, uint64, error) {
+	verb, known := repairVerbs[q.Verb]
+	if !known {
+		return 0, 0, fmt.Errorf("%w: unknown verb %q", ErrInvalid, q.Verb)
+	}
+	limit := cmp.Or(q.BytesPerSecond, q.Chunks, new(uint64))
+	if q.Verb = verb.String(); q != newRepairQuery(verb, limit) {
+		return 0, 0, fmt.Errorf("%w: throttle and throttle-total take bytes_per_second, at-once takes chunks, and other verbs take neither", ErrInvalid)
+	}
+	return verb, *limit, nil
 }

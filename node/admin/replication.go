@@ -2,23 +2,10 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
 )
-
-// Replication has the functions behind the routes that compare and repair the two sides of a
-// replication. All are required.
-type Replication struct {
-	// ConfirmedStatus is FeedService.FeedStatus, after each idle replication has asked its destination.
-	ConfirmedStatus func(context.Context) (FeedStatus, error)
-
-	PreviewResume, Prune, CopyBack func(context.Context, ReviewRequest) (ReviewPage, error)
-
-	ReuseAsReplica func(ctx context.Context, bucket string) error
-	ReplicaStatus  func(ctx context.Context, bucket string) (ReplicaStatus, error)
-}
 
 // ReviewRequest asks for one page of a command that works through the keys of a replicated bucket.
 type ReviewRequest struct {
@@ -68,53 +55,28 @@ type ReplicaStatus struct {
 }
 
 var (
-	previewResume = reveals[ReviewRequest, ReviewPage]("POST /v1/feed/resume/preview")
-	prune         = changes[ReviewRequest, ReviewPage]("POST /v1/feed/prune", metadata.EventSettings, "prune the destination")
-	copyBack      = changes[ReviewRequest, ReviewPage]("POST /v1/feed/copy-back", noEvent, "copy back from a replica")
-	showReplica   = shows[string, ReplicaStatus]("GET /v1/bucket/replica").parameter("bucket")
+	PreviewResume = reveals[ReviewRequest, ReviewPage]("POST /v1/feed/resume/preview")
+	Prune         = changes[ReviewRequest, ReviewPage]("POST /v1/feed/prune", metadata.EventSettings, "prune the destination")
+	CopyBack      = changes[ReviewRequest, ReviewPage]("POST /v1/feed/copy-back", NoEvent, "copy back from a replica")
+	ShowReplica   = shows[string, ReplicaStatus]("GET /v1/bucket/replica").parameter("bucket")
 )
 
 // PreviewResume returns one page of what ResumeFeed would change at a target.
 func (c *Client) PreviewResume(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return previewResume.Call(ctx, c, req)
+	return PreviewResume.Call(ctx, c, req)
 }
 
 // Prune deletes or overwrites one page of the objects that replication has kept at a target.
 func (c *Client) Prune(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return prune.Call(ctx, c, req)
+	return Prune.Call(ctx, c, req)
 }
 
 // CopyBack copies one page of the versions that only a replica has to its source.
 func (c *Client) CopyBack(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-	return copyBack.Call(ctx, c, req)
-}
-
-// reviews serves one of the commands that take a ReviewRequest.
-func reviews(command func(context.Context, ReviewRequest) (ReviewPage, error)) func(context.Context, ReviewRequest) (ReviewPage, error) {
-	if command == nil {
-		return nil
-	}
-	return func(ctx context.Context, req ReviewRequest) (ReviewPage, error) {
-		if req.Bucket == "" || req.Target == "" {
-			return ReviewPage{}, fmt.Errorf("%w: bucket and target are required", ErrInvalid)
-		}
-		page, err := command(ctx, req)
-		AuditDetail(ctx, "bucket", req.Bucket)
-		AuditDetail(ctx, "target", req.Target)
-		AuditDetail(ctx, "versions", fmt.Sprint(page.Copy+page.Delete+page.Overwrite))
-		if req.DryRun || err == nil && page.ReviewCounts == (ReviewCounts{}) {
-			AuditDryRun(ctx)
-		}
-		return page, err
-	}
-}
-
-// ReuseAsReplica turns a bucket into a replica, and keeps its contents.
-func (c *Client) ReuseAsReplica(ctx context.Context, bucket string) error {
-	return makeReplica.do(ctx, c, replicaModeRequest{replicaRequest{bucket}, true})
+	return CopyBack.Call(ctx, c, req)
 }
 
 // ReplicaStatus returns what a bucket knows about its source.
 func (c *Client) ReplicaStatus(ctx context.Context, bucket string) (ReplicaStatus, error) {
-	return showReplica.Call(ctx, c, bucket)
+	return ShowReplica.Call(ctx, c, bucket)
 }

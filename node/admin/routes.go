@@ -4,18 +4,19 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// route is the part of an Endpoint that does not depend on its types.
-type route struct {
-	pattern    string
-	needs      Right
+// Route is the part of an Endpoint that does not depend on its types.
+type Route struct {
+	Pattern    string
+	Needs      Right
 	console    policy.AdminActions
-	early      bool // served while the node is starting
-	token      bool // needs a token even where other routes do not
-	audit      auditRule
+	Early      bool // served while the node is starting
+	Token      bool // needs a token even where other routes do not
+	Audit      AuditRule
 	request    reflect.Type
 	parameters []parameter
 	hint       string
@@ -23,19 +24,22 @@ type route struct {
 
 // routes lists every route. Only the declarations of package variables add to it, so it is
 // constant while the program runs, and no route can be missing from it.
-var routes []*route
+var routes []*Route
 
-func declare(pattern string, needs Right) *route {
-	routes = append(routes, &route{pattern: pattern, needs: needs})
+// Routes returns every route that needs a token.
+func Routes() []*Route { return slices.Clone(routes) }
+
+func declare(pattern string, needs Right) *Route {
+	routes = append(routes, &Route{Pattern: pattern, Needs: needs})
 	return routes[len(routes)-1]
 }
 
 // Libraries serve these routes, and read their parameters.
 var (
-	metricsRoute        = declare("GET /metrics", RightMetrics)
-	profilesRoute       = declare("GET /debug/pprof/", RightAdmin) // and every profile that takes no time
-	cpuProfileRoute     = declare("GET /debug/pprof/profile", RightAdmin)
-	executionTraceRoute = declare("GET /debug/pprof/trace", RightAdmin)
+	MetricsRoute        = declare("GET /metrics", RightMetrics)
+	ProfilesRoute       = declare("GET /debug/pprof/", RightAdmin) // and every profile that takes no time
+	CPUProfileRoute     = declare("GET /debug/pprof/profile", RightAdmin)
+	ExecutionTraceRoute = declare("GET /debug/pprof/trace", RightAdmin)
 )
 
 // ConsoleRoutes returns the patterns of the routes that the web console may serve. A user needs
@@ -44,25 +48,25 @@ func ConsoleRoutes() map[string]policy.AdminActions {
 	offered := map[string]policy.AdminActions{}
 	for _, r := range routes {
 		if r.console != 0 {
-			offered[r.pattern] = r.console
+			offered[r.Pattern] = r.console
 		}
 	}
 	return offered
 }
 
-func (ro *route) takesJSON() bool {
+func (ro *Route) takesJSON() bool {
 	return len(ro.parameters) == 0 && ro.request != reflect.TypeFor[None]()
 }
 
 // decode reads a request into the value that q points to, and refuses whatever it would not apply.
-func (ro *route) decode(r *http.Request, q any) error {
+func (ro *Route) decode(r *http.Request, q any) error {
 	switch {
 	case ro.takesJSON() && r.URL.RawQuery != "":
-		return fmt.Errorf("%s takes a JSON body and no query parameters", ro.pattern)
+		return fmt.Errorf("%s takes a JSON body and no query parameters", ro.Pattern)
 	case ro.takesJSON():
 		return decodeBody(http.MaxBytesReader(nil, r.Body, maxBody), q)
 	case hasBody(r):
-		return fmt.Errorf("%s takes no body, and %s%s", ro.pattern, ro.parameterList(), ro.hint)
+		return fmt.Errorf("%s takes no body, and %s%s", ro.Pattern, ro.parameterList(), ro.hint)
 	}
 	return ro.decodeQuery(r.URL.RawQuery, reflect.ValueOf(q).Elem())
 }

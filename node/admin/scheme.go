@@ -10,19 +10,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SchemeService reports and changes the erasure coding scheme.
-type SchemeService interface {
-	// Scheme reports the schemes in use. It covers all parts.
-	Scheme(ctx context.Context) (Scheme, error)
-
-	// ChangeScheme sets the erasure coding scheme for new parts and has existing parts re-encoded. A dry run only
-	// returns the plan. If the change is not safe, the error wraps ErrMargin.
-	ChangeScheme(ctx context.Context, c SchemeChange) (SchemePlan, error)
-
-	// PauseScheme pauses or resumes the re-encoding of parts that have another scheme.
-	PauseScheme(ctx context.Context, pause bool) error
-}
-
 // Scheme describes the erasure coding schemes in use.
 type Scheme struct {
 	Scheme layout.Scheme  `json:"scheme"`                 // of new parts
@@ -77,7 +64,7 @@ type SchemeChange struct {
 	NoMargin bool `query:"no_margin"`
 }
 
-type schemeQuery struct {
+type SchemeQuery struct {
 	SchemeChange
 	// AllowDataLoss is another name for NoMargin. The client sends NoMargin, which older nodes know too.
 	AllowDataLoss bool `query:"allow_data_loss,omitzero"`
@@ -103,32 +90,23 @@ type SchemePlan struct {
 }
 
 var (
-	showScheme   = shows[None, Scheme]("GET /v1/scheme")
-	changeScheme = changes[schemeQuery, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", "allow_data_loss", dryRunParam)
-	pauseScheme  = changes[bool, None]("POST /v1/scheme/pause", metadata.EventLayout, "pause or resume re-encoding", "pause").parameter("pause,required")
+	ShowScheme   = shows[None, Scheme]("GET /v1/scheme")
+	ChangeScheme = changes[SchemeQuery, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", "allow_data_loss", DryRunParam)
+	PauseScheme  = changes[bool, None]("POST /v1/scheme/pause", metadata.EventLayout, "pause or resume re-encoding", "pause").parameter("pause,required")
 )
 
 // Scheme returns the erasure coding schemes in use.
 func (c *Client) Scheme(ctx context.Context) (Scheme, error) {
-	return showScheme.Call(ctx, c, None{})
+	return ShowScheme.Call(ctx, c, None{})
 }
 
 // ChangeScheme changes the scheme. A dry run only returns the plan.
 func (c *Client) ChangeScheme(ctx context.Context, x SchemeChange) (SchemePlan, error) {
 	x.Force = x.Force || x.NoMargin
-	return changeScheme.Call(ctx, c, schemeQuery{SchemeChange: x})
-}
-
-func (h *handler) changeScheme(ctx context.Context, q schemeQuery) (SchemePlan, error) {
-	x := q.SchemeChange
-	x.NoMargin = x.NoMargin || q.AllowDataLoss
-	if err := x.To.ValidateStored(); err != nil {
-		return SchemePlan{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return h.cfg.Service.ChangeScheme(ctx, x)
+	return ChangeScheme.Call(ctx, c, SchemeQuery{SchemeChange: x})
 }
 
 // PauseScheme pauses or resumes the re-encoding of parts that have another scheme.
 func (c *Client) PauseScheme(ctx context.Context, pause bool) error {
-	return pauseScheme.do(ctx, c, pause)
+	return PauseScheme.do(ctx, c, pause)
 }

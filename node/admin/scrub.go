@@ -7,13 +7,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// ScrubService scrubs stores.
-type ScrubService interface {
-	// RunScrub starts a scrub of a drive now, or continues one that is running. The error wraps ErrNotFound if the drive is
-	// unknown, and ErrUnavailable if its node is unreachable.
-	RunScrub(ctx context.Context, store layout.StoreID) error
-}
-
 // Scrub is the scrub progress of one drive, or of all drives of a node. Times are from the node's clock.
 type Scrub struct {
 	Began    time.Time `json:"began"`    // of the pass under way
@@ -26,9 +19,9 @@ type Scrub struct {
 	PeriodSeconds float64 `json:"period_seconds,omitempty"`
 }
 
-var runScrub = changes[layout.StoreID, None]("POST /v1/scrub/run", noEvent, "scrub", "store").parameter("store,required")
+var RunScrub = changes[layout.StoreID, None]("POST /v1/scrub/run", NoEvent, "scrub", "store").parameter("store,required")
 
 // RunScrub starts a scrub of a drive now.
 func (c *Client) RunScrub(ctx context.Context, store layout.StoreID) error {
-	return runScrub.do(ctx, c, store)
+	return RunScrub.do(ctx, c, store)
 }

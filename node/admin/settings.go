@@ -10,7 +10,7 @@ import (
 // The endpoints for the settings that belong to the cluster. The registry stores a change and its event together.
 var (
 	ListSettings   = shows[string, SettingList]("GET /v1/config").parameter("key").inConsole(policy.ViewCluster)
-	ChangeSettings = changes[SettingsChange, SettingsChanged]("POST /v1/config", noEvent, "change cluster settings")
+	ChangeSettings = changes[SettingsChange, SettingsChanged]("POST /v1/config", NoEvent, "change cluster settings")
 )
 
 // SettingList describes cluster settings, sorted by key.

@@ -24,8 +24,8 @@ func Begun(events []Event) map[string]time.Time {
 	return begun
 }
 
-// date sets the start time of each reason, if the events include it.
-func (s *Status) date(events []Event) {
+// Date sets the start time of each reason, if the events include it.
+func (s *Status) Date(events []Event) {
 	begun := Begun(events)
 	for i, r := range s.Reasons {
 		if at, known := begun[r.Code]; known {

@@ -46,7 +46,7 @@ func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 func TestReasonsSaySinceWhen(t *testing.T) {
 	at := time.Unix(1700000000, 0)
 	s := Status{Reasons: []Reason{{Code: ReasonClock}, {Code: ReasonSlow}}}
-	s.date([]Event{{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: x: y", Time: at}, {Kind: metadata.EventDuty, Reason: "node_slow", Time: at}})
+	s.Date([]Event{{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: x: y", Time: at}, {Kind: metadata.EventDuty, Reason: "node_slow", Time: at}})
 	if got := s.Reasons[0].Since; got == nil || !got.Equal(at) || s.Reasons[1].Since != nil {
 		t.Errorf("since %v and %v, want %v and nothing", got, s.Reasons[1].Since, at)
 	}

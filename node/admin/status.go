@@ -266,46 +266,9 @@ type GroupCounts struct {
 	Refusing bool `json:"refusing"`
 }
 
-// StatusService reports the state of the cluster and its nodes.
-type StatusService interface {
-	// Status describes the cluster as this node sees it. It answers without
-	// a leader too: that is when it is needed most. The caller sets Health
-	// and Reasons; implementations leave them empty.
-	Status(ctx context.Context) (Status, error)
-
-	// Nodes lists the nodes this node knows, by name.
-	Nodes(ctx context.Context) ([]Node, error)
-
-	// Ready returns nil if the node can serve: a leader is known, a read index
-	// was obtained, the node's own store takes writes, and groups exist. The
-	// error says which of these fails.
-	Ready(ctx context.Context) error
-}
-
-var showStatus = shows[None, Status]("GET /v1/status").beforeStart()
+var ShowStatus = shows[None, Status]("GET /v1/status").beforeStart()
 
 // Status returns the state of the cluster.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return showStatus.Call(ctx, c, None{})
-}
-
-func (h *handler) status(ctx context.Context, _ None) (Status, error) {
-	if s := h.cfg.Unusable(); s != nil { // the registry needs recovery, so the node will not start
-		s.Assess()
-		return *s, nil
-	}
-	if err := h.cfg.Starting(); err != nil {
-		return Status{}, err
-	}
-	s, err := h.cfg.Service.Status(ctx)
-	if err != nil {
-		return Status{}, err
-	}
-	s.Assess()
-	if len(s.Reasons) > 0 {
-		if events, err := h.cfg.Service.Events(ctx, MaxEventLimit); err == nil {
-			s.date(events) // the status is useful even without start times
-		}
-	}
-	return s, nil
+	return ShowStatus.Call(ctx, c, None{})
 }

@@ -2,18 +2,10 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 )
-
-// StopService evaluates whether nodes can be stopped safely.
-type StopService interface {
-	// JudgeStop evaluates what would happen if the nodes were stopped together. If a node is unknown, the error
-	// wraps ErrNotFound.
-	JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error)
-}
 
 // StopVerdict describes the effects of stopping some nodes.
 type StopVerdict struct {
@@ -31,7 +23,7 @@ type StopVerdict struct {
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
-var checkStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")
+var CheckStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")
 
 // JudgeStop evaluates what would happen if the nodes were stopped together.
 func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error) {
@@ -39,17 +31,5 @@ func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerd
 	for i, n := range nodes {
 		names[i] = n.String()
 	}
-	return checkStop.Call(ctx, c, strings.Join(names, ","))
-}
-
-func (h *handler) evaluateStop(ctx context.Context, ids string) (StopVerdict, error) {
-	var nodes []layout.NodeID
-	for name := range strings.SplitSeq(ids, ",") {
-		n, err := layout.ParseNodeID(name)
-		if err != nil {
-			return StopVerdict{}, fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		nodes = append(nodes, n)
-	}
-	return h.cfg.Service.JudgeStop(ctx, nodes)
+	return CheckStop.Call(ctx, c, strings.Join(names, ","))
 }

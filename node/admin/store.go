@@ -124,13 +124,6 @@ func (s Store) Retired() bool {
 	return (s.Duty == "out" || s.Duty == "dead") && s.Slots == 0 && s.Leaving == 0
 }
 
-// StoreService changes the states of drives.
-type StoreService interface {
-	// DecideStore records an operator's change to the state of a drive. A dry run only returns the plan. If the
-	// change is not safe, the error wraps ErrMargin.
-	DecideStore(ctx context.Context, d StoreDecision) (StorePlan, error)
-}
-
 // ErrMargin reports a change that would leave parts without redundancy, or for which the other drives lack free
 // space.
 var ErrMargin = errors.New("not enough redundancy or free space")
@@ -176,9 +169,9 @@ type StorePlan struct {
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
-var setDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", dryRunParam)
+var SetDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", DryRunParam)
 
 // DecideStore changes the state of a drive. A dry run only returns the plan.
 func (c *Client) DecideStore(ctx context.Context, d StoreDecision) (StorePlan, error) {
-	return setDriveState.Call(ctx, c, d)
+	return SetDriveState.Call(ctx, c, d)
 }

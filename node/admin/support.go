@@ -7,12 +7,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// SupportService collects logs and diagnostics for a support bundle.
-type SupportService interface {
-	// Support returns the diagnostics of a node. A zero ID selects this node, and works even while it is starting.
-	Support(ctx context.Context, node layout.NodeID) (NodeSupport, error)
-}
-
 // NodeSupport is a node's share of a support bundle. It has no secret, and nothing that could
 // hold one: no environment, no command line, no memory. Its log names buckets, keys and users.
 type NodeSupport struct {
@@ -24,9 +18,9 @@ type NodeSupport struct {
 	Log        []json.RawMessage `json:"log" nullable:"true"` // its last records
 }
 
-var collectSupport = reveals[layout.NodeID, NodeSupport]("GET /v1/support").parameter("node,omitzero").beforeStart()
+var CollectSupport = reveals[layout.NodeID, NodeSupport]("GET /v1/support").parameter("node,omitzero").beforeStart()
 
 // Support returns a node's part of a support bundle. A zero ID selects the responding node.
 func (c *Client) Support(ctx context.Context, node layout.NodeID) (NodeSupport, error) {
-	return collectSupport.Call(ctx, c, node)
+	return CollectSupport.Call(ctx, c, node)
 }

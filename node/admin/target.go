@@ -3,29 +3,12 @@ package admin
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/partstore/partstore/metadata"
 )
 
 // ErrTargetFailed reports that the test of a target failed.
 var ErrTargetFailed = errors.New("the target test failed")
-
-// TargetService manages the servers that nodes may contact.
-type TargetService interface {
-	// Targets lists the targets by name.
-	Targets(ctx context.Context) ([]Target, error)
-	// AddTarget creates a target without contacting it.
-	AddTarget(ctx context.Context, request TargetRequest) (Target, error)
-	// UpdateTarget changes the settings that the request has.
-	UpdateTarget(ctx context.Context, request TargetRequest) (Target, error)
-	// TestTarget contacts a target from this node.
-	TestTarget(ctx context.Context, name string) (TargetTest, error)
-	// RemoveTarget removes a target and returns it. Without force, no bucket may use it.
-	RemoveTarget(ctx context.Context, name string, force bool) (Target, error)
-	// ResealTargets is AccessService.ResealKeys for the credentials of targets.
-	ResealTargets(ctx context.Context) (int, error)
-}
 
 // TargetRequest adds or updates a target. An absent setting keeps its value, and an empty one clears it.
 type TargetRequest struct {
@@ -98,68 +81,39 @@ type TargetTest struct {
 }
 
 var (
-	listTargets  = shows[None, TargetList]("GET /v1/targets")
-	addTarget    = changes[TargetRequest, Target]("POST /v1/targets", metadata.EventSettings, "add target")
-	updateTarget = changes[TargetRequest, Target]("POST /v1/target", metadata.EventSettings, "update target")
-	testTarget   = changes[string, TargetTest]("POST /v1/target/test", noEvent, "test target", "name").parameter("name,required")
-	removeTarget = changes[removalQuery, Target]("DELETE /v1/target", metadata.EventSettings, "remove target", "name", "force")
+	ListTargets  = shows[None, TargetList]("GET /v1/targets")
+	AddTarget    = changes[TargetRequest, Target]("POST /v1/targets", metadata.EventSettings, "add target")
+	UpdateTarget = changes[TargetRequest, Target]("POST /v1/target", metadata.EventSettings, "update target")
+	TestTarget   = changes[string, TargetTest]("POST /v1/target/test", NoEvent, "test target", "name").parameter("name,required")
+	RemoveTarget = changes[RemovalQuery, Target]("DELETE /v1/target", metadata.EventSettings, "remove target", "name", "force")
 )
 
-type removalQuery struct {
+type RemovalQuery struct {
 	Name  string `query:"name,required"`
 	Force bool   `query:"force,omitzero,orempty"`
 }
 
 // Targets lists the targets.
 func (c *Client) Targets(ctx context.Context) (TargetList, error) {
-	return listTargets.Call(ctx, c, None{})
-}
-
-func (h *handler) listTargets(ctx context.Context, _ None) (TargetList, error) {
-	targets, err := h.cfg.Targets.Targets(ctx)
-	return TargetList{Targets: targets}, err
+	return ListTargets.Call(ctx, c, None{})
 }
 
 // AddTarget creates a target.
 func (c *Client) AddTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	return addTarget.Call(ctx, c, request)
-}
-
-func (h *handler) addTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	t, err := h.cfg.Targets.AddTarget(ctx, request)
-	auditTarget(ctx, t, request)
-	return t, err
+	return AddTarget.Call(ctx, c, request)
 }
 
 // UpdateTarget changes the settings of a target that the request has.
 func (c *Client) UpdateTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	return updateTarget.Call(ctx, c, request)
-}
-
-func (h *handler) updateTarget(ctx context.Context, request TargetRequest) (Target, error) {
-	t, err := h.cfg.Targets.UpdateTarget(ctx, request)
-	auditTarget(ctx, t, request)
-	return t, err
-}
-
-// auditTarget takes its values from the result, since the URL in the request may contain credentials.
-func auditTarget(ctx context.Context, t Target, request TargetRequest) {
-	AuditDetail(ctx, "name", t.Name)
-	AuditDetail(ctx, "type", t.Type)
-	AuditDetail(ctx, "url", t.URL)
-	AuditDetail(ctx, "bucket", t.Bucket)
-	AuditDetail(ctx, "users", strings.Join(t.Users, ","))
-	if request.Secret != nil || request.Username != nil || request.SessionToken != nil {
-		AuditDetail(ctx, "credentials", "changed")
-	}
+	return UpdateTarget.Call(ctx, c, request)
 }
 
 // TestTarget has the node contact a target. The error has the code target_failed if that fails.
 func (c *Client) TestTarget(ctx context.Context, name string) (TargetTest, error) {
-	return testTarget.Call(ctx, c, name)
+	return TestTarget.Call(ctx, c, name)
 }
 
 // RemoveTarget removes a target and returns it. Without force, no bucket may use it.
 func (c *Client) RemoveTarget(ctx context.Context, name string, force bool) (Target, error) {
-	return removeTarget.Call(ctx, c, removalQuery{name, force})
+	return RemoveTarget.Call(ctx, c, RemovalQuery{name, force})
 }

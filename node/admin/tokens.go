@@ -3,11 +3,8 @@ package admin
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/partstore/partstore/internal/textfile"
 )
@@ -82,31 +79,4 @@ func parseToken(words []string, before []Token) (Token, error) {
 		return Token{}, errors.New("an earlier line has the same token")
 	}
 	return t, nil
-}
-
-// tokensAge is how long a token stays valid after it is removed from the file.
-const tokensAge = time.Second
-
-// listedTokens holds the current tokens of a file. An invalid line grants no access, and does not affect the other
-// lines.
-type listedTokens struct {
-	path string // "": there are none
-	log  *slog.Logger
-
-	mu     sync.Mutex
-	read   time.Time
-	tokens []Token
-}
-
-func (l *listedTokens) now() []Token {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.path != "" && time.Since(l.read) >= tokensAge {
-		var err error
-		if l.tokens, err = ReadTokens(l.path); err != nil {
-			l.log.Warn("cannot read the admin tokens file", "usable", len(l.tokens), "err", err)
-		}
-		l.read = time.Now()
-	}
-	return l.tokens
 }

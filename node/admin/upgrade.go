@@ -7,16 +7,6 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// UpgradeService manages the cluster version.
-type UpgradeService interface {
-	// Upgrade returns the cluster version, and what prevents raising it.
-	Upgrade(ctx context.Context) (Upgrade, error)
-
-	// HoldUpgrade makes the cluster keep its current version, or releases that hold. If the minimum version of a
-	// member is already higher, the cluster cannot be held, and the error wraps ErrRefused.
-	HoldUpgrade(ctx context.Context, hold bool) error
-}
-
 // Upgrade describes the cluster version, and what prevents raising it. Nodes may run newer releases, but do not use
 // their new formats until the version is raised.
 type Upgrade struct {
@@ -90,16 +80,16 @@ func (u *Upgrade) Assess() {
 }
 
 var (
-	showUpgrade = shows[None, Upgrade]("GET /v1/upgrade")
-	holdUpgrade = changes[bool, None]("POST /v1/upgrade", metadata.EventSettings, "set upgrade", "hold").parameter("hold,required")
+	ShowUpgrade = shows[None, Upgrade]("GET /v1/upgrade")
+	HoldUpgrade = changes[bool, None]("POST /v1/upgrade", metadata.EventSettings, "set upgrade", "hold").parameter("hold,required")
 )
 
 // Upgrade asks which version the cluster has.
 func (c *Client) Upgrade(ctx context.Context) (Upgrade, error) {
-	return showUpgrade.Call(ctx, c, None{})
+	return ShowUpgrade.Call(ctx, c, None{})
 }
 
 // HoldUpgrade keeps the cluster at its current version, or releases that hold.
 func (c *Client) HoldUpgrade(ctx context.Context, hold bool) error {
-	return holdUpgrade.do(ctx, c, hold)
+	return HoldUpgrade.do(ctx, c, hold)
 }

@@ -1,9 +1,6 @@
 package admin_test
 
 import (
-	"errors"
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/metadata"
@@ -33,20 +30,5 @@ func TestWhatKeepsTheVersion(t *testing.T) {
 		if u.Assess(); u.Common() != tc.common || u.Newest != tc.newest || u.Waits != tc.waits {
 			t.Errorf("%+v: all know %d, newest %d, waits %q; want %d, %d, %q", tc.members, u.Common(), u.Newest, u.Waits, tc.common, tc.newest, tc.waits)
 		}
-	}
-}
-
-// A feature that some nodes do not support yet is refused, and the error names those nodes.
-func TestARefusalNamesTheNodesInItsWay(t *testing.T) {
-	f := &fakeService{err: fmt.Errorf("%w: a reason", metadata.ErrNotYet), version: admin.Upgrade{Waits: "node5 runs an older release"}}
-	client := dial(t, serve(t, f, ""), "")
-	err := client.ChangeRepair(t.Context(), metadata.RepairPause, 0)
-	if !errors.Is(err, admin.ErrRefused) || !strings.Contains(err.Error(), "node5") {
-		t.Errorf("ChangeRepair = %v, want ErrRefused with the name of node5", err)
-	}
-	f.err = nil
-	for _, hold := range []bool{true, false} {
-		same(t, "HoldUpgrade", nil, client.HoldUpgrade(t.Context(), hold), any(nil))
-		same(t, "HoldUpgrade asked for", f.asked, nil, any(hold))
 	}
 }

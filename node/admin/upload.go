@@ -2,25 +2,11 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
-
-// UploadService manages the uploads in progress.
-type UploadService interface {
-	// Uploads lists open uploads by bucket, key and creation.
-	Uploads(ctx context.Context, q UploadQuery) (UploadList, error)
-
-	// Upload describes one open upload with all its parts.
-	Upload(ctx context.Context, ref metadata.UploadRef) (UploadDetail, error)
-
-	// AbortUpload ends an open upload; one that is not open is an error
-	// wrapping metadata.ErrUploadNotFound.
-	AbortUpload(ctx context.Context, ref metadata.UploadRef) error
-}
 
 // UploadQuery selects open uploads. The zero value selects the first
 // DefaultUploadLimit of all.
@@ -73,14 +59,14 @@ type Part struct {
 }
 
 var (
-	listUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
-	showUpload  = shows[uploadRef, UploadDetail]("GET /v1/upload")
-	abortUpload = changes[uploadRef, None]("DELETE /v1/upload", noEvent, "abort upload", "bucket", "key", "id")
+	ListUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
+	ShowUpload  = shows[UploadRef, UploadDetail]("GET /v1/upload")
+	AbortUpload = changes[UploadRef, None]("DELETE /v1/upload", NoEvent, "abort upload", "bucket", "key", "id")
 
 	// CheckIdleUpload reports whether an upload has received nothing for some time, and no node is receiving a part of it.
 	CheckIdleUpload = shows[IdleUploadQuery, UploadIdleness]("GET /v1/upload/idle")
 	// AbortIdleUpload makes the same check, and aborts the upload if it is idle.
-	AbortIdleUpload = changes[IdleUploadQuery, UploadIdleness]("DELETE /v1/upload/idle", noEvent, "abort upload if idle",
+	AbortIdleUpload = changes[IdleUploadQuery, UploadIdleness]("DELETE /v1/upload/idle", NoEvent, "abort upload if idle",
 		"bucket", "key", "id", "idle_for")
 )
 
@@ -102,7 +88,7 @@ type UploadIdleness struct {
 	Idle bool `json:"idle"` // also false if an online node did not respond
 }
 
-type uploadRef struct {
+type UploadRef struct {
 	Bucket string          `query:"bucket,required"`
 	Key    string          `query:"key,required"`
 	ID     layout.UploadID `query:"id,required"`
@@ -110,27 +96,17 @@ type uploadRef struct {
 
 // Uploads lists open uploads.
 func (c *Client) Uploads(ctx context.Context, q UploadQuery) (UploadList, error) {
-	return listUploads.Call(ctx, c, q)
-}
-
-func (h *handler) uploads(ctx context.Context, q UploadQuery) (UploadList, error) {
-	if _, err := layout.ParseUploadID(q.AfterID); err != nil && q.AfterID != "" {
-		return UploadList{}, err
-	}
-	if q.Bucket == "" && q.AfterKey != "" {
-		return UploadList{}, fmt.Errorf("%w: after_key needs a bucket", ErrInvalid)
-	}
-	return h.cfg.Service.Uploads(ctx, q)
+	return ListUploads.Call(ctx, c, q)
 }
 
 // Upload describes an open upload.
 func (c *Client) Upload(ctx context.Context, ref metadata.UploadRef) (UploadDetail, error) {
-	return showUpload.Call(ctx, c, uploadRef(ref))
+	return ShowUpload.Call(ctx, c, UploadRef(ref))
 }
 
 // AbortUpload ends an open upload.
 func (c *Client) AbortUpload(ctx context.Context, ref metadata.UploadRef) error {
-	return abortUpload.do(ctx, c, uploadRef(ref))
+	return AbortUpload.do(ctx, c, UploadRef(ref))
 }
 
 // Keys can contain any byte, so they are sent in the query, never in the path.

@@ -108,9 +108,9 @@ type VerifyObserver struct {
 	Progress func(VerifyProgress)
 }
 
-var listVerifications = shows[string, []Verification]("GET /v1/bucket/verify").parameter("bucket,required")
+var ListVerifications = shows[string, []Verification]("GET /v1/bucket/verify").parameter("bucket,required")
 
 // Verifications returns the last result for each target of a bucket, the most recent first.
 func (c *Client) Verifications(ctx context.Context, bucket string) ([]Verification, error) {
-	return listVerifications.Call(ctx, c, bucket)
+	return ListVerifications.Call(ctx, c, bucket)
 }

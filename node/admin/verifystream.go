@@ -30,7 +30,7 @@ type verifyLine struct {
 	Error    *Error          `json:"error,omitempty"`
 }
 
-var verifyBucket = changes[VerifyRequest, *VerifyReport]("POST /v1/bucket/verify", noEvent, "verify bucket") // the response is a stream of verifyLine
+var verifyBucket = changes[VerifyRequest, *VerifyReport]("POST /v1/bucket/verify", NoEvent, "verify bucket") // the response is a stream of verifyLine
 
 // VerifyBucket compares a bucket with the bucket of a target. It calls the observer from its own
 // goroutine. The comparison ends with ctx.
@@ -123,28 +123,30 @@ func (s *verifyStream) beat() (stop func()) {
 	}
 }
 
-func (h *handler) verifyBucket(w http.ResponseWriter, r *http.Request) {
-	s := &verifyStream{w: w}
-	compare := verifyBucket.Handle(func(ctx context.Context, q VerifyRequest) (*VerifyReport, error) {
-		if err := q.validate(); err != nil {
+// HandleVerify is Endpoint.Handle for the route of Client.VerifyBucket.
+func HandleVerify(verify func(context.Context, VerifyRequest, VerifyObserver) (VerifyReport, error)) Binding {
+	return Binding{Route: verifyBucket.route, Answer: func(w http.ResponseWriter, r *http.Request) (any, error) {
+		s := &verifyStream{w: w}
+		answer, err := verifyBucket.Handle(func(ctx context.Context, q VerifyRequest) (*VerifyReport, error) {
+			if err := q.validate(); err != nil {
+				return nil, err
+			}
+			AuditDetail(ctx, "bucket", q.Bucket)
+			AuditDetail(ctx, "target", q.Target)
+			stop := s.beat()
+			defer stop()
+			report, err := verify(ctx, q, VerifyObserver{Found: s.found, Progress: func(p VerifyProgress) { s.progress.Store(&p) }})
+			return &report, err
+		}).Answer(w, r)
+		if err != nil && !s.begun {
 			return nil, err
 		}
-		AuditDetail(ctx, "bucket", q.Bucket)
-		AuditDetail(ctx, "target", q.Target)
-		stop := s.beat()
-		defer stop()
-		report, err := h.cfg.Verify(ctx, q, VerifyObserver{Found: s.found, Progress: func(p VerifyProgress) { s.progress.Store(&p) }})
-		return &report, err
-	})
-	answer, err := h.audited(compare)(r)
-	if err != nil && !s.begun {
-		h.writeError(w, r, err)
-		return
-	}
-	var last verifyLine
-	if last.Report, _ = answer.(*VerifyReport); err != nil {
-		_, code := statusOf(err)
-		last.Error = &Error{Code: code, Message: err.Error()}
-	}
-	_ = s.write(last) // a client that does not get it reports an interruption
+		var last verifyLine
+		if last.Report, _ = answer.(*VerifyReport); err != nil {
+			_, code := StatusOf(err)
+			last.Error = &Error{Code: code, Message: err.Error()}
+		}
+		_ = s.write(last) // a client that does not get it reports an interruption
+		return Written{}, err
+	}}
 }

@@ -9,27 +9,6 @@ import (
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
-// WebIdentityService manages OIDC providers and the roles that trust them.
-type WebIdentityService interface {
-	// Providers lists the providers by name.
-	Providers(ctx context.Context) ([]Provider, error)
-	// Provider returns one provider.
-	Provider(ctx context.Context, name string) (Provider, error)
-	// PutProvider creates a provider or replaces all its settings.
-	PutProvider(ctx context.Context, settings ProviderSettings) (PutResult, error)
-	// DeleteProvider deletes a provider that no role trusts.
-	DeleteProvider(ctx context.Context, name string) error
-
-	// Roles lists the roles by name.
-	Roles(ctx context.Context) ([]OIDCRole, error)
-	// Role returns one role.
-	Role(ctx context.Context, name string) (OIDCRole, error)
-	// PutRole creates a role or replaces all its settings.
-	PutRole(ctx context.Context, settings RoleSettings) (PutResult, error)
-	// DeleteRole deletes a role, which revokes its sessions.
-	DeleteRole(ctx context.Context, name string) error
-}
-
 // ProviderSettings configures an OIDC provider.
 type ProviderSettings struct {
 	Name      string          `json:"name"`
@@ -99,74 +78,52 @@ type PutResult struct {
 }
 
 var (
-	listProviders  = shows[None, ProviderList]("GET /v1/providers")
-	showProvider   = shows[string, Provider]("GET /v1/provider").parameter("name")
-	putProvider    = changes[ProviderSettings, PutResult]("POST /v1/provider", metadata.EventUser, "put provider")
-	deleteProvider = changes[string, None]("DELETE /v1/provider", metadata.EventUser, "delete provider", "name").parameter("name")
-	listRoles      = shows[None, RoleList]("GET /v1/roles").inConsole(policy.ManageAccess)
-	showRole       = shows[string, OIDCRole]("GET /v1/role").parameter("name")
-	putRole        = changes[RoleSettings, PutResult]("POST /v1/role", metadata.EventUser, "put role")
-	deleteRole     = changes[string, None]("DELETE /v1/role", metadata.EventUser, "delete role", "name").parameter("name")
+	ListProviders  = shows[None, ProviderList]("GET /v1/providers")
+	ShowProvider   = shows[string, Provider]("GET /v1/provider").parameter("name")
+	PutProvider    = changes[ProviderSettings, PutResult]("POST /v1/provider", metadata.EventUser, "put provider")
+	DeleteProvider = changes[string, None]("DELETE /v1/provider", metadata.EventUser, "delete provider", "name").parameter("name")
+	ListRoles      = shows[None, RoleList]("GET /v1/roles").inConsole(policy.ManageAccess)
+	ShowRole       = shows[string, OIDCRole]("GET /v1/role").parameter("name")
+	PutRole        = changes[RoleSettings, PutResult]("POST /v1/role", metadata.EventUser, "put role")
+	DeleteRole     = changes[string, None]("DELETE /v1/role", metadata.EventUser, "delete role", "name").parameter("name")
 )
 
 // Providers lists the OIDC providers.
 func (c *Client) Providers(ctx context.Context) (ProviderList, error) {
-	return listProviders.Call(ctx, c, None{})
-}
-
-func (h *handler) providers(ctx context.Context, _ None) (ProviderList, error) {
-	providers, err := h.cfg.WebIdentities.Providers(ctx)
-	return ProviderList{Providers: providers}, err
+	return ListProviders.Call(ctx, c, None{})
 }
 
 // Provider returns one OIDC provider.
 func (c *Client) Provider(ctx context.Context, name string) (Provider, error) {
-	return showProvider.Call(ctx, c, name)
+	return ShowProvider.Call(ctx, c, name)
 }
 
 // PutProvider creates an OIDC provider or replaces all its settings.
 func (c *Client) PutProvider(ctx context.Context, settings ProviderSettings) (PutResult, error) {
-	return putProvider.Call(ctx, c, settings)
-}
-
-func (h *handler) putProvider(ctx context.Context, settings ProviderSettings) (PutResult, error) {
-	AuditDetail(ctx, "name", settings.Name)
-	AuditDetail(ctx, "issuer", settings.Issuer)
-	return h.cfg.WebIdentities.PutProvider(ctx, settings)
+	return PutProvider.Call(ctx, c, settings)
 }
 
 // DeleteProvider deletes an OIDC provider that no role trusts.
 func (c *Client) DeleteProvider(ctx context.Context, name string) error {
-	return deleteProvider.do(ctx, c, name)
+	return DeleteProvider.do(ctx, c, name)
 }
 
 // Roles lists the roles.
 func (c *Client) Roles(ctx context.Context) (RoleList, error) {
-	return listRoles.Call(ctx, c, None{})
-}
-
-func (h *handler) roles(ctx context.Context, _ None) (RoleList, error) {
-	roles, err := h.cfg.WebIdentities.Roles(ctx)
-	return RoleList{Roles: roles}, err
+	return ListRoles.Call(ctx, c, None{})
 }
 
 // Role returns one role.
 func (c *Client) Role(ctx context.Context, name string) (OIDCRole, error) {
-	return showRole.Call(ctx, c, name)
+	return ShowRole.Call(ctx, c, name)
 }
 
 // PutRole creates a role or replaces all its settings.
 func (c *Client) PutRole(ctx context.Context, settings RoleSettings) (PutResult, error) {
-	return putRole.Call(ctx, c, settings)
-}
-
-func (h *handler) putRole(ctx context.Context, settings RoleSettings) (PutResult, error) {
-	AuditDetail(ctx, "name", settings.Name)
-	AuditDetail(ctx, "provider", settings.Provider)
-	return h.cfg.WebIdentities.PutRole(ctx, settings)
+	return PutRole.Call(ctx, c, settings)
 }
 
 // DeleteRole deletes a role, which revokes its sessions.
 func (c *Client) DeleteRole(ctx context.Context, name string) error {
-	return deleteRole.do(ctx, c, name)
+	return DeleteRole.do(ctx, c, name)
 }

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -73,7 +74,7 @@ func (x *trial) putSetting(c nodes, target, document string) {
 func divergedReplica(x *trial) func() {
 	c := x.nodes(1)
 	x.seed(c.Client(1))
-	x.await("a replica with contents", func() error { return x.admin().ReuseAsReplica(x.Context(), bucket) })
+	x.await("a replica with contents", func() error { return reuseAsReplica(x.Context(), x.admin(), bucket) })
 	_, err := x.admin().AddTarget(x.Context(), admin.TargetRequest{
 		Name: "site2", Type: "s3", URL: new("http://" + c.Addrs(1).S3), Bucket: new(bucket), AccessKeyID: &c.Client(1).AccessKeyID, Secret: &c.Client(1).SecretAccessKey,
 	})
@@ -82,4 +83,9 @@ func divergedReplica(x *trial) func() {
 	x.putSetting(c, "source?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status>"+
 		"<Destination><Bucket>arn:aws:s3:::site2</Bucket></Destination></Rule></ReplicationConfiguration>")
 	return func() { x.partctl("feed", "resume", "source") }
+}
+
+func reuseAsReplica(ctx context.Context, c *admin.Client, bucket string) error {
+	_, err := admin.MakeReplica.Call(ctx, c, admin.ReplicaModeRequest{Bucket: bucket, Reuse: true})
+	return err
 }

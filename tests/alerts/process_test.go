@@ -409,7 +409,7 @@ func otherSealingKey(x *trial) func() {
 			cfg.SealingKeys = datadir.NewSecrets().SealingKeys
 		}
 	})
-	user, err := x.admin().CreateUser(x.Context(), "usr-someone", "someone")
+	user, err := x.admin().AddUser(x.Context(), admin.UserRequest{ID: "usr-someone", Name: "someone"})
 	x.must(err)
 	x.partctl("key", "create", user.ID)
 	restart := func(with bool) {

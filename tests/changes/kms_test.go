@@ -57,9 +57,9 @@ func (s site) disableKMSKey(name string, disabled bool) {
 
 // newTenant creates a user, and returns its ID and its client for a bucket.
 func (s site) newTenant(name, bucket string) (string, bucketClient) {
-	user, err := s.Admin(1).CreateUser(s.T.Context(), "", name)
+	user, err := s.Admin(1).AddUser(s.T.Context(), admin.UserRequest{Name: name})
 	s.Must(err)
-	key, err := s.Admin(1).CreateKey(s.T.Context(), user.ID)
+	key, err := s.Admin(1).AddKey(s.T.Context(), admin.KeyRequest{User: user.ID})
 	s.Must(err)
 	c, err := remote.New(remote.Config{Endpoint: s.s3URL(1), Bucket: bucket, Region: rootKey.Region, AccessKeyID: key.ID, Secret: key.Secret})
 	s.Must(err)

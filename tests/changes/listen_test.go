@@ -112,9 +112,9 @@ func TestListenPermissions(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
 	operator, ctx := s.Admin(1), t.Context()
-	user, err := operator.CreateUser(ctx, "", "app")
+	user, err := operator.AddUser(ctx, admin.UserRequest{Name: "app"})
 	s.Must(err)
-	key, err := operator.CreateKey(ctx, user.ID)
+	key, err := operator.AddKey(ctx, admin.KeyRequest{User: user.ID})
 	s.Must(err)
 	app := signature.Signer{AccessKeyID: key.ID, Secret: key.Secret, Region: rootKey.Region}
 	allow := func(actions, condition string) {

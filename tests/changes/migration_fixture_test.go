@@ -207,7 +207,7 @@ func (m *migration) bucket() bucketClient { return m.bucketAt(m.s3URL(m.running(
 
 func (m *migration) start() {
 	m.T.Helper()
-	_, err := m.operator().StartMigration(m.T.Context(), m.name, m.name)
+	_, err := m.operator().StartMigrationFor(m.T.Context(), admin.MigrationStart{Bucket: m.name, From: m.name})
 	m.Must(err)
 }
 

@@ -286,7 +286,7 @@ func deniedTagsAreNotLost(s site, name string) {
 				next.ServeHTTP(w, r)
 			}
 		})
-		if _, err := m.operator().StartMigration(s.T.Context(), name, name); err == nil || !strings.Contains(err.Error(), "?"+denied+": 403") {
+		if _, err := m.operator().StartMigrationFor(s.T.Context(), admin.MigrationStart{Bucket: name, From: name}); err == nil || !strings.Contains(err.Error(), "?"+denied+": 403") {
 			s.T.Errorf("%s is denied: %v", denied, err)
 		}
 	}

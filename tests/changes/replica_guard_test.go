@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -161,11 +162,11 @@ func TestFailingBackCopiesOnlyTheDifference(t *testing.T) {
 	time.Sleep(2 * time.Millisecond) // two sites order their writes only by the clock, in milliseconds
 	d.ok("PUT", "drill", "", "x")
 
-	if err := first.Admin(1).ReuseAsReplica(ctx, "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
+	if err := reuseAsReplica(ctx, first.Admin(1), "photos"); err == nil || !strings.Contains(err.Error(), "replication rule") {
 		t.Errorf("a bucket that replicates became a replica: %v", err)
 	}
 	source.ok("DELETE", "", "replication", "")
-	first.Must(first.Admin(1).ReuseAsReplica(ctx, "photos"))
+	first.Must(reuseAsReplica(ctx, first.Admin(1), "photos"))
 	back := second.addDestination("back", first.s3URL(1), "photos", false)
 	var puts atomic.Int64
 	inject(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
@@ -211,7 +212,7 @@ func TestFailingBackAfterARestoreReportsWritesOutOfOrder(t *testing.T) {
 	newer := source.ok("PUT", "out of order", "", "newer")
 
 	source.ok("DELETE", "", "replication", "")
-	first.Must(first.Admin(1).ReuseAsReplica(ctx, "photos"))
+	first.Must(reuseAsReplica(ctx, first.Admin(1), "photos"))
 	back := second.addDestination("back", first.s3URL(1), "photos", false)
 	d.replicate(ruleTo("back", markersOn, deletesOn))
 	d.awaitState(admin.FeedDiverged, "")
@@ -366,4 +367,9 @@ func TestAReplicaFollowsVersioningAndIsNotListedWhole(t *testing.T) {
 	if n := listed.Load(); n == 0 || n > 5 {
 		t.Errorf("one write made the replica list %d lines", n)
 	}
+}
+
+func reuseAsReplica(ctx context.Context, c *admin.Client, bucket string) error {
+	_, err := admin.MakeReplica.Call(ctx, c, admin.ReplicaModeRequest{Bucket: bucket, Reuse: true})
+	return err
 }

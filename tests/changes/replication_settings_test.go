@@ -17,7 +17,7 @@ func TestReplicationSettings(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
 	s := startSite(t, 1)
-	user, err := s.Admin(1).CreateUser(t.Context(), "", "delegate")
+	user, err := s.Admin(1).AddUser(t.Context(), admin.UserRequest{Name: "delegate"})
 	s.Must(err)
 	s.ok("PUT", "/copies", "")
 	s.addDestination("shared", s.s3URL(1), "copies", false, user.ID)
@@ -109,7 +109,7 @@ func badReplicationIsRefused(t *testing.T, s site) {
 
 func replicationGivesNoNewAccess(t *testing.T, s site, user string) {
 	owner := s.newSource("guarded")
-	key, err := s.Admin(1).CreateKey(t.Context(), user)
+	key, err := s.Admin(1).AddKey(t.Context(), admin.KeyRequest{User: user})
 	s.Must(err)
 	client, err := remote.New(remote.Config{Endpoint: s.s3URL(1), Bucket: "guarded", Region: rootKey.Region, AccessKeyID: key.ID, Secret: key.Secret})
 	s.Must(err)

@@ -59,7 +59,7 @@ func TestCopiesUseVirtualHostsAndSessionTokens(t *testing.T) {
 	source.replicate(ruleTo("hosted"))
 	source.awaitAgreement("after the first scan", d)
 
-	_, err = s.Admin(1).StartMigration(t.Context(), "back", "hosted")
+	_, err = s.Admin(1).StartMigrationFor(t.Context(), admin.MigrationStart{Bucket: "back", From: "hosted"})
 	s.Must(err)
 	(&migration{site: s, name: "back"}).await(admin.MigrationCopied)
 	s.wantVerified(admin.VerifyRequest{Bucket: "back", Target: "hosted", Bytes: true}, "current: 3 equal")

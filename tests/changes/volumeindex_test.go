@@ -28,7 +28,7 @@ func BenchmarkIndexVolume(b *testing.B) {
 		_, err := client.AddTarget(b.Context(), admin.TargetRequest{Name: "old", Type: "s3", URL: new(target.VolumeURL(w.Dir))})
 		c.Must(err)
 		b.StartTimer()
-		m, err := client.StartMigration(b.Context(), "data", "old")
+		m, err := client.StartMigrationFor(b.Context(), admin.MigrationStart{Bucket: "data", From: "old"})
 		for err == nil && m.Indexed.IsZero() {
 			time.Sleep(interval)
 			m, err = client.Migration(b.Context(), "data", 0)

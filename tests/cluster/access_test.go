@@ -30,9 +30,9 @@ func TestAccessKeysOnEveryNode(t *testing.T) {
 	})
 	ctx := t.Context()
 	operator := c.Admin(1)
-	user, err := operator.CreateUser(ctx, "", "William")
+	user, err := operator.AddUser(ctx, admin.UserRequest{Name: "William"})
 	c.Must(err, "create user")
-	key, err := operator.CreateKey(ctx, user.ID)
+	key, err := operator.AddKey(ctx, admin.KeyRequest{User: user.ID})
 	c.Must(err, "create key")
 	as := func(i int, id, secret string) *qsclient.Client {
 		client := c.Client(i)
@@ -59,7 +59,7 @@ func TestAccessKeysOnEveryNode(t *testing.T) {
 	if err := operator.DeleteUser(ctx, user.ID); !errors.Is(err, admin.ErrRefused) {
 		t.Errorf("delete a user who has a key and a bucket: %v", err)
 	}
-	other, err := operator.CreateKey(ctx, user.ID)
+	other, err := operator.AddKey(ctx, admin.KeyRequest{User: user.ID})
 	c.Must(err, "create another key")
 	c.Must(operator.SetKey(ctx, key.ID, true), "disable")
 	c.Must(operator.DeleteKey(ctx, other.ID), "delete")

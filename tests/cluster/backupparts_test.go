@@ -153,7 +153,7 @@ func TestABackupFindsDeletedPartsWhoseSlotsHaveMoved(t *testing.T) {
 	c := startWithBucket(t, 4, layout.Scheme{Data: 1, Parity: 1}, forBackups)
 	objects := fillForBackup(t, c, 3)
 	s := takeSnapshot(c, 1)
-	report, err := c.Admin(1).InspectObject(t.Context(), bucket, "object-0")
+	report, err := c.Admin(1).InspectVersion(t.Context(), bucket, "object-0", "")
 	c.Must(err)
 	_, err = c.S3(1).OK(t.Context(), "DELETE", "/"+bucket+"/object-0", "")
 	c.Must(err)

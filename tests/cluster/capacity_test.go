@@ -59,7 +59,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 	for i := range objects {
 		key := fmt.Sprint("object-", i)
 		c.Must(c.Client(1).PutObject(t.Context(), bucket, key, bytes.NewReader([]byte(key)), int64(len(key))), key)
-		o, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
+		o, err := c.Admin(1).InspectVersion(t.Context(), bucket, key, "")
 		c.Must(err)
 		if o.Parts[0].Chunks[0].Store == small.ID {
 			onSmall++

@@ -119,7 +119,7 @@ func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 		return err == nil && slices.ContainsFunc(l.Events, begins) && len(admin.Begun(l.Events)) == 0
 	})
 	for key := range objects { // at this very moment, not some time later
-		report, err := c.Admin(other).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(other).InspectVersion(t.Context(), bucket, key, "")
 		c.Must(err)
 		if report.State != admin.PartWhole {
 			t.Errorf("health was ok, and %s is %s", key, report.State)

@@ -59,7 +59,7 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 		for i := 1; i <= c.Nodes; i++ {
 			checkExact(t, c, rnd, i, key, want)
 		}
-		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectVersion(t.Context(), bucket, key, "")
 		c.Must(err)
 		for _, p := range report.Parts {
 			on := map[layout.NodeID]bool{}

@@ -40,7 +40,7 @@ func waitUntilFreed(c *testcluster.Cluster, through int) {
 // chunksOf are the chunks the records of an object name.
 func chunksOf(c *testcluster.Cluster, through int, key string) (chunks []layout.ChunkID) {
 	c.T.Helper()
-	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(through).InspectVersion(c.T.Context(), bucket, key, "")
 	c.Must(err, "inspect", key)
 	for _, p := range report.Parts {
 		for i, chunk := range p.Chunks {

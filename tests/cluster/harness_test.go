@@ -137,7 +137,7 @@ func fullWidth(c *testcluster.Cluster, through int, key string) error {
 	if err != nil || status.Stores.Down > 0 {
 		return err
 	}
-	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(through).InspectVersion(c.T.Context(), bucket, key, "")
 	group := layout.Purpose{Scheme: status.Scheme, BySize: true}
 	for _, p := range report.Parts {
 		if p.Size > 0 && !group.IsFull(p.Scheme, p.Size) {
@@ -149,7 +149,7 @@ func fullWidth(c *testcluster.Cluster, through int, key string) error {
 
 // whole returns nil if every chunk of an object is there and verified.
 func whole(c *testcluster.Cluster, through int, key string) error {
-	report, err := c.Admin(through).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(through).InspectVersion(c.T.Context(), bucket, key, "")
 	if err == nil && report.State != admin.PartWhole {
 		err = fmt.Errorf("%s is %s: %+v", key, report.State, report.Parts)
 	}

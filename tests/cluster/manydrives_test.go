@@ -95,7 +95,7 @@ func TestANodeWithManyDrivesJoinsAndLosesOne(t *testing.T) {
 	c.Await("a chunk on one of its additional drives", func() error {
 		key := fmt.Sprint("object-", len(objects))
 		objects[key] = uploadWhole(t, c, []int{1}, key, 1, 100_000)
-		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectVersion(t.Context(), bucket, key, "")
 		c.Must(err)
 		for _, lost = range nodeNamed(c, 1, large).Stores {
 			for _, chunk := range report.Parts[0].Chunks {

@@ -106,7 +106,7 @@ func TestManyUploadsAreStoredAgainAtOnce(t *testing.T) {
 func schemeOfUpload(c *testcluster.Cluster, key string, body io.Reader, size int) layout.Scheme {
 	c.T.Helper()
 	c.Must(c.Client(1).PutObject(c.T.Context(), bucket, key, body, int64(size)))
-	report, err := c.Admin(1).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(1).InspectVersion(c.T.Context(), bucket, key, "")
 	c.Must(err)
 	return report.Parts[0].Scheme
 }
@@ -141,7 +141,7 @@ func TestAStoppingNodeFinishesOpenChunksAndTakesNoNewOnes(t *testing.T) {
 	for range cap(ended) {
 		c.Must(<-ended)
 	}
-	report, err := c.Admin(1).InspectObject(t.Context(), bucket, "through1")
+	report, err := c.Admin(1).InspectVersion(t.Context(), bucket, "through1", "")
 	c.Must(err)
 	if got := report.Parts[0].Scheme; got != twoPlusOne {
 		t.Errorf("the running upload has scheme %s, so its chunk was interrupted", got)

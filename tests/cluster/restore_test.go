@@ -91,7 +91,7 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 	})
 	var named []layout.ChunkID // a former holder's copy of what was deleted is an orphan, and stays for longer
 	for key := range objects {
-		report, err := c.Admin(1).InspectObject(t.Context(), bucket, key)
+		report, err := c.Admin(1).InspectVersion(t.Context(), bucket, key, "")
 		c.Must(err)
 		for _, chunk := range report.Parts[0].Chunks {
 			named = append(named, layout.ChunkID{Attempt: report.Parts[0].Attempt, Index: uint8(chunk.Index)})

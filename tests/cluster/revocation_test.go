@@ -177,7 +177,7 @@ func revokeWhileConnected(t *testing.T, c *testcluster.Cluster) {
 	userKey := func(name string) admin.NewKey {
 		user, err := operator.AddUser(ctx, admin.UserRequest{Name: name, Policies: []string{"readonly"}})
 		c.Must(err, "create a restricted user")
-		k, err := operator.CreateKey(ctx, user.ID)
+		k, err := operator.AddKey(ctx, admin.KeyRequest{User: user.ID})
 		c.Must(err, "create its key")
 		return k
 	}

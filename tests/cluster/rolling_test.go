@@ -98,7 +98,7 @@ func (r *rolling) settle(through int) (objects []string) {
 	objects, r.objects = r.objects, nil
 	for _, key := range objects {
 		r.Await(key+" is whole and wide", func() error {
-			report, err := r.Admin(through).InspectObject(r.T.Context(), bucket, key)
+			report, err := r.Admin(through).InspectVersion(r.T.Context(), bucket, key, "")
 			for _, p := range report.Parts {
 				if isNarrow(p) || p.State != admin.PartWhole {
 					return fmt.Errorf("part %d is %s and has scheme %s", p.Number, p.State, p.Scheme)
@@ -114,7 +114,7 @@ func (r *rolling) settle(through int) (objects []string) {
 func (r *rolling) checkRedundancy(through int, objects []string) {
 	r.T.Helper()
 	for _, key := range objects {
-		report, err := r.Admin(through).InspectObject(r.T.Context(), bucket, key)
+		report, err := r.Admin(through).InspectVersion(r.T.Context(), bucket, key, "")
 		r.Must(err, key)
 		for _, p := range report.Parts {
 			good := 0

@@ -27,7 +27,7 @@ func TestTheRootKeyIsReplaced(t *testing.T) {
 			t.Fatalf("%s: %v, want it refused", what, err)
 		}
 	}
-	second, err := operator.CreateKey(ctx, "usr-root")
+	second, err := operator.AddKey(ctx, admin.KeyRequest{User: "usr-root"})
 	c.Must(err, "create a root key")
 	awaitKey(c, second, true)
 	c.Must(operator.SetKey(ctx, first.ID, true), "disable the first key")

@@ -23,7 +23,7 @@ import (
 
 func onlyPart(c *testcluster.Cluster, key string) admin.PartReport {
 	c.T.Helper()
-	report, err := c.Admin(1).InspectObject(c.T.Context(), bucket, key)
+	report, err := c.Admin(1).InspectVersion(c.T.Context(), bucket, key, "")
 	c.Must(err)
 	return report.Parts[0]
 }

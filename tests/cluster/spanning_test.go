@@ -203,7 +203,7 @@ func (s *spanning) across(t *testing.T, uploads map[string]func(string) error, c
 		reader--
 	}
 	for key := range uploads {
-		report, err := s.Admin(1).InspectObject(t.Context(), bucket, key)
+		report, err := s.Admin(1).InspectVersion(t.Context(), bucket, key, "")
 		s.Must(err, key)
 		if got, chunks := report.Parts[0].Scheme, len(chunksOf(s.Cluster, 1, key)); got != want || chunks < want.WriteQuorum() {
 			t.Errorf("%s was acknowledged as %s with %d chunks, want %s", key, got, chunks, want)

@@ -116,7 +116,7 @@ func (s *narrowParts) upload(key string) (complete func()) {
 // parts are those of an object.
 func (s *narrowParts) parts(key string) []admin.PartReport {
 	s.T.Helper()
-	report, err := s.Admin(s.here[0]).InspectObject(s.T.Context(), bucket, key)
+	report, err := s.Admin(s.here[0]).InspectVersion(s.T.Context(), bucket, key, "")
 	s.Must(err)
 	return report.Parts
 }

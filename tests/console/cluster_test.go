@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 func TestClusterViewOfSixNodes(t *testing.T) {
@@ -78,7 +79,7 @@ func TestClusterView(t *testing.T) {
 	simulated := &service{now: thousand()}
 	mux := http.NewServeMux()
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addrs(1).Console}))
-	mux.Handle("/api/admin/", http.StripPrefix("/api/admin", withoutToken(admin.NewHandler(admin.Config{Service: simulated, Metrics: http.NotFoundHandler()}))))
+	mux.Handle("/api/admin/", http.StripPrefix("/api/admin", withoutToken(simulated.handler(server.Access{}))))
 	proxy := httptest.NewServer(mux)
 	defer proxy.Close()
 	b.signIn(proxy.URL+"/#/cluster", rootKey)

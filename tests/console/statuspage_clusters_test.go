@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // cluster is a made-up one.
@@ -21,8 +23,6 @@ type cluster struct {
 
 // service answers for one cluster after the other.
 type service struct {
-	admin.Service // what the page never asks for
-
 	mu  sync.Mutex
 	now *cluster
 }
@@ -33,16 +33,13 @@ func (s *service) become(c *cluster) {
 	s.now = c
 }
 
-func (s *service) Look(context.Context) (admin.Look, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.now.look, s.now.err
-}
-
-func (s *service) Events(context.Context, int) ([]admin.Event, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.now.events, nil
+func (s *service) handler(access server.Access) http.Handler {
+	overview := admin.ShowOverview.HandleRead(func(context.Context) (admin.Overview, error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.now.look.Overview(s.now.events, time.Now()), s.now.err
+	})
+	return server.New(server.Config{Endpoints: []admin.Binding{overview}, Access: access})
 }
 
 const parts = 1_204_551

@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // One browser serves all: its start takes longer than they do.
@@ -34,12 +34,12 @@ func TestStatusPage(t *testing.T) {
 }
 
 // visit opens the status page of a cluster.
-func (b *browser) visit(c *cluster, access admin.Access) (*service, *httptest.Server) {
+func (b *browser) visit(c *cluster, access server.Access) (*service, *httptest.Server) {
 	s := &service{now: c}
-	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: s, Metrics: http.NotFoundHandler(), Access: access}))
-	b.t.Cleanup(server.Close)
-	b.open(server.URL)
-	return s, server
+	listener := httptest.NewServer(s.handler(access))
+	b.t.Cleanup(listener.Close)
+	b.open(listener.URL)
+	return s, listener
 }
 
 func showsEveryCluster(b *browser) {
@@ -59,7 +59,7 @@ func showsEveryCluster(b *browser) {
 		{"hostile", hostile(), []string{markup + " is down", "docker compose start " + terminal.Word(markup)}},
 		{"empty", &cluster{}, []string{"Unavailable.", "No events yet."}},
 	} {
-		b.visit(tc.cluster, admin.Access{})
+		b.visit(tc.cluster, server.Access{})
 		text := b.text()
 		for _, want := range tc.shows {
 			if !strings.Contains(text, want) {
@@ -71,7 +71,7 @@ func showsEveryCluster(b *browser) {
 }
 
 func worksByKeyboard(b *browser) {
-	s, _ := b.visit(thousand(), admin.Access{})
+	s, _ := b.visit(thousand(), server.Access{})
 	b.eval(`var controls = [...document.querySelectorAll('button, summary')].filter(e => e.checkVisibility())`)
 	for i := 0; b.eval(fmt.Sprintf("%d < controls.length", i)) == "true"; i++ {
 		b.press("Tab")
@@ -94,7 +94,7 @@ func worksByKeyboard(b *browser) {
 }
 
 func speaksOfHealthFirst(b *browser) {
-	s, _ := b.visit(well(6, 3).without(4), admin.Access{})
+	s, _ := b.visit(well(6, 3).without(4), server.Access{})
 	spoken := b.spoken()
 	first := slices.IndexFunc(spoken, func(s string) bool { return strings.HasPrefix(s, "heading:") || strings.HasPrefix(s, "StaticText:") })
 	if first < 0 || !strings.HasPrefix(spoken[first], "heading: Degraded. node4 is down") ||
@@ -118,7 +118,7 @@ func speaksOfHealthFirst(b *browser) {
 func asksForAToken(b *browser) {
 	file := filepath.Join(b.t.TempDir(), "tokens")
 	b.must(os.WriteFile(file, []byte("desk read SECRET-für-the-desk\nscraper metrics SECRET-of-the-scraper\n"), 0o600))
-	_, server := b.visit(well(6, 3), admin.Access{TokensFile: file})
+	_, listener := b.visit(well(6, 3), server.Access{TokensFile: file})
 	b.awaitText("This page needs a token.")
 	for _, step := range [][2]string{{"wrong", "token is not valid"}, {"SECRET-of-the-scraper", "may only scrape"}, {"SECRET-für-the-desk", "Healthy."}} {
 		b.call("Input.insertText", object{"text": step[0]}, nil)
@@ -128,7 +128,7 @@ func asksForAToken(b *browser) {
 	if kept := b.eval("document.documentElement.outerHTML + document.cookie + JSON.stringify(localStorage) + token.value") + fmt.Sprint(b.requests); strings.Contains(kept, "SECRET") {
 		b.t.Errorf("the token is in the page, a URL or lasting storage: %s", kept)
 	}
-	b.open(server.URL)
+	b.open(listener.URL)
 	b.awaitText("Healthy.")
 	b.press("Tab")
 	b.press("Enter")
@@ -137,11 +137,11 @@ func asksForAToken(b *browser) {
 }
 
 func isNotGreenWithoutAnAnswer(b *browser) {
-	s, server := b.visit(well(6, 3), admin.Access{})
+	s, listener := b.visit(well(6, 3), server.Access{})
 	s.become(&cluster{err: fmt.Errorf("node is starting: %w", admin.ErrUnavailable)})
 	b.refresh()
 	b.awaitText("No response. Node is starting")
-	server.Close()
+	listener.Close()
 	b.refresh()
 	b.awaitText("No response. This node cannot be reached.")
 	b.awaitText("The data below is from")
@@ -149,7 +149,7 @@ func isNotGreenWithoutAnAnswer(b *browser) {
 }
 
 func takesNoMarkup(b *browser) {
-	b.visit(hostile(), admin.Access{})
+	b.visit(hostile(), server.Access{})
 	if got := b.eval("document.body.querySelectorAll('img, script').length"); got != "0" {
 		b.t.Errorf("%s elements were made of names", got)
 	}

@@ -51,7 +51,7 @@ func TestNotificationsAndMigrations(t *testing.T) {
 	s.s3("PUT", "/photos?replication", "<ReplicationConfiguration><Rule><Status>Enabled</Status><Destination><Bucket>arn:aws:s3:::site2</Bucket></Destination></Rule></ReplicationConfiguration>")
 	s.s3("PUT", "/photos/cat.jpg", "cat")
 	for _, bucket := range []string{"archive", "given-up"} {
-		_, err := s.admin.StartMigration(t.Context(), bucket, "minio")
+		_, err := s.admin.StartMigrationFor(t.Context(), admin.MigrationStart{Bucket: bucket, From: "minio"})
 		s.Must(err)
 	}
 	s.Eventually("only the failed version is left", func() bool {

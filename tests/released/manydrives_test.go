@@ -40,7 +40,7 @@ func (c *cluster) putSmall(key string, want layout.Scheme) {
 		if err := c.Client(1).PutObject(c.T.Context(), bucket, key, bytes.NewReader(make([]byte, 64<<10)), 64<<10); err != nil {
 			return err
 		}
-		report, err := c.Admin(1).InspectObject(c.T.Context(), bucket, key)
+		report, err := c.Admin(1).InspectVersion(c.T.Context(), bucket, key, "")
 		if err == nil && report.Parts[0].Scheme != want {
 			err = fmt.Errorf("it has %s", report.Parts[0].Scheme)
 		}

@@ -146,7 +146,7 @@ func (c *costs) held() map[layout.StoreID]int {
 	client := c.Admin(1)
 	held := map[layout.StoreID]int{}
 	for _, key := range c.keys {
-		report, err := client.InspectObject(c.T.Context(), bucket, key)
+		report, err := client.InspectVersion(c.T.Context(), bucket, key, "")
 		c.Must(err, "inspect", key)
 		for _, p := range report.Parts {
 			for _, chunk := range p.Chunks {

@@ -240,7 +240,7 @@ func (j *journey) watch(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		key := j.kept[rnd.IntN(len(j.kept))]
 		j.away.RLock()
-		report, err := client.InspectObject(ctx, bucket, key)
+		report, err := client.InspectVersion(ctx, bucket, key, "")
 		j.away.RUnlock()
 		if err != nil {
 			continue // an election; those who read find what is missing

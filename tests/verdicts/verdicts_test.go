@@ -85,7 +85,7 @@ func TestDamageThatAReadHasMetCounts(t *testing.T) {
 	body := bytes.Repeat([]byte("the only object."), 40_000)
 	s.objects["only"] = body
 	s.Must(s.Client(1).PutObject(t.Context(), bucket, "only", bytes.NewReader(body), int64(len(body))))
-	report, err := s.admin().InspectObject(t.Context(), bucket, "only")
+	report, err := s.admin().InspectVersion(t.Context(), bucket, "only", "")
 	s.Must(err)
 	at := slices.IndexFunc(s.drives, func(d drive) bool { return d.id == report.Parts[0].Chunks[0].Store })
 	damaged, other := s.drives[at], s.drives[(at+1)%3]

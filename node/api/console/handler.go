@@ -33,7 +33,7 @@ type Config struct {
 	IAM      *iam.Service
 	OIDC     *oidc.Verifier
 	S3       http.Handler // from s3.NewHandler
-	Admin    http.Handler // from admin.NewHandler
+	Admin    http.Handler // from server.New
 
 	// Objects and Usage summarize buckets. Both are required.
 	Objects *object.Service

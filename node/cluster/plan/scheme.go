@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// Scheme implements admin.Service.
+// Scheme reports the schemes in use. It covers all parts.
 func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
@@ -75,7 +75,9 @@ func survived(groups []layout.Group, scheme layout.Scheme, fleet *layout.Fleet) 
 	return worst
 }
 
-// ChangeScheme implements admin.Service. All its effects are recorded in the registry, so repeating the request
+// ChangeScheme sets the erasure coding scheme for new parts and has existing parts re-encoded. A dry run only
+// returns the plan. If the change is not safe, the error wraps admin.ErrMargin.
+// All its effects are recorded in the registry, so repeating the request
 // completes a change that was interrupted.
 func (p *Planner) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
 	err = RetryOnConflict(func() error {
@@ -286,7 +288,7 @@ func CountReencoding(tallies []layout.Tally, groups []layout.Group, plan *admin.
 	return written, growth
 }
 
-// PauseScheme implements admin.Service.
+// PauseScheme pauses or resumes the re-encoding of parts that have another scheme.
 func (p *Planner) PauseScheme(ctx context.Context, pause bool) error {
 	return RetryOnConflict(func() error { return p.tryPause(ctx, pause) })
 }

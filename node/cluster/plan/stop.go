@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// JudgeStop implements admin.Service.
+// JudgeStop evaluates what would happen if the nodes were stopped together. If a node is unknown, the error
+// wraps admin.ErrNotFound.
 func (p *Planner) JudgeStop(ctx context.Context, stop []layout.NodeID) (admin.StopVerdict, error) {
 	topology, err := p.Registry.Topology(ctx)
 	if err != nil {

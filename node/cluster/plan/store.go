@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// DecideStore implements admin.Service.
+// DecideStore records an operator's change to the state of a drive. A dry run only returns the plan. If the
+// change is not safe, the error wraps admin.ErrMargin.
 func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
 	state, ok := driveStates[d.Duty]
 	if !ok {

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Upgrade implements admin.Service. It reports the cluster version and the versions that each member supports.
+// Upgrade reports the cluster version and the versions that each member supports.
 func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 	return ra.survey(ctx), nil
 }
@@ -20,7 +20,7 @@ func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 const partialRelease = `the other nodes have ended their hold, so the version may rise once all nodes are online; ` +
 	`repeat this command then, or run "partctl upgrade --hold" now to keep the version`
 
-// HoldUpgrade implements admin.Service. It sets or clears the upgrade hold, which stops the leader from raising
+// HoldUpgrade sets or clears the upgrade hold, which stops the leader from raising
 // the cluster version, so that nodes can still be downgraded.
 //
 // Each member stores the hold in its own data directory, and a hold on a single member is enough to block the

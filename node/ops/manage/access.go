@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// Users implements admin.Service.
+// Users lists the users of the client API.
 func (o *Operator) Users(ctx context.Context) (list []admin.User, err error) {
 	users, err := o.IAM.Users(ctx)
 	return describeAll(users, describeUser), err
@@ -23,18 +23,18 @@ func describeUser(u metadata.User) admin.User {
 	return admin.User{ID: u.ID, Name: u.Name, Created: u.Created, Restricted: u.Restricted, Disabled: u.Disabled}
 }
 
-// CreateUser implements admin.Service.
+// CreateUser creates a user. If the ID is empty, the service chooses one.
 func (o *Operator) CreateUser(ctx context.Context, id, name string) (admin.User, error) {
 	u, err := o.IAM.CreateUser(ctx, id, name)
 	return describeUser(u), FromIAM(err)
 }
 
-// DeleteUser implements admin.Service.
+// DeleteUser deletes a user. If the user has keys or buckets, the error wraps metadata.ErrUserInUse.
 func (o *Operator) DeleteUser(ctx context.Context, id string) error {
 	return FromIAM(o.IAM.DeleteUser(ctx, id))
 }
 
-// Keys implements admin.Service.
+// Keys lists the access keys of all users.
 func (o *Operator) Keys(ctx context.Context) (list []admin.Key, err error) {
 	keys, err := o.IAM.Keys(ctx)
 	if err != nil {
@@ -67,7 +67,7 @@ func (o *Operator) describeKey(k metadata.AccessKey, userDisabled bool) admin.Ke
 	}
 }
 
-// CreateKey implements admin.Service.
+// CreateKey creates an access key for a user. The secret is returned only this once.
 func (o *Operator) CreateKey(ctx context.Context, user string) (admin.NewKey, error) {
 	k, secret, err := o.IAM.CreateKey(ctx, user)
 	if err != nil {
@@ -76,17 +76,18 @@ func (o *Operator) CreateKey(ctx context.Context, user string) (admin.NewKey, er
 	return o.describeNewKey(ctx, k, secret), nil
 }
 
-// SetKey implements admin.Service.
+// SetKey disables or enables an access key.
 func (o *Operator) SetKey(ctx context.Context, id string, disabled bool) error {
 	return FromIAM(o.IAM.SetKey(ctx, id, disabled))
 }
 
-// DeleteKey implements admin.Service.
+// DeleteKey deletes an access key permanently.
 func (o *Operator) DeleteKey(ctx context.Context, id string) error {
 	return FromIAM(o.IAM.DeleteKey(ctx, id))
 }
 
-// ResealKeys implements admin.Service.
+// ResealKeys re-encrypts every key that is not encrypted with the node's first key-encryption key, and returns
+// how many there were.
 func (o *Operator) ResealKeys(ctx context.Context) (int, error) {
 	n, err := o.IAM.ResealKeys(ctx)
 	return n, FromIAM(err)
@@ -107,7 +108,7 @@ var keyAccess = map[admin.KeyAccess]iam.Access{
 	admin.ReadWrite: iam.ReadWrite, admin.ReadOnly: iam.ReadOnly, admin.WriteOnly: iam.WriteOnly, admin.ReplicationAccess: iam.Replication,
 }
 
-// AddKey implements admin.IdentityService.
+// AddKey creates or imports an access key. An imported secret is not returned.
 func (o *Operator) AddKey(ctx context.Context, r admin.KeyRequest) (admin.NewKey, error) {
 	access, known := keyAccess[cmp.Or(r.Access, admin.ReadWrite)]
 	if !known {
@@ -188,13 +189,13 @@ func summarizeScope(scope []byte) (one admin.BucketScope, several *[]admin.Bucke
 	return one, &all
 }
 
-// AddUser implements admin.IdentityService.
+// AddUser creates a user.
 func (o *Operator) AddUser(ctx context.Context, r admin.UserRequest) (admin.User, error) {
 	u, err := o.IAM.AddUser(ctx, iam.UserSpec{ID: r.ID, Name: r.Name, Restricted: r.Restricted, Policies: r.Policies, Groups: r.Groups})
 	return describeUser(u), FromIAM(err)
 }
 
-// User implements admin.IdentityService.
+// User describes a user, who may be the root user.
 func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, error) {
 	u, err := o.IAM.User(ctx, id)
 	if err != nil {
@@ -219,17 +220,17 @@ func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, erro
 	return details, err
 }
 
-// SetUser implements admin.IdentityService.
+// SetUser disables or enables a user.
 func (o *Operator) SetUser(ctx context.Context, id string, disabled bool) error {
 	return FromIAM(o.IAM.SetUser(ctx, id, disabled))
 }
 
-// RevokeSessions implements admin.IdentityService.
+// RevokeSessions invalidates all temporary credentials of a user.
 func (o *Operator) RevokeSessions(ctx context.Context, id string) error {
 	return FromIAM(o.IAM.RevokeSessions(ctx, id))
 }
 
-// Policies implements admin.PolicyService.
+// Policies lists all policies, including the built-in ones.
 func (o *Operator) Policies(ctx context.Context) (list []admin.Policy, err error) {
 	policies, err := o.IAM.Policies(ctx)
 	return describeAll(policies, describePolicy), err
@@ -239,19 +240,19 @@ func describePolicy(p iam.Policy) admin.Policy {
 	return admin.Policy{Name: p.Name, BuiltIn: p.BuiltIn, Users: p.Users, Groups: p.Groups, Document: admin.Document(p.Document)}
 }
 
-// Policy implements admin.PolicyService.
+// Policy returns one policy with its document.
 func (o *Operator) Policy(ctx context.Context, name string) (admin.Policy, error) {
 	p, err := o.IAM.Policy(ctx, name)
 	return describePolicy(p), FromIAM(err)
 }
 
-// PutPolicy implements admin.PolicyService.
+// PutPolicy creates or replaces a policy. The warnings describe likely mistakes in it.
 func (o *Operator) PutPolicy(ctx context.Context, name string, document admin.Document) ([]string, error) {
 	warnings, err := o.IAM.PutPolicy(ctx, name, []byte(document))
 	return warnings, FromIAM(err)
 }
 
-// DeletePolicy implements admin.PolicyService.
+// DeletePolicy deletes a policy that is not attached.
 func (o *Operator) DeletePolicy(ctx context.Context, name string) error {
 	err := o.IAM.DeletePolicy(ctx, name)
 	if errors.Is(err, metadata.ErrPolicyInUse) {
@@ -260,17 +261,17 @@ func (o *Operator) DeletePolicy(ctx context.Context, name string) error {
 	return FromIAM(err)
 }
 
-// AttachPolicy implements admin.PolicyService.
+// AttachPolicy gives a policy to a user or a group.
 func (o *Operator) AttachPolicy(ctx context.Context, a admin.Attachment) error {
 	return FromIAM(o.IAM.AttachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
-// DetachPolicy implements admin.PolicyService.
+// DetachPolicy takes a policy from a user or a group.
 func (o *Operator) DetachPolicy(ctx context.Context, a admin.Attachment) error {
 	return FromIAM(o.IAM.DetachPolicy(ctx, a.Policy, iam.Target{User: a.User, Group: a.Group}))
 }
 
-// UserGroups implements admin.UserGroupService.
+// UserGroups lists all groups with their members.
 func (o *Operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err error) {
 	groups, err := o.IAM.Groups(ctx)
 	for _, g := range groups {
@@ -279,12 +280,12 @@ func (o *Operator) UserGroups(ctx context.Context) (list []admin.UserGroup, err 
 	return list, err
 }
 
-// CreateUserGroup implements admin.UserGroupService.
+// CreateUserGroup creates a group without members.
 func (o *Operator) CreateUserGroup(ctx context.Context, name string, policies []string) error {
 	return FromIAM(o.IAM.CreateGroup(ctx, name, policies))
 }
 
-// DeleteUserGroup implements admin.UserGroupService.
+// DeleteUserGroup deletes a group that has no members.
 func (o *Operator) DeleteUserGroup(ctx context.Context, name string) error {
 	err := o.IAM.DeleteGroup(ctx, name)
 	if errors.Is(err, metadata.ErrUserGroupInUse) {
@@ -293,12 +294,12 @@ func (o *Operator) DeleteUserGroup(ctx context.Context, name string) error {
 	return FromIAM(err)
 }
 
-// AddToUserGroup implements admin.UserGroupService.
+// AddToUserGroup adds a user to a group.
 func (o *Operator) AddToUserGroup(ctx context.Context, m admin.Membership) error {
 	return FromIAM(o.IAM.AddToGroup(ctx, m.Group, m.User))
 }
 
-// RemoveFromUserGroup implements admin.UserGroupService.
+// RemoveFromUserGroup removes a user from a group.
 func (o *Operator) RemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
 	return FromIAM(o.IAM.RemoveFromGroup(ctx, m.Group, m.User))
 }

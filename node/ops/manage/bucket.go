@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/node/auth/iam"
 )
 
-// Buckets implements admin.Service.
+// Buckets lists all buckets by name.
 func (o *Operator) Buckets(ctx context.Context) ([]admin.Bucket, error) {
 	rows, _, err := o.Registry.Buckets(ctx, metadata.BucketQuery{Limit: math.MaxInt})
 	if err != nil {
@@ -48,7 +48,8 @@ func describeBucket(b metadata.Bucket, u metadata.Usage) admin.Bucket {
 	}
 }
 
-// CreateBucket implements admin.BucketEditor. max_buckets limits only clients.
+// CreateBucket creates a bucket. An existing one is an error wrapping metadata.ErrBucketExists.
+// max_buckets limits only clients.
 func (o *Operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
 	if err := checkBucketArgument(b.Name); err != nil {
 		return err
@@ -75,7 +76,7 @@ func (o *Operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
 	return o.Registry.CreateBucket(ctx, row)
 }
 
-// DeleteBucket implements admin.BucketEditor.
+// DeleteBucket deletes a bucket that has no objects and no unfinished uploads.
 func (o *Operator) DeleteBucket(ctx context.Context, name string) error {
 	if err := checkBucketArgument(name); err != nil {
 		return err
@@ -107,7 +108,7 @@ func checkBucketArgument(name string) error {
 	return nil
 }
 
-// Domains implements admin.Service.
+// Domains lists the host names that users bound to buckets.
 func (o *Operator) Domains(ctx context.Context) (list []admin.Domain, err error) {
 	domains, err := o.Registry.Domains(ctx, "")
 	for _, d := range domains {
@@ -120,7 +121,7 @@ func (o *Operator) Domains(ctx context.Context) (list []admin.Domain, err error)
 	return list, err
 }
 
-// UnbindDomain implements admin.Service.
+// UnbindDomain removes a host name from its bucket. If the name is not bound, the error wraps admin.ErrNotFound.
 func (o *Operator) UnbindDomain(ctx context.Context, name string) error {
 	domains, err := o.Domains(ctx)
 	if err != nil {
@@ -155,7 +156,7 @@ func nameOf[Name ~string, T comparable](names map[Name]T, value T) Name {
 	return Name(fmt.Sprint(value))
 }
 
-// BucketVersioning implements admin.VersioningService.
+// BucketVersioning returns the settings of a bucket.
 func (o *Operator) BucketVersioning(ctx context.Context, bucket string) (admin.BucketVersioning, error) {
 	b, err := o.Registry.Bucket(ctx, bucket)
 	if err != nil {
@@ -169,7 +170,7 @@ func (o *Operator) BucketVersioning(ctx context.Context, bucket string) (admin.B
 	}, err
 }
 
-// SetBucketVersioning implements admin.VersioningService.
+// SetBucketVersioning applies all of a change or none of it.
 func (o *Operator) SetBucketVersioning(ctx context.Context, c admin.VersioningChange) error {
 	if err := checkBucketArgument(c.Bucket); err != nil {
 		return err

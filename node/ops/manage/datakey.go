@@ -15,7 +15,7 @@ import (
 // resealRows is how many objects and uploads one step of ResealDataKeys looks at.
 const resealRows = 10_000
 
-// ResealDataKeys implements admin.Service.
+// ResealDataKeys re-encrypts the data keys of the next objects and uploads after a position, which is nil at the start.
 func (o *Operator) ResealDataKeys(ctx context.Context, after []byte) (done admin.ResealedData, err error) {
 	if len(o.Ring) == 0 {
 		return done, fmt.Errorf("%w: sealing_keys is not set on this node", admin.ErrRefused)

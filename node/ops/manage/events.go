@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Events implements admin.Service.
+// Events returns the last events, at most limit, oldest first. It reads this node's copy of the registry, which may
+// lag.
 func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 	kept, registryNow, err := o.Registry.Events(limit)
 	if err != nil {

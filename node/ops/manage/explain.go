@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// Explain implements admin.ExplainService.
+// Explain evaluates a request without running it.
 func (o *Operator) Explain(ctx context.Context, q admin.Question) (admin.Explanation, error) {
 	if !o.ServesClients() {
 		return admin.Explanation{}, fmt.Errorf("%w: the node does not serve clients yet", admin.ErrNotReady)

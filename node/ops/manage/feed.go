@@ -13,7 +13,7 @@ import (
 // targetsTimeout keeps the status available while the targets cannot be read, as without a leader.
 const targetsTimeout = 200 * time.Millisecond
 
-// FeedStatus implements admin.FeedService.
+// FeedStatus reads this node's copy of the registry, so it works without a leader.
 func (o *Operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
 	s, _, err := o.feedStatus(ctx)
 	return s, err
@@ -84,7 +84,7 @@ func describeConsumer(c metadata.ConsumerStatus, blocks bool, now time.Time) adm
 	return d
 }
 
-// FeedFailures implements admin.FeedService.
+// FeedFailures returns up to limit keys of a bucket that replication has failed to copy.
 func (o *Operator) FeedFailures(ctx context.Context, bucket string, limit int) (l admin.FeedFailures, err error) {
 	if _, err := o.Registry.Bucket(ctx, bucket); err != nil {
 		return l, namingBucket(err, bucket)
@@ -111,13 +111,13 @@ func (o *Operator) FeedFailures(ctx context.Context, bucket string, limit int) (
 	return l, nil
 }
 
-// ResumeFeed implements admin.FeedService.
+// ResumeFeed resumes the paused consumers of a bucket, or of all buckets for "".
 func (o *Operator) ResumeFeed(ctx context.Context, bucket string) error {
 	refused := o.acceptSources(ctx, bucket) // first, while it shows which consumers are paused
 	return errors.Join(refused, namingBucket(o.Registry.ResumeFeed(ctx, bucket), bucket))
 }
 
-// AcknowledgeLost implements admin.FeedService.
+// AcknowledgeLost ends the finding about lost notifications for a bucket, or for all buckets.
 func (o *Operator) AcknowledgeLost(ctx context.Context, bucket string) error {
 	return namingBucket(o.Registry.ClearLost(ctx, bucket), bucket)
 }

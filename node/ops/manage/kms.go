@@ -159,7 +159,7 @@ func (o *Operator) changeKMSKey(ctx context.Context, name string, change func(me
 	return o.describeKMSKey(ctx, key)
 }
 
-// ResealKMSKeys implements admin.Config.ResealKMSKeys.
+// ResealKMSKeys is ResealKeys for KMS keys. It also returns the names of those that it cannot decrypt.
 func (o *Operator) ResealKMSKeys(ctx context.Context) (changed int, lost []string, err error) {
 	err = tick.RetryConflicts(ctx, metadata.ErrAccessChanged, func() (err error) {
 		var n int

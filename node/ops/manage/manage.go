@@ -73,9 +73,6 @@ type Operator struct {
 	verifying atomic.Int32 // comparisons that are running
 }
 
-// Package admin finds this by type assertion.
-var _ admin.VersionInspector = (*Operator)(nil)
-
 // describeAll converts each row to its form in the admin API.
 func describeAll[Row, Described any](rows []Row, describe func(Row) Described) (all []Described) {
 	for _, row := range rows {

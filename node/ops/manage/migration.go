@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/transfer/target"
 )
 
-// Migrations implements admin.MigrationService.
+// Migrations returns the running or most recent migration of each bucket, without its failures.
 func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err error) {
 	if _, err := o.Registry.Targets(ctx); err != nil { // a linearizable read brings the local rows up to date
 		return nil, err
@@ -23,7 +23,7 @@ func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err e
 	return o.doubtChangedVolume(describeAll(rows, o.describeMigration)), err
 }
 
-// Migration implements admin.MigrationService.
+// Migration returns that of one bucket, with up to the given number of failures and of unverified copies.
 func (o *Operator) Migration(ctx context.Context, bucket string, failures int) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
 	if err != nil {
@@ -98,12 +98,8 @@ func explainMigration(q metadata.MigrationRequest, err error) error {
 	return err
 }
 
-// StartMigration implements admin.MigrationService.
-func (o *Operator) StartMigration(ctx context.Context, bucket, from string) (admin.Migration, error) {
-	return o.StartMigrationFor(ctx, admin.MigrationStart{Bucket: bucket, From: from})
-}
-
-// StartMigrationFor implements admin.Config.StartMigration.
+// StartMigrationFor starts a migration, and creates the bucket if necessary. If the bucket has one, it resumes that
+// and retries its failed versions; the target may then be "".
 func (o *Operator) StartMigrationFor(ctx context.Context, start admin.MigrationStart) (admin.Migration, error) {
 	bucket, from := start.Bucket, start.From
 	row, err := o.findMigration(ctx, bucket)
@@ -145,7 +141,7 @@ func (o *Operator) ownedBucket(ctx context.Context, name, owner string) (metadat
 	return b.Bucket, err
 }
 
-// PauseMigration implements admin.MigrationService.
+// PauseMigration stops the background copy. Clients still read from the source.
 func (o *Operator) PauseMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	return o.changeMigration(ctx, bucket, func(row metadata.Migration) (err error) {
 		if row, err = o.Registry.PauseMigration(ctx, row, true); err == nil {
@@ -155,12 +151,13 @@ func (o *Operator) PauseMigration(ctx context.Context, bucket string) (admin.Mig
 	})
 }
 
-// DropFailed implements admin.MigrationService.
+// DropFailed gives up some of the failed versions. Repeat it until none is left.
 func (o *Operator) DropFailed(ctx context.Context, bucket string) (admin.Migration, error) {
 	return o.changeMigration(ctx, bucket, func(metadata.Migration) error { return o.Migrator.Drop(ctx, bucket, false) })
 }
 
-// CancelMigration implements admin.MigrationService.
+// CancelMigration deletes an incomplete index, or gives up some of the versions that are not
+// copied. Repeat it until the migration has ended.
 func (o *Operator) CancelMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	row, err := o.findMigration(ctx, bucket)
 	if err != nil {
@@ -186,7 +183,7 @@ func (o *Operator) CancelMigration(ctx context.Context, bucket string) (admin.Mi
 	return m, err
 }
 
-// RecheckSource implements admin.MigrationService.
+// RecheckSource lists one page of the source again. after is "" or the Next of the previous page.
 func (o *Operator) RecheckSource(ctx context.Context, bucket, after string) (check admin.SourceCheck, err error) {
 	at, err := url.ParseQuery(after)
 	if err != nil || after != "" && !at.Has("key") {

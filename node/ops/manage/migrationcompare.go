@@ -134,7 +134,8 @@ func (o *Operator) refuseChangedSettings(ctx context.Context, row metadata.Migra
 		admin.ErrRefused, row.Bucket, strings.Join(names, ", "))
 }
 
-// FinishMigration implements admin.MigrationService.
+// FinishMigration ends a migration that has nothing left to copy, unless a comparison with the
+// source finds differences.
 func (o *Operator) FinishMigration(ctx context.Context, bucket string) (admin.Migration, error) {
 	const named = 10
 	c, err := o.endMigration(ctx, bucket, admin.EndOptions{Limit: named})

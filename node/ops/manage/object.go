@@ -14,12 +14,8 @@ import (
 	"github.com/partstore/partstore/node/storage/repair"
 )
 
-// InspectObject implements admin.Service.
-func (o *Operator) InspectObject(ctx context.Context, bucket, key string) (admin.ObjectReport, error) {
-	return o.InspectVersion(ctx, bucket, key, "")
-}
-
-// InspectVersion implements admin.VersionInspector.
+// InspectVersion reads every chunk of a version in full, or of the current one if id is empty, and reports what it found.
+// It leaves the State of the parts and the object empty.
 func (o *Operator) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (admin.ObjectReport, error) {
 	info, parts, err := o.Registry.VersionParts(ctx, bucket, key, id)
 	if err != nil {

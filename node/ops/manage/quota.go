@@ -48,13 +48,13 @@ func userQuota(id string, q metadata.UserQuota) admin.QuotaStatus {
 	return admin.QuotaStatus{QuotaSubject: admin.QuotaSubject{User: id}, Limit: admin.Quota(q.Quota), UsedBytes: q.Bytes, UsedObjects: q.Objects, OtherRecords: q.OtherRecords}
 }
 
-// Quotas implements admin.QuotaService.
+// Quotas lists the buckets that have a quota by name, and then the users by ID.
 func (o *Operator) Quotas(ctx context.Context) ([]admin.QuotaStatus, error) {
 	r, err := o.ReadUsage(ctx)
 	return r.Quotas, err
 }
 
-// SetQuota implements admin.QuotaService.
+// SetQuota changes limits, and returns the quota with its current usage.
 func (o *Operator) SetQuota(ctx context.Context, c admin.QuotaChange) (s admin.QuotaStatus, err error) {
 	change := metadata.Quota(c.Apply(admin.Quota{Bytes: metadata.KeepLimit, Objects: metadata.KeepLimit}))
 	if c.User != "" {

@@ -2,18 +2,12 @@ package manage
 
 import (
 	"context"
-	"io"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
-// RegistryBackup implements admin.Service.
-func (o *Operator) RegistryBackup(ctx context.Context, w io.Writer) error {
-	return o.Registry.Backup(ctx, w)
-}
-
-// RegistryCapacity implements admin.Service.
+// RegistryCapacity counts the rows of this node's copy of the registry.
 func (o *Operator) RegistryCapacity(ctx context.Context) (admin.RegistryCapacity, error) {
 	c, err := o.Registry.Capacity(ctx)
 	return admin.RegistryCapacity{
@@ -23,7 +17,7 @@ func (o *Operator) RegistryCapacity(ctx context.Context) (admin.RegistryCapacity
 	}, err
 }
 
-// Reindex implements admin.IndexService.
+// Reindex deletes the index on every node. The leader then builds it again in the background.
 func (o *Operator) Reindex(ctx context.Context) error {
 	return o.Registry.Reindex(ctx)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Repair implements admin.Service.
+// Repair returns the healing settings.
 func (o *Operator) Repair(context.Context) (admin.RepairPolicy, error) {
 	p, err := o.Registry.RepairPolicy()
 	return admin.RepairPolicy{
@@ -16,7 +16,7 @@ func (o *Operator) Repair(context.Context) (admin.RepairPolicy, error) {
 	}, err
 }
 
-// ChangeRepair implements admin.Service.
+// ChangeRepair changes the healing settings of all nodes.
 func (o *Operator) ChangeRepair(ctx context.Context, verb metadata.RepairVerb, limit uint64) error {
 	return o.Registry.ChangeRepair(ctx, metadata.RepairChange{Verb: verb, Limit: limit, Node: o.Self})
 }

@@ -28,16 +28,6 @@ const (
 // resumeTimeout limits the wait for one replica when a feed is resumed.
 const resumeTimeout = 20 * time.Second
 
-// Replication returns the functions for admin.Config.Replication.
-func (o *Operator) Replication() admin.Replication {
-	return admin.Replication{
-		ConfirmedStatus: o.confirmedFeedStatus, ReuseAsReplica: o.reuseAsReplica, ReplicaStatus: o.replicaStatus,
-		PreviewResume: o.reviewWith((*replicate.Syncer).PreviewResume),
-		Prune:         o.reviewWith((*replicate.Syncer).Prune),
-		CopyBack:      o.reviewWith((*replicate.Syncer).CopyBack),
-	}
-}
-
 // awaitCurrent returns once this node's rows show every change that was acknowledged before the call.
 func (o *Operator) awaitCurrent(ctx context.Context) error {
 	if !o.ServesClients() {
@@ -183,7 +173,7 @@ func describeReview(page replicate.ReviewPage) admin.ReviewPage {
 	return d
 }
 
-// MakeReplica implements admin.ReplicaService.
+// MakeReplica turns an empty bucket into a replica, which only replication may write to.
 func (o *Operator) MakeReplica(ctx context.Context, bucket string) error {
 	if err := checkBucketArgument(bucket); err != nil {
 		return err
@@ -220,7 +210,7 @@ func (o *Operator) replicaStatus(ctx context.Context, bucket string) (admin.Repl
 	}, namingBucket(err, bucket)
 }
 
-// PromoteReplica implements admin.ReplicaService.
+// PromoteReplica turns a replica into an ordinary bucket, permanently.
 func (o *Operator) PromoteReplica(ctx context.Context, bucket string) error {
 	if err := checkBucketArgument(bucket); err != nil {
 		return err

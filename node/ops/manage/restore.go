@@ -20,7 +20,7 @@ func restoreRequest(req admin.RestoreRequest) metadata.RestoreRequest {
 	return metadata.RestoreRequest{Bucket: req.Bucket, Prefix: req.Prefix, To: req.To.UTC().Truncate(time.Microsecond), Inexact: req.Inexact}
 }
 
-// PlanRestore implements admin.BucketRestorer.
+// PlanRestore returns what a restore would do to the next keys after the given one.
 func (o *Operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, after string) (page admin.RestorePlan, err error) {
 	if err := o.Registry.CheckRestore(ctx, restoreRequest(req), o.ClusterTime()); err != nil {
 		return page, o.explainRestore(ctx, req.Bucket, err)
@@ -47,7 +47,7 @@ func (o *Operator) PlanRestore(ctx context.Context, req admin.RestoreRequest, af
 	return page, err
 }
 
-// BeginRestore implements admin.BucketRestorer.
+// BeginRestore closes the bucket to clients and starts a restore, which the leader carries out.
 func (o *Operator) BeginRestore(ctx context.Context, req admin.RestoreRequest) (admin.BucketRestore, error) {
 	if err := checkBucketArgument(req.Bucket); err != nil {
 		return admin.BucketRestore{}, err
@@ -56,7 +56,7 @@ func (o *Operator) BeginRestore(ctx context.Context, req admin.RestoreRequest) (
 	return o.describeRestore(r), o.explainRestore(ctx, req.Bucket, err)
 }
 
-// AbortRestore implements admin.BucketRestorer.
+// AbortRestore reopens the bucket. Keys that are already restored stay restored.
 func (o *Operator) AbortRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
 	r, err := o.Registry.AbortRestore(ctx, bucket)
 	if errors.Is(err, metadata.ErrNoRestore) {
@@ -65,7 +65,7 @@ func (o *Operator) AbortRestore(ctx context.Context, bucket string) (admin.Bucke
 	return o.describeRestore(r), o.explainRestore(ctx, bucket, err)
 }
 
-// BucketRestore implements admin.BucketRestorer.
+// BucketRestore returns the running or most recent restore of a bucket.
 func (o *Operator) BucketRestore(ctx context.Context, bucket string) (admin.BucketRestore, error) {
 	r, err := o.Registry.BucketRestore(ctx, bucket)
 	return o.describeRestore(r), o.explainRestore(ctx, bucket, err)

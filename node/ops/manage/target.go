@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/transfer/target"
 )
 
-// Targets implements admin.TargetService.
+// Targets lists the targets by name.
 func (o *Operator) Targets(ctx context.Context) (list []admin.Target, _ error) {
 	targets, err := o.Registry.Targets(ctx)
 	if err != nil {
@@ -80,12 +80,12 @@ func targetSettings(r admin.TargetRequest) target.Settings {
 	}
 }
 
-// AddTarget implements admin.TargetService.
+// AddTarget creates a target without contacting it.
 func (o *Operator) AddTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
 	return o.targetResult(o.TargetDirectory.Add(ctx, r.Name, metadata.TargetType(r.Type), targetSettings(r)))
 }
 
-// UpdateTarget implements admin.TargetService.
+// UpdateTarget changes the settings that the request has.
 func (o *Operator) UpdateTarget(ctx context.Context, r admin.TargetRequest) (admin.Target, error) {
 	t, err := o.Registry.Target(ctx, r.Name)
 	if err != nil {
@@ -105,7 +105,7 @@ func (o *Operator) targetResult(t metadata.Target, err error) (admin.Target, err
 	return o.describeTarget(t, usedBy[t.Name]), err
 }
 
-// TestTarget implements admin.TargetService.
+// TestTarget contacts a target from this node.
 func (o *Operator) TestTarget(ctx context.Context, name string) (admin.TargetTest, error) {
 	t, err := o.Registry.Target(ctx, name)
 	if err != nil {
@@ -118,7 +118,8 @@ func (o *Operator) TestTarget(ctx context.Context, name string) (admin.TargetTes
 	return admin.TargetTest{Name: name, Type: string(t.Type), Node: o.Ref(o.Self), Seconds: time.Since(began).Seconds()}, nil
 }
 
-// RemoveTarget implements admin.TargetService. A bucket that starts to use the target at the same
+// RemoveTarget removes a target and returns it. Without force, no bucket may use it.
+// A bucket that starts to use the target at the same
 // moment is left as with force: its deliveries fail visibly, and its backlog is kept.
 func (o *Operator) RemoveTarget(ctx context.Context, name string, force bool) (admin.Target, error) {
 	t, err := o.targetResult(o.Registry.Target(ctx, name))
@@ -136,7 +137,7 @@ func (o *Operator) RemoveTarget(ctx context.Context, name string, force bool) (a
 	return t, o.Registry.DeleteTarget(ctx, name)
 }
 
-// ResealTargets implements admin.TargetService.
+// ResealTargets is ResealKeys for the credentials of targets.
 func (o *Operator) ResealTargets(ctx context.Context) (int, error) {
 	n, err := o.TargetDirectory.Reseal(ctx)
 	return n, fromTarget(err)

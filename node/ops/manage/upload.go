@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Uploads implements admin.Service.
+// Uploads lists open uploads by bucket, key and creation.
 func (o *Operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.UploadList, error) {
 	buckets := []metadata.Bucket{{Name: q.Bucket}}
 	if q.Bucket == "" {
@@ -45,7 +45,7 @@ func (o *Operator) Uploads(ctx context.Context, q admin.UploadQuery) (admin.Uplo
 // uploadPage is how many rows one registry read for an operator fetches.
 const uploadPage = 1000
 
-// Upload implements admin.Service.
+// Upload describes one open upload with all its parts.
 func (o *Operator) Upload(ctx context.Context, ref metadata.UploadRef) (admin.UploadDetail, error) {
 	u, err := o.Registry.Upload(ctx, ref)
 	if err != nil {
@@ -78,7 +78,8 @@ func describePart(p metadata.Part) admin.Part {
 	}
 }
 
-// AbortUpload implements admin.Service.
+// AbortUpload ends an open upload; one that is not open is an error
+// wrapping metadata.ErrUploadNotFound.
 func (o *Operator) AbortUpload(ctx context.Context, ref metadata.UploadRef) error {
 	if _, err := o.Registry.Upload(ctx, ref); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // maxVerifying limits the comparisons that run on one node at a time.
 const maxVerifying = 4
 
-// Verify implements admin.Config.Verify.
+// Verify compares a bucket with the bucket of a target.
 func (o *Operator) Verify(ctx context.Context, q admin.VerifyRequest, observer admin.VerifyObserver) (report admin.VerifyReport, err error) {
 	if !o.ServesClients() || !o.Hold() {
 		return report, calls.ErrStarting
@@ -106,7 +106,7 @@ func (o *Operator) roleOfTarget(ctx context.Context, b metadata.Bucket, name str
 	return filledFrom && !replicates, replicates && !filledFrom, err
 }
 
-// Verifications implements admin.Config.Verifications.
+// Verifications returns the stored results of a bucket's comparisons.
 func (o *Operator) Verifications(ctx context.Context, bucket string) (all []admin.Verification, err error) {
 	if _, err := o.Registry.Bucket(ctx, bucket); err != nil {
 		return nil, namingBucket(err, bucket)

@@ -17,7 +17,7 @@ func (o *Operator) webIdentities() oidc.Manager {
 	return oidc.Manager{Registry: grants.Registry{Raft: o.Registry}}
 }
 
-// Providers implements admin.WebIdentityService.
+// Providers lists the providers by name.
 func (o *Operator) Providers(ctx context.Context) (list []admin.Provider, _ error) {
 	providers, err := o.Registry.Providers(ctx)
 	if err != nil {
@@ -30,7 +30,7 @@ func (o *Operator) Providers(ctx context.Context) (list []admin.Provider, _ erro
 	return list, err
 }
 
-// Provider implements admin.WebIdentityService.
+// Provider returns one provider.
 func (o *Operator) Provider(ctx context.Context, name string) (admin.Provider, error) {
 	p, err := o.Registry.Provider(ctx, name)
 	if err != nil {
@@ -54,7 +54,7 @@ func (o *Operator) describeProvider(p metadata.Provider, roles []metadata.User) 
 	return described
 }
 
-// PutProvider implements admin.WebIdentityService.
+// PutProvider creates a provider or replaces all its settings.
 func (o *Operator) PutProvider(ctx context.Context, s admin.ProviderSettings) (admin.PutResult, error) {
 	outcome, err := o.webIdentities().PutProvider(ctx, metadata.Provider{
 		Name: s.Name, Issuer: s.Issuer, InternalURL: s.InternalURL, Audiences: s.Audiences, Claims: s.Claims,
@@ -77,18 +77,18 @@ func describePut(name string, outcome oidc.Outcome) admin.PutResult {
 	return admin.PutResult{Name: name, Created: outcome == oidc.Created, Changed: outcome != oidc.Unchanged, SessionsRevoked: outcome == oidc.UpdatedAndRevoked}
 }
 
-// DeleteProvider implements admin.WebIdentityService.
+// DeleteProvider deletes a provider that no role trusts.
 func (o *Operator) DeleteProvider(ctx context.Context, name string) error {
 	return fromOIDC(o.webIdentities().DeleteProvider(ctx, name))
 }
 
-// Roles implements admin.WebIdentityService.
+// Roles lists the roles by name.
 func (o *Operator) Roles(ctx context.Context) (list []admin.OIDCRole, _ error) {
 	roles, err := o.webIdentities().Roles(ctx)
 	return describeAll(roles, describeRole), err
 }
 
-// Role implements admin.WebIdentityService.
+// Role returns one role.
 func (o *Operator) Role(ctx context.Context, name string) (admin.OIDCRole, error) {
 	role, err := o.webIdentities().Role(ctx, name)
 	return describeRole(role), fromOIDC(err)
@@ -101,7 +101,7 @@ func describeRole(u metadata.User) admin.OIDCRole {
 	}}
 }
 
-// PutRole implements admin.WebIdentityService.
+// PutRole creates a role or replaces all its settings.
 func (o *Operator) PutRole(ctx context.Context, s admin.RoleSettings) (admin.PutResult, error) {
 	outcome, err := o.webIdentities().PutRole(ctx, oidc.RoleSpec{
 		Name: s.Name, Provider: s.Provider, Rules: s.Trust, Policies: s.Policies, Groups: s.Groups,
@@ -112,7 +112,7 @@ func (o *Operator) PutRole(ctx context.Context, s admin.RoleSettings) (admin.Put
 	return result, fromOIDC(err)
 }
 
-// DeleteRole implements admin.WebIdentityService.
+// DeleteRole deletes a role, which revokes its sessions.
 func (o *Operator) DeleteRole(ctx context.Context, name string) error {
 	return fromOIDC(o.webIdentities().DeleteRole(ctx, name))
 }

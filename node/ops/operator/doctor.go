@@ -44,7 +44,7 @@ func (l *Local) Doctor(ctx context.Context) []admin.Check {
 	return append(withNode(own.Node, own.Checks...), compareNodes([]examination{own})...)
 }
 
-// Doctor implements admin.Service. It runs the checks of "partctl doctor" on every node, and adds the checks that
+// Doctor runs the checks of "partctl doctor" on every node, and adds the checks that
 // concern the whole cluster.
 func (o *Operator) Doctor(ctx context.Context) []admin.Check {
 	question := calls.Question[struct{}, examination]{Service: calls.Doctor, Local: o.HandleDoctor, Timeout: 2 * ExamineTime}

@@ -15,7 +15,9 @@ import (
 // unfenceTimeout limits the wait for a node to say whether it has begun to lift a fence.
 const unfenceTimeout = 4 * time.Second
 
-// DecideStore implements admin.Service. The Planner records drive states, but that alone does not return a fenced or
+// DecideStore records an operator's change to the state of a drive. A dry run only returns the plan. If the
+// change is not safe, the error wraps admin.ErrMargin.
+// The Planner records drive states, but that alone does not return a fenced or
 // missing drive to service.
 func (o *Operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
 	if d.Duty != "in" {

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/storage/holds"
 )
 
-// Garbage implements admin.Service. It reports how much data of deleted parts is waiting to be freed, in total and
+// Garbage reports how much data of deleted parts is waiting to be freed, in total and
 // for each drive.
 func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	survey, err := o.open.Background.Garbage.Survey(ctx)
@@ -37,7 +37,8 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	return s, nil
 }
 
-// SweepGarbage implements admin.Service. The chunks of a deleted part are kept for a grace period. SweepGarbage
+// SweepGarbage has the leader free what is due.
+// The chunks of a deleted part are kept for a grace period. SweepGarbage
 // asks the leader to immediately free the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader

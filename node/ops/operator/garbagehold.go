@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/node/storage/holds"
 )
 
-// ReleaseRegistry implements admin.HoldService. A hold is a period in which data must not be deleted (see package
+// ReleaseRegistry ends the hold that follows a restore or recovery of the registry.
+// A hold is a period in which data must not be deleted (see package
 // holds). After a restore or recovery of the registry, two holds are in effect: the nodes free no chunks, and the
 // registry keeps all object versions in buckets with S3 Object Lock. ReleaseRegistry ends both holds.
 func (o *Operator) ReleaseRegistry(ctx context.Context) error {
@@ -22,7 +23,7 @@ func (o *Operator) ReleaseRegistry(ctx context.Context) error {
 	return err
 }
 
-// PauseGarbage implements admin.HoldService. It stops all nodes from freeing chunks for the duration d. A duration
+// PauseGarbage stops all nodes from freeing chunks for the duration d. A duration
 // of 0 ends the pause.
 func (o *Operator) PauseGarbage(ctx context.Context, d time.Duration) error {
 	return o.changeHold(ctx, holds.Change{Pause: d})

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
-// TransferLeadership implements admin.Service. It asks the Raft leader to transfer leadership to the node with the
+// TransferLeadership asks the Raft leader to transfer leadership to the node with the
 // given ID. If the ID is zero, the leader chooses another voter. It returns an error unless the leader has changed
 // as requested.
 func (o *Operator) TransferLeadership(ctx context.Context, to layout.NodeID) (admin.Leadership, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// ChangeMembers implements admin.Service. It applies a change to the registry's Raft membership, and records the
+// ChangeMembers applies a change to the registry's Raft membership, and records the
 // change in the cluster's event list. If the change removes or replaces this node, the node's readiness check
 // fails from then on (see Operator.Leaving).
 func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) error {

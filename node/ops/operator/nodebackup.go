@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // BeginBackupEndpoint returns the route that begins the backup of a single-node cluster. The response contains the
@@ -55,13 +56,13 @@ func (o *Operator) EndBackupEndpoint() admin.Binding {
 // hold proves that its owner had the token.
 func authorizeHold(ctx context.Context, hold string) error {
 	if nodebackup.IsClusterHold(hold) {
-		return admin.RequireToken(ctx)
+		return server.RequireToken(ctx)
 	}
 	return nil
 }
 
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if err := admin.RequireToken(ctx); err != nil {
+	if err := server.RequireToken(ctx); err != nil {
 		return b, err
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {

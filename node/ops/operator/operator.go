@@ -1,5 +1,5 @@
-// Package operator implements the operations behind a node's admin API. Package admin defines the HTTP routes and
-// the interfaces, such as admin.Service. This package implements the operations on nodes and drives itself, and
+// Package operator implements the operations behind a node's admin API. Package admin declares the routes, and
+// package server serves them. This package implements the operations on nodes and drives itself, and
 // delegates the others to the packages status, upgrade, manage and plan.
 //
 // Local provides the few operations that work before the node has opened its registry (the metadata store).
@@ -109,7 +109,7 @@ type Config struct {
 	Metrics     prometheus.Gatherer
 	Ring        sealing.Ring
 	Ready       func(context.Context) error
-	Rebuilt     func(context.Context) error // see admin.Config
+	Rebuilt     func(context.Context) error // see server.Config
 	Settings    Settings
 }
 
@@ -122,11 +122,7 @@ type Local struct {
 // NewLocal returns a Local for a node that is starting.
 func NewLocal(cfg Config) *Local { return &Local{cfg: cfg, drives: new(doctor.Drives)} }
 
-// Ready implements admin.Service. It returns nil if the node can serve clients, and otherwise the reason why it
-// cannot.
-func (l *Local) Ready(ctx context.Context) error { return l.cfg.Ready(ctx) }
-
-// FoundCluster implements admin.Service. It bootstraps a cluster from the nodes that this node can see. With
+// FoundCluster bootstraps a cluster from the nodes that this node can see. With
 // dryRun, it only lists those nodes.
 func (l *Local) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, error) {
 	return l.cfg.Agent.FoundCluster(ctx, dryRun)
@@ -162,7 +158,7 @@ type OpenConfig struct {
 	Restart *restart.Restarter
 }
 
-// Operator implements admin.Service for a node with an open registry. It is safe for concurrent use.
+// Operator serves the admin API of a node with an open registry. It is safe for concurrent use.
 type Operator struct {
 	*Local
 	*manage.Operator
@@ -174,6 +170,7 @@ type Operator struct {
 	leaving atomic.Bool // see Leaving
 
 	remnants backuprepair.Remnants
+	last     lastOverview
 }
 
 // New returns the Operator of a node whose registry is open. The argument `starting` is the Local that the node
@@ -188,7 +185,7 @@ func New(starting *Local, cfg OpenConfig) *Operator {
 // Leaving reports whether a ChangeMembers call on this node has removed or replaced this node.
 func (o *Operator) Leaving() bool { return o.leaving.Load() }
 
-// Invite implements admin.Service. It creates a join token, a secret with which a new node can join the cluster.
+// Invite creates a join token, a secret with which a new node can join the cluster.
 // The token expires after lifetime.
 func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.Invitation, error) {
 	invitation, err := o.open.Member.Invite(ctx, lifetime)

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/ops/provision/manifest"
 )
 
-// Provision implements admin.Provisioner. It applies a provisioning document, which declares buckets, users and
+// Provision applies a provisioning document, which declares buckets, users and
 // similar items, or previews the changes if p.DryRun is set. If the document refers to files or environment
 // variables, the request must include their contents. Provision never reads this node's files or environment.
 func (o *Operator) Provision(ctx context.Context, p admin.Provisioning) (admin.Provisioned, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/node/storage/background"
 )
 
-// RunScrub implements admin.Service. It asks the node that has the drive to start a scrub now. A scrub reads all
+// RunScrub asks the node that has the drive to start a scrub now. A scrub reads all
 // chunks of the drive to find corruption.
 func (o *Operator) RunScrub(ctx context.Context, id layout.StoreID) error {
 	t, err := o.open.Registry.Topology(ctx)

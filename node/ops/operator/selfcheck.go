@@ -57,7 +57,7 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 	var serves, names, ports admin.Check
 	var clock, boot []admin.Check
 	var all sync.WaitGroup
-	all.Go(func() { serves = doctor.Serving(l.Ready(ctx)) })
+	all.Go(func() { serves = doctor.Serving(l.cfg.Ready(ctx)) })
 	all.Go(func() { names = ExamineNames(ctx, settings.Seeds, settings.Advertise) })
 	all.Go(func() { ports = doctor.Reach(ctx, dial, in.neighbors) })
 	all.Go(func() { clock = in.clock(ctx) })

@@ -22,7 +22,7 @@ import (
 // supportTimeout limits the wait for one node's diagnostics.
 const supportTimeout = 5 * time.Second
 
-// Support implements admin.Service. It returns one node's diagnostics for a support bundle, the archive that an
+// Support returns one node's diagnostics for a support bundle, the archive that an
 // operator collects to get help with a problem. A zero node ID means this node.
 func (l *Local) Support(ctx context.Context, node layout.NodeID) (admin.NodeSupport, error) {
 	share, err := calls.Question[struct{}, admin.NodeSupport]{Service: calls.Support, Local: l.HandleSupport, Timeout: supportTimeout}.AskOne(ctx, l.cfg.Calls, cmp.Or(node, l.cfg.Self), struct{}{})

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster/plan"
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
@@ -24,7 +25,7 @@ import (
 type Config struct {
 	Registry     *metadata.Raft
 	Calls        *calls.Client
-	Planner      admin.StopService
+	Planner      *plan.Planner
 	Program      *installed.Program // nil if the node has no process of its own
 	Listening    func() []string    // the addresses that the node has bound
 	PeerSecurity func() string      // see installed.Report

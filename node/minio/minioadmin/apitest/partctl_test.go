@@ -52,7 +52,7 @@ func TestADisabledPasswordKeyIsADisabledUser(t *testing.T) {
 func TestTakenAndInvalidUserNames(t *testing.T) {
 	testtier.Gate(t)
 	root := start(t)
-	_, err := root.cluster.Admin(1).CreateUser(t.Context(), "", "ten")
+	_, err := root.cluster.Admin(1).AddUser(t.Context(), admin.UserRequest{Name: "ten"})
 	root.cluster.Must(err)
 	root.want("XMinioInvalidIAMCredentials", "PUT add-user?accessKey=ten", enabledUser)
 	root.want("XMinioAdminNoSuchUser", "GET user-info?accessKey=ten", "")

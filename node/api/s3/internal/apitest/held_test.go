@@ -212,7 +212,7 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 	onOneNodeAndThree(t, func(t *testing.T, l *permissionLab) {
 		count := 0
 		for rows := range batches() {
-			key, err := l.admin.CreateKey(t.Context(), root.id)
+			key, err := l.admin.AddKey(t.Context(), admin.KeyRequest{User: root.id})
 			l.Must(err)
 			var all []*heldRequest
 			for _, row := range rows {

@@ -182,9 +182,9 @@ func TestADisabledKMSKeyEndsReadsAndWrites(t *testing.T) {
 
 func TestATenantCannotUseOrLearnAboutAnotherKMSKey(t *testing.T) {
 	s := newBucket(t)
-	user, err := cluster.Admin(3).CreateUser(t.Context(), "usr-"+strings.ToLower(rand.Text()), "tenant")
+	user, err := cluster.Admin(3).AddUser(t.Context(), admin.UserRequest{ID: "usr-" + strings.ToLower(rand.Text()), Name: "tenant"})
 	s.Must(err)
-	key, err := cluster.Admin(3).CreateKey(t.Context(), user.ID)
+	key, err := cluster.Admin(3).AddKey(t.Context(), admin.KeyRequest{User: user.ID})
 	s.Must(err)
 	tenant := func(r request) request {
 		r.signer = &signature.Signer{AccessKeyID: key.ID, Secret: key.Secret, Region: "eu-anywhere"}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/test/testwait"
+	"github.com/partstore/partstore/node/admin"
 )
 
 // In both APIs, objects and uploads belong to the user who created them.
@@ -14,9 +15,9 @@ func TestOwners(t *testing.T) {
 	s := newServer(t)
 	s.must(request{method: "PUT", target: "/bucket"}, 200)
 	operator := cluster.Admin(1)
-	user, err := operator.CreateUser(t.Context(), "", "William")
+	user, err := admin.CreateUser.Call(t.Context(), operator, admin.UserQuery{Name: "William"})
 	s.Must(err)
-	key, err := operator.CreateKey(t.Context(), user.ID)
+	key, err := admin.CreateKey.Call(t.Context(), operator, user.ID)
 	s.Must(err)
 	s.setByQingStor("bucket", "acl", fmt.Sprintf(`{"acl":[{"grantee":{"type":"user","id":%q},"permission":"WRITE"}]}`, user.ID))
 

@@ -67,9 +67,9 @@ func newPermissionLabOf(t *testing.T, nodes int, configure func(*node.Config)) *
 	}
 	l.must(request{method: "PUT", target: "/first"}, 200)
 	l.Must(addUnusedWebhook(ctx, l.admin))
-	user, err := l.admin.CreateUser(ctx, "", "app")
+	user, err := l.admin.AddUser(ctx, admin.UserRequest{Name: "app"})
 	l.Must(err)
-	key, err := l.admin.CreateKey(ctx, user.ID)
+	key, err := l.admin.AddKey(ctx, admin.KeyRequest{User: user.ID})
 	l.Must(err)
 	l.user = identity{user.ID, key.ID, key.Secret}
 	_, err = l.admin.UpdateTarget(ctx, admin.TargetRequest{Name: "unused", Users: &[]string{user.ID}})

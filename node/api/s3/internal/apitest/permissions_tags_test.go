@@ -46,7 +46,7 @@ func TestTagsThatDecideAccessNeedThePermission(t *testing.T) {
 		"a scope of the owner": {true, func() { uploader(); scopedKey(root.id) }},
 		"a scope of a stranger": {false, func() {
 			uploader()
-			stranger, err := l.admin.CreateUser(l.T.Context(), "", "stranger")
+			stranger, err := l.admin.AddUser(l.T.Context(), admin.UserRequest{Name: "stranger"})
 			l.Must(err)
 			scopedKey(stranger.ID)
 		}},

@@ -13,9 +13,9 @@ func TestEachHostHasOneOwner(t *testing.T) {
 		c.WebsiteListen, c.WebsiteDomains = "127.0.0.1:0", []string{"web.in.sites.test"}
 		c.BaseDomains, c.S3URL = append(c.BaseDomains, "api.sites.test"), "https://s3.sites.test"
 	})
-	other, err := l.admin.CreateUser(t.Context(), "", "other")
+	other, err := l.admin.AddUser(t.Context(), admin.UserRequest{Name: "other"})
 	l.Must(err)
-	key, err := l.admin.CreateKey(t.Context(), other.ID)
+	key, err := l.admin.AddKey(t.Context(), admin.KeyRequest{User: other.ID})
 	l.Must(err)
 	alice, bob := l.user, identity{other.ID, key.ID, key.Secret}
 	expect := func(who identity, api bool, bucket string, r request, status int) {

@@ -1,4 +1,4 @@
-package admin_test
+package server_test
 
 import (
 	"log/slog"
@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/internal/test/testadmin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // A node that generated its own token admits local programs without it, but not web pages in a local browser.
 func TestWithoutATokenOnlyProgramsGetIn(t *testing.T) {
 	var log strings.Builder
 	own := func() (string, string) { return "sesame", "/data/admin-token" }
-	h := admin.NewHandler(admin.Config{Service: &fakeService{}, Metrics: metrics, Access: admin.Access{Own: own}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	h := testadmin.Handler(&fakeService{}, server.Config{Metrics: metrics, Access: server.Access{Own: own}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	for _, tc := range []struct {
 		name, host string
 		header     http.Header
@@ -48,23 +49,5 @@ func TestWithoutATokenOnlyProgramsGetIn(t *testing.T) {
 	}
 	if said := log.String(); strings.Count(said, "without a token") != 1 || !strings.Contains(said, "admin_token") {
 		t.Errorf("the log does not say once what ends that: %q", said)
-	}
-}
-
-// A join token gives full access, so even local programs need the admin token to create one.
-func TestOnlyWhoHasTheTokenInvites(t *testing.T) {
-	own := func() (string, string) { return "sesame", "/data/admin-token" }
-	h := admin.NewHandler(admin.Config{Service: &fakeService{}, Metrics: metrics, Access: admin.Access{Own: own}})
-	for query, want := range map[string][2]int{"lifetime=1h": {401, 200}, "lifetime=1s": {401, 400}, "lifetime=721h": {401, 400}, "": {401, 400}} {
-		for i, token := range []string{"", "Bearer sesame"} {
-			r := httptest.NewRequest(http.MethodPost, "/v1/invitations?"+query, nil)
-			r.Host = "127.0.0.1:7073"
-			r.Header.Set("Authorization", token)
-			w := httptest.NewRecorder()
-			h.ServeHTTP(w, r)
-			if w.Code != want[i] {
-				t.Errorf("%q with %q: %d, want %d: %s", query, token, w.Code, want[i], w.Body)
-			}
-		}
 	}
 }

@@ -1,7 +1,6 @@
-package admin
+package server_test
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -9,21 +8,20 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
-
-type starting struct{ Service }
-
-func (starting) Doctor(context.Context) []Check { return nil }
 
 // Whoever passes the guard here meets a node that is starting, or a parameter that is wrong.
 func TestEveryRouteAsksForItsRole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tokens")
 	os.WriteFile(file, []byte("a metrics the-token-for-metrics\nb read the-token-for-read\nc admin the-token-for-admin\n"), 0o600)
-	api := NewHandler(Config{Service: starting{}, Metrics: http.NotFoundHandler(), Access: Access{TokensFile: file}, Starting: func() error { return ErrNotReady }})
+	api := server.New(server.Config{Metrics: http.NotFoundHandler(), Access: server.Access{TokensFile: file}, Starting: func() error { return admin.ErrNotReady }})
 	revealing := []string{"/v1/object", "/v1/objects/lost", "/v1/object/versions", "/v1/bucket/restore/plan", "/v1/feed/failures", "/v1/migration", "/v1/migration/source", "/v1/migration/buckets", "/v1/migration/plan", "/v1/migration/volume", "/v1/registry/backup", "/v1/backup/repair/parts", "/v1/trace", "/v1/support"}
 	revealing = append(revealing, "/v1/restart/check")
-	for _, to := range routes {
-		pattern := to.pattern
+	for _, to := range admin.Routes() {
+		pattern := to.Pattern
 		method, path, _ := strings.Cut(pattern, " ")
 		profile := strings.HasPrefix(path, "/debug/")
 		may := map[string]bool{

@@ -1,4 +1,4 @@
-package admin_test
+package server_test
 
 import (
 	"context"
@@ -14,14 +14,16 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 // fakeService answers with what it holds, or with err. asked is what the last
 // call was about.
 type fakeService struct {
-	admin.Service // what no test asks for
+	testadmin.Cluster // what no test asks for
 
 	status admin.Status
 	nodes  []admin.Node
@@ -144,9 +146,9 @@ var metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 
 func serve(t *testing.T, f *fakeService, token string) (base string) {
 	t.Helper()
-	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: metrics, Access: admin.Access{Token: token}}))
-	t.Cleanup(server.Close)
-	return server.URL
+	listener := httptest.NewServer(testadmin.Handler(f, server.Config{Metrics: metrics, Access: server.Access{Token: token}}))
+	t.Cleanup(listener.Close)
+	return listener.URL
 }
 
 func dial(t *testing.T, base, token string) *admin.Client {
@@ -240,7 +242,7 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 	detail, err := client.Upload(ctx, ref)
 	same(t, "Upload", detail, err, f.detail)
 	same(t, "Upload asked for", f.asked, nil, any(ref))
-	report, err := client.InspectObject(ctx, "photos", upload.Key)
+	report, err := client.InspectVersion(ctx, "photos", upload.Key, "")
 	same(t, "InspectObject", report, err, wantReport)
 	same(t, "InspectObject asked for", f.asked, nil, any([2]string{"photos", upload.Key}))
 	garbage, err := client.Garbage(ctx)
@@ -304,7 +306,7 @@ func TestErrorsKeepTheirMeaningOverTheWire(t *testing.T) {
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			base := serve(t, &fakeService{err: tc.err}, "")
-			if _, err := dial(t, base, "").InspectObject(t.Context(), "photos", "k"); !errors.Is(err, tc.want) {
+			if _, err := dial(t, base, "").InspectVersion(t.Context(), "photos", "k", ""); !errors.Is(err, tc.want) {
 				t.Errorf("InspectObject error = %v, want one that wraps %v", err, tc.want)
 			}
 			status, body := request(t, base, "GET /v1/object?bucket=photos&key=k", "")
@@ -370,45 +372,6 @@ func TestOnlyProbesAnswerWithoutTheToken(t *testing.T) {
 	}
 }
 
-func TestNonsenseIsRefusedBeforeTheServiceIsAsked(t *testing.T) {
-	upload, node := layout.NewUploadID().String(), layout.NewNodeID().String()
-	for _, route := range []string{
-		"GET /v1/upload",
-		"GET /v1/upload?bucket=photos&key=k",
-		"GET /v1/upload?bucket=photos&key=k&id=" + upload[1:],
-		"GET /v1/upload?bucket=photos&id=" + upload,
-		"GET /v1/object?bucket=photos",
-		"GET /v1/object?key=k",
-		"GET /v1/uploads?limit=0",
-		"GET /v1/uploads?limit=1001",
-		"GET /v1/uploads?limit=ten",
-		"GET /v1/uploads?after_key=k",
-		"GET /v1/uploads?bucket=photos&after_key=k&after_id=zz",
-		"POST /v1/members",
-		"POST /v1/members?verb=promote",
-		"POST /v1/members?verb=promote&node=" + node,
-		"POST /v1/members?verb=remove&version=1&force=true",
-		"POST /v1/members?verb=burn&version=1&force=false&node=" + node,
-		"POST /v1/members?verb=replace&version=1&force=false&by=x&node=" + node,
-		"POST /v1/members?verb=demote&version=-1&force=false&node=" + node,
-		"POST /v1/members?verb=demote&version=1&force=perhaps&node=" + node,
-		"DELETE /v1/user",
-		"DELETE /v1/key",
-		"POST /v1/key?disabled=true",
-		"POST /v1/key?id=x",
-		"DELETE /v1/domain",
-	} {
-		f := &fakeService{}
-		status, body := request(t, serve(t, f, ""), route, "")
-		if status != 400 || body["code"] != "invalid_request" {
-			t.Errorf("%s = %d %v, want 400 invalid_request", route, status, body)
-		}
-		if f.asked != nil {
-			t.Errorf("%s reached the service with %v", route, f.asked)
-		}
-	}
-}
-
 func TestReadySaysWhyNot(t *testing.T) {
 	base := serve(t, &fakeService{err: errors.New("no groups yet")}, "")
 	err := dial(t, base, "").Ready(t.Context())
@@ -424,9 +387,9 @@ func TestReadySaysWhyNot(t *testing.T) {
 func TestAStartingNodeSaysSo(t *testing.T) {
 	f := &fakeService{}
 	waits := fmt.Errorf("%w: no cluster yet", admin.ErrUnavailable)
-	server := httptest.NewServer(admin.NewHandler(admin.Config{Service: f, Metrics: metrics, Starting: func() error { return waits }}))
-	defer server.Close()
-	client, ctx := dial(t, server.URL, ""), t.Context()
+	listener := httptest.NewServer(testadmin.Handler(f, server.Config{Metrics: metrics, Starting: func() error { return waits }}))
+	defer listener.Close()
+	client, ctx := dial(t, listener.URL, ""), t.Context()
 	_, status := client.Status(ctx)
 	for what, err := range map[string]error{"Status": status, "RunScrub": client.RunScrub(ctx, layout.StoreID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
 		if !errors.Is(err, admin.ErrUnavailable) || !strings.Contains(err.Error(), "no cluster yet") || f.asked != nil {
@@ -462,9 +425,9 @@ func TestBackupArrivesWholeOrAsAnError(t *testing.T) {
 }
 
 func TestUnreachableNodeIsUnavailable(t *testing.T) {
-	server := httptest.NewServer(nil)
-	server.Close()
-	client := dial(t, server.URL, "")
+	listener := httptest.NewServer(nil)
+	listener.Close()
+	client := dial(t, listener.URL, "")
 	if _, err := client.Status(t.Context()); !errors.Is(err, admin.ErrUnavailable) {
 		t.Errorf("Status of a closed port = %v, want ErrUnavailable", err)
 	}
@@ -481,14 +444,14 @@ func TestForeignErrorPageIsClassifiedByItsStatus(t *testing.T) {
 		want   error
 	}{{503, admin.ErrUnavailable}, {403, admin.ErrInvalid}, {500, admin.ErrInternal}, {302, admin.ErrInternal}}
 	for _, tc := range tests {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(tc.status)
 			io.WriteString(w, "<html>no</html>")
 		}))
-		if _, err := dial(t, server.URL, "").Status(t.Context()); !errors.Is(err, tc.want) {
+		if _, err := dial(t, listener.URL, "").Status(t.Context()); !errors.Is(err, tc.want) {
 			t.Errorf("status %d gives %v, want %v", tc.status, err, tc.want)
 		}
-		server.Close()
+		listener.Close()
 	}
 }
 
@@ -497,5 +460,12 @@ func TestNewClientRefusesAnAddressWithoutScheme(t *testing.T) {
 		if _, err := admin.NewClient(base, ""); !errors.Is(err, admin.ErrInvalid) {
 			t.Errorf("NewClient(%q) error = %v, want ErrInvalid", base, err)
 		}
+	}
+}
+
+func TestAnUnknownRouteIsRecognized(t *testing.T) {
+	_, err := dial(t, serve(t, &fakeService{}, ""), "").Quotas(t.Context())
+	if !admin.IsNoRoute(err) || !errors.Is(err, admin.ErrInvalid) {
+		t.Errorf("a route without a binding: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package server
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/test/testtier"
+	"github.com/partstore/partstore/node/admin"
 )
 
 const (
@@ -65,7 +66,7 @@ func statusAs(t *testing.T, uid int, server *httptest.Server, method, path, toke
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set(accountHeader, "root")
+	r.Header.Set(admin.AccountHeader, "root")
 	r.Header.Set("Authorization", "Bearer "+token)
 	resp, err := client.Do(r)
 	if err != nil {
@@ -97,8 +98,8 @@ func TestWithoutATokenOtherAccountsOnlyRead(t *testing.T) {
 			server := &httptest.Server{Listener: listenOrSkip(t, tc.listen), Config: &http.Server{Handler: h}}
 			server.Start()
 			defer server.Close()
-			for _, to := range routes {
-				pattern := to.pattern
+			for _, to := range admin.Routes() {
+				pattern := to.Pattern
 				method, path, _ := strings.Cut(pattern, " ")
 				want := http.StatusOK
 				if tc.readerOnly && (method != http.MethodGet || strings.HasPrefix(path, "/debug/") || slices.Contains(secret, path)) {
@@ -118,8 +119,8 @@ func guardsOnly(restricted bool) http.Handler {
 		Own: func() (string, string) { return ownToken, "/data/admin-token" }, Restricted: func() bool { return restricted },
 	}}}
 	mux := http.NewServeMux()
-	for _, to := range routes {
-		mux.Handle(to.pattern, h.guard(to.needs, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	for _, to := range admin.Routes() {
+		mux.Handle(to.Pattern, h.guard(to.Needs, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 	}
 	return mux
 }

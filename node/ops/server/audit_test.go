@@ -1,4 +1,4 @@
-package admin_test
+package server_test
 
 import (
 	"context"
@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/test/testadmin"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/server"
 )
 
 func TestChangesAreAudited(t *testing.T) {
@@ -28,8 +30,7 @@ func TestChangesAreAudited(t *testing.T) {
 		{"a secret in the wrong place", "/v1/upgrade?hold=SECRET", nil, "", "invalid_request"},
 	} {
 		var log, events strings.Builder
-		h := admin.NewHandler(admin.Config{
-			Service: &fakeService{err: tc.err}, Metrics: metrics, Access: admin.Access{Token: "SECRET"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		h := testadmin.Handler(&fakeService{err: tc.err}, server.Config{Metrics: metrics, Access: server.Access{Token: "SECRET"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			Record: func(_ context.Context, kind, reason string) { events.WriteString(kind + ": " + reason) },
 		})
 		r := httptest.NewRequest(http.MethodPost, tc.target, nil)

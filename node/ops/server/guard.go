@@ -1,8 +1,7 @@
-package admin
+package server
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/partstore/partstore/node/admin"
 )
 
 // Access holds the bearer tokens that give access to the API.
@@ -37,18 +38,11 @@ type Access struct {
 	Restricted func() bool
 }
 
-// TokenFile is where a program of the node's own machine finds the token.
-type TokenFile struct {
-	File string `json:"file"`
-}
-
-const tokenFilePath = "/v1/token-file"
-
-func (h *handler) tokenFile(*http.Request) (any, error) {
+func (h *handler) tokenFile(http.ResponseWriter, *http.Request) (any, error) {
 	if _, file := h.cfg.Access.current().own(); file != "" {
-		return TokenFile{File: file}, nil
+		return admin.TokenFile{File: file}, nil
 	}
-	return nil, fmt.Errorf("%w: the node has not created an admin token yet", ErrNotFound)
+	return nil, fmt.Errorf("%w: the node has not created an admin token yet", admin.ErrNotFound)
 }
 
 func (a Access) current() Access {
@@ -66,14 +60,14 @@ func (a Access) own() (token, file string) {
 }
 
 // guard refuses callers who may not use a route.
-func (h *handler) guard(needs Right, next http.Handler) http.Handler {
+func (h *handler) guard(needs admin.Right, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if ActorOf(r.Context()).User.ID != "" { // set in process, by AsConsoleUser
+		if admin.ActorOf(r.Context()).User.ID != "" { // set in process, by AsConsoleUser
 			next.ServeHTTP(w, r)
 			return
 		}
 		actor, err := h.identify(r)
-		if err == nil && actor.Token == "" && needs > RightRead {
+		if err == nil && actor.Token == "" && needs > admin.RightRead {
 			err = h.admitWithoutToken(r)
 		}
 		switch {
@@ -82,22 +76,22 @@ func (h *handler) guard(needs Right, next http.Handler) http.Handler {
 			h.writeError(w, r, err)
 		case actor.Right < needs:
 			h.log.WarnContext(r.Context(), "refused an admin request that the token's role does not allow", "actor", actor.String(), "route", r.Pattern)
-			h.writeError(w, r, fmt.Errorf("%w: this request needs the role %s, but the token has the role %s", errForbidden, needs, actor.Right))
+			h.writeError(w, r, fmt.Errorf("%w: this request needs the role %s, but the token has the role %s", admin.ErrForbidden, needs, actor.Right))
 		default:
-			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actorKey{}, actor)))
+			next.ServeHTTP(w, r.WithContext(admin.WithActor(r.Context(), actor)))
 		}
 	})
 }
 
 // identify finds out who makes a request.
-func (h *handler) identify(r *http.Request) (Actor, error) {
-	actor := Actor{Right: RightAdmin}
+func (h *handler) identify(r *http.Request) (admin.Actor, error) {
+	actor := admin.Actor{Right: admin.RightAdmin}
 	actor.Address, _, _ = net.SplitHostPort(r.RemoteAddr)
-	actor.Account, _ = url.PathUnescape(r.Header.Get(accountHeader)) // ignore a malformed account
+	actor.Account, _ = url.PathUnescape(r.Header.Get(admin.AccountHeader)) // ignore a malformed account
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	access := h.cfg.Access.current()
 	own, _ := access.own()
-	for _, t := range append([]Token{{"admin_token", RightAdmin, cmp.Or(access.Token, own)}}, h.listed.now()...) {
+	for _, t := range append([]admin.Token{{"admin_token", admin.RightAdmin, cmp.Or(access.Token, own)}}, h.listed.now()...) {
 		if isToken(given, t.Secret) {
 			actor.Token, actor.Right = t.Name, t.Right
 			return actor, nil
@@ -105,9 +99,9 @@ func (h *handler) identify(r *http.Request) (Actor, error) {
 	}
 	switch {
 	case access.Token != "" || access.TokensFile != "":
-		return Actor{}, ErrUnauthorized
+		return admin.Actor{}, admin.ErrUnauthorized
 	case isOfPage(r):
-		return Actor{}, fmt.Errorf("%w: requests from web pages, or to a host name other than this machine's, need a token", ErrUnauthorized)
+		return admin.Actor{}, fmt.Errorf("%w: requests from web pages, or to a host name other than this machine's, need a token", admin.ErrUnauthorized)
 	case own != "" && !h.cfg.Access.restricted():
 		h.warned.Do(func() {
 			h.log.Info("the admin API was used without a token, and every local account may make changes this way; set admin_local_access to restricted, or set admin_token", "path", r.URL.Path)
@@ -129,7 +123,7 @@ func (h *handler) admitWithoutToken(r *http.Request) error {
 	}
 	h.log.WarnContext(r.Context(), "refused an admin request without a token", "route", r.Pattern, "reason", err)
 	return fmt.Errorf("%w: without a token, only root and the account that runs partd may make changes or read secrets, and %w; "+
-		"run the command with sudo, or pass the node's token with --token-file", ErrUnauthorized, err)
+		"run the command with sudo, or pass the node's token with --token-file", admin.ErrUnauthorized, err)
 }
 
 // isToken reports whether a request has the given token. An empty token never matches.

@@ -1,7 +1,7 @@
-// Package console serves the status page. Its three static files are public and contain no cluster
+// Package statuspage serves the status page. Its three static files are public and contain no cluster
 // data: the script fetches the overview from the admin API with a bearer token. It uses no cookies,
 // so other sites cannot send requests as the viewer.
-package console
+package statuspage
 
 import (
 	"embed"
