@@ -92,7 +92,7 @@ generate:
 	@scripts/go test ./node/api/qingstor -run 'Documented(Operations|Errors)' -update
 	@scripts/go test ./node/api/s3 -run DocumentedOperations -update
 	@scripts/go test ./node/api/console -run TheListsAreCurrent -update
-	@scripts/go test ./node/admin -run 'TheManualHasTheCodes|TheAlerts' -update
+	@scripts/go test ./node/ops/health -run 'TheManualHasTheCodes|TheAlerts' -update
 	@scripts/go test ./tests/monitoring -run 'TheBoards|TheMetricsReference' -update
 	@scripts/go -C tests/deploy test -run GeneratedFilesAreCurrent -update
 

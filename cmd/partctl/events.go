@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func newEvents(e *env) *cobra.Command {
@@ -105,7 +106,7 @@ func printSentences(w io.Writer, events []admin.Event) {
 func (e *env) printEvents(ctx context.Context, c *admin.Client, l admin.EventList) error {
 	if w := e.tableOut(); isNarrow(w) && e.output != formJSON {
 		list, _ := c.AllNodes(ctx) // without them, drives are shown by ID
-		admin.DescribeEvents(l.Events, list.Nodes)
+		health.DescribeEvents(l.Events, list.Nodes)
 		printSentences(w, l.Events)
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func newFeed(e *env) *cobra.Command {
@@ -56,7 +57,7 @@ func printFeeds(w io.Writer, s admin.FeedStatus) {
 		}
 	}
 	printFeedVerifications(w, s)
-	h := s.Health()
+	h := health.OfFeeds(s)
 	for _, hint := range []struct {
 		applies bool
 		text    string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func newHealth(e *env) *cobra.Command {
@@ -41,8 +42,8 @@ and "partctl doctor" checks the machines.`,
 	return e.watched(cmd)
 }
 
-// health is the answer to "health".
-type health struct {
+// healthReport is the answer to "health".
+type healthReport struct {
 	Health   admin.Health   `json:"health"`
 	Findings []admin.Reason `json:"findings"`
 	Causes   []admin.Cause  `json:"causes,omitempty"`
@@ -61,9 +62,9 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 		return err
 	}
 	if ifLost {
-		s.AssumeLost()
+		health.AssumeLost(&s)
 	}
-	result := health{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup, s.UploadLimits}
+	result := healthReport{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup, s.UploadLimits}
 	if err := e.print(result, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 }
 
 func printHealth(w io.Writer, s admin.Status) {
-	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, s.FaultTolerance())
+	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, health.FaultTolerance(&s))
 	if s.LastBackup != nil {
 		fmt.Fprintf(w, "Last complete backup: %s\n", terminal.Line(s.LastBackup.Describe()))
 	}
@@ -83,7 +84,7 @@ func printHealth(w io.Writer, s admin.Status) {
 			fmt.Fprintf(w, "Uploads wait for %s\n", terminal.Line(l.Message))
 		}
 	}
-	causes := s.Diagnosis()
+	causes := health.Diagnosis(&s)
 	for _, line := range offlineLines(withoutCause(s.Offline, causes)) {
 		fmt.Fprintln(w, line)
 	}
@@ -170,7 +171,7 @@ func age(d time.Duration) string {
 
 // causeLines is the short form of health: each cause, with its consequences indented under it.
 func causeLines(s admin.Status) (lines []string) {
-	for _, c := range s.Diagnosis() {
+	for _, c := range health.Diagnosis(&s) {
 		if c.Code != "" {
 			c.Summary = c.Code + ": " + c.Summary
 		}

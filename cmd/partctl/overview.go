@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func newOverview(e *env) *cobra.Command {
@@ -36,7 +37,7 @@ func printOverview(w io.Writer, o admin.Overview) {
 	for _, line := range offlineLines(o.Status.Offline) {
 		t.AppendRow(row("", line))
 	}
-	t.AppendRow(row("fault tolerance", o.Status.FaultTolerance()))
+	t.AppendRow(row("fault tolerance", health.FaultTolerance(&o.Status)))
 	for _, c := range o.Status.Margins.BySpare {
 		if c.Parts > 0 && c.Spare < 0 {
 			t.AppendRow(row("parts", fmt.Sprintf("%d cannot be read now", c.Parts)))
@@ -56,7 +57,7 @@ func printOverview(w io.Writer, o admin.Overview) {
 	if o.Status.Usable != nil {
 		t.AppendRow(row("usable", usableSpace(o.Status)))
 	}
-	if limits := o.Status.CanRebuild(); limits != "" {
+	if limits := health.CanRebuild(&o.Status); limits != "" {
 		t.AppendRow(row("can rebuild", limits))
 	}
 	for _, work := range o.Work {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 type clusterWithStatus struct {
@@ -37,7 +38,7 @@ func TestCommandsShowWhatIsLeft(t *testing.T) {
 func TestStatusFitsTheScreen(t *testing.T) {
 	c := rebuildingCluster(t)
 	c.status.Version = strings.Repeat("a long version ", 20)
-	c.status.Assess()
+	health.Assess(&c.status)
 	var screen strings.Builder
 	printStatus(narrowWriter{&screen}, c.status)
 	out := screen.String()

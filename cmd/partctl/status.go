@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func newStatus(e *env) *cobra.Command {
@@ -55,10 +56,10 @@ func (e *env) status(ctx context.Context, c *admin.Client, _ []string) error {
 func printStatus(w io.Writer, s admin.Status) {
 	printField(w, "health", string(s.Health))
 	printField(w, "", causeLines(s)...)
-	if slices.ContainsFunc(s.Diagnosis(), func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
+	if slices.ContainsFunc(health.Diagnosis(&s), func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
 		printField(w, "", `Run "partctl health" to see what to do.`)
 	}
-	printField(w, "fault tolerance", s.FaultTolerance())
+	printField(w, "fault tolerance", health.FaultTolerance(&s))
 	if s.Usable != nil {
 		printField(w, "usable", usableSpace(s))
 	}
@@ -69,7 +70,7 @@ func printStatus(w io.Writer, s admin.Status) {
 	if s.Freeing.Bytes > 0 {
 		printField(w, "", s.Freeing.String())
 	}
-	printField(w, "can rebuild", s.CanRebuild())
+	printField(w, "can rebuild", health.CanRebuild(&s))
 	printField(w, "last backup", s.LastBackup.Describe())
 	printActivity(w, s)
 	fmt.Fprintln(w)
@@ -150,7 +151,7 @@ func printRegistry(w io.Writer, s admin.Status) {
 	}
 	var voters []string
 	for _, v := range s.Voters {
-		voters = append(voters, s.Label(v))
+		voters = append(voters, health.Label(&s, v))
 	}
 	printField(w, "cluster", s.Cluster.String())
 	printField(w, "seen by", fmt.Sprintf("%s, version %s", s.Node.Name, s.Version))

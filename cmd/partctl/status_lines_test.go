@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func TestStatusOfOneDriveClaimsNoRedundancy(t *testing.T) {
@@ -22,7 +23,7 @@ func TestStatusAndHealthNameWhatUploadsWaitFor(t *testing.T) {
 	s := admin.Status{UploadLimits: []admin.UploadLimit{
 		{Kind: admin.LimitLink, Slow: true, Message: "the link of n3"}, {Kind: admin.LimitQueue, Message: "the queue on n1"},
 	}}
-	s.Assess()
+	health.Assess(&s)
 	var status, health strings.Builder
 	printStatus(&status, s)
 	printHealth(&health, s)

@@ -13,12 +13,13 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // states are what "wait" can wait for: each says what is missing.
 var states = map[string]func(context.Context, *admin.Client) ([]string, error){
-	"healthy":  admin.UntilHealthy,
-	"clean":    admin.UntilClean,
+	"healthy":  health.UntilHealthy,
+	"clean":    health.UntilClean,
 	"upgraded": untilUpgraded,
 }
 

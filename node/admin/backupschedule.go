@@ -40,26 +40,3 @@ func (b ExpectedBackups) Describe() string {
 	}
 	return fmt.Sprintf("every %s to %q", interval, b.Directory) + when(b.Machine != "", fmt.Sprintf(" on %q", b.Machine))
 }
-
-const (
-	backupRisk   = "if the cluster is lost, you lose all writes since the last complete backup"
-	backupAdvice = "check the backup drive and the log of the job. With the package, run `journalctl -u partstore-backup` on its machine, " +
-		"and retry with `systemctl restart partstore-backup`. A complete backup to its directory ends this finding. " +
-		"If you no longer want [scheduled backups](../guides/back-up-and-restore.md#back-up-every-night), run `partctl backup schedule --off`"
-)
-
-func (s *Status) backupFailed() string {
-	b := s.BackupSchedule
-	if b == nil || b.Failure == "" {
-		return ""
-	}
-	return fmt.Sprintf("the scheduled backup (%s) failed: %s", b.Describe(), b.Failure)
-}
-
-func (s *Status) backupOverdue() string {
-	b := s.BackupSchedule
-	if b == nil || !b.Overdue {
-		return ""
-	}
-	return fmt.Sprintf("the scheduled backup (%s) is overdue: none has completed since %s", b.Describe(), b.Since.UTC().Format(time.RFC3339))
-}

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -126,18 +125,4 @@ type RunningRestore struct {
 	Bucket  string `json:"bucket"`
 	Checked int64  `json:"checked"`
 	Problem string `json:"problem,omitempty"` // why it is stalled
-}
-
-// restoring describes the restores that are stalled, or the others.
-func (s *Status) restoring(stalled bool) string {
-	var all []string
-	for _, r := range s.Restores {
-		switch {
-		case stalled && r.Problem != "":
-			all = append(all, fmt.Sprintf("the restore of bucket %q is stalled: %s", r.Bucket, r.Problem))
-		case !stalled && r.Problem == "":
-			all = append(all, fmt.Sprintf("bucket %q is being restored (%s checked)", r.Bucket, count(int(r.Checked), "key")))
-		}
-	}
-	return strings.Join(all, "; ")
 }

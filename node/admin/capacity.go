@@ -1,13 +1,6 @@
 package admin
 
-import (
-	"cmp"
-	"fmt"
-	"math"
-
-	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/units"
-)
+import "github.com/partstore/partstore/internal/layout"
 
 // Usable estimates how many bytes of objects fit in the placement groups, once the slots that are to
 // move have arrived.
@@ -39,18 +32,6 @@ type CapacityLimit struct {
 
 // strandedShare is the share of all space, 20%, at which stranded space becomes a finding.
 const strandedShare = 5
-
-// EstimateUsable sets s.Usable for new placement groups of s.Scheme on the drives of the nodes. A node
-// knows the real groups, and uses UsableOf.
-func (s *Status) EstimateUsable(nodes []Node) {
-	if s.Scheme.Data == 0 { // the cluster is still forming
-		return
-	}
-	f := FleetOf(nodes, s.Scheme)
-	groups, _ := layout.NewGroups(s.Scheme, f.Takers, layout.GroupCount(len(f.Takers), s.Scheme.Total())) // with too few drives, nothing fits
-	f.Bytes = layout.NewSlotBytes(groups)
-	s.Usable = UsableOf(f.Forecast(layout.Balanced(groups, f.Takers), true), nodes)
-}
 
 // FleetOf returns the drives of the nodes. Its takers are those that new objects can use, or could if
 // they were online.
@@ -89,49 +70,4 @@ func UsableOf(f layout.Forecast, nodes []Node) *Usable {
 		}
 	}
 	return u
-}
-
-// RebuildLimits says how full the cluster may be and still rebuild a lost drive or node. It returns ""
-// if that is not known. It considers only space; Status.CanRebuild also checks that the data would survive.
-func (u *Usable) RebuildLimits() string {
-	if u.Rebuildable == nil || u.CapacityBytes == 0 {
-		return ""
-	}
-	return u.rebuildLimit("drive", u.Rebuildable.DriveBytes) + ", " + u.rebuildLimit("node", u.Rebuildable.NodeBytes)
-}
-
-func (u *Usable) rebuildLimit(what string, bytes int64) string {
-	if bytes == 0 {
-		return "a lost " + what + " only after it is replaced"
-	}
-	return fmt.Sprintf("a lost %s up to %.0f%% full", what, math.Floor(100*float64(bytes)/float64(u.CapacityBytes)))
-}
-
-// CanRebuild says which further loss the cluster could rebuild now. It returns "" if it would not survive the loss
-// of a drive, or if that is not known.
-func (s *Status) CanRebuild() string {
-	u, t := s.Usable, s.Tolerance
-	if u == nil || u.Rebuildable == nil || u.CapacityBytes == 0 || t == nil || t.Drives <= 0 {
-		return ""
-	}
-	if s.Leader == nil || s.Stores.Down+s.Stores.Fenced > 0 { // the limits assume that all drives can take data
-		return ""
-	}
-	limit := func(what string, bytes int64) string {
-		if u.CapacityBytes-u.FreeBytes > bytes {
-			bytes = 0
-		}
-		return u.rebuildLimit(what, bytes)
-	}
-	return limit("drive", u.Rebuildable.DriveBytes) + when(t.Nodes > 0, ", "+limit("node", u.Rebuildable.NodeBytes))
-}
-
-func (s *Status) capacityLimit() string {
-	if s.Usable == nil || s.Usable.Limit == nil {
-		return ""
-	}
-	l := s.Usable.Limit
-	return fmt.Sprintf("drive %s on %s (%s) fills first, so scheme %s cannot use %s of the other drives; usable capacity is %s",
-		cmp.Or(l.Store.Dir, l.Store.ID.String()), l.Store.Node.Name, units.FormatBytes(l.StoreBytes), s.Scheme,
-		units.FormatBytes(l.StrandedBytes), units.FormatBytes(s.Usable.CapacityBytes))
 }

@@ -24,7 +24,7 @@ type Cause struct {
 	Risk    string   `json:"risk,omitempty"` // that of the worst finding
 
 	Steps      []Remedy    `json:"steps,omitempty"`   // none if there is nothing to do
-	IfLost     []Remedy    `json:"if_lost,omitempty"` // steps that are withheld until Status.AssumeLost
+	IfLost     []Remedy    `json:"if_lost,omitempty"` // steps that are withheld until health.AssumeLost
 	LastResort *LastResort `json:"last_resort,omitempty"`
 }
 
@@ -40,24 +40,4 @@ type Remedy struct {
 	Commands [][]string `json:"commands,omitempty"`
 	// EmptyDrive is the path at which the text asks for an empty drive.
 	EmptyDrive string `json:"empty_drive,omitempty"`
-}
-
-// Diagnosis returns s.Causes. A node of an earlier release reports none, so each of its findings stands for itself.
-func (s *Status) Diagnosis() []Cause {
-	if len(s.Causes) > 0 {
-		return s.Causes
-	}
-	var causes []Cause
-	for _, r := range s.Reasons {
-		causes = append(causes, r.asCause())
-	}
-	return causes
-}
-
-func (r Reason) asCause() Cause {
-	c := Cause{Summary: r.Message, Severity: r.Severity, Since: r.Since, Code: r.Code, Risk: r.Risk, LastResort: r.LastResort}
-	if r.Do != "" {
-		c.Steps = []Remedy{{Text: r.Do, Commands: r.Commands}}
-	}
-	return c
 }

@@ -71,10 +71,6 @@ func DescribeChain(certs []*x509.Certificate, now time.Time) Certificate {
 	return c
 }
 
-func (u *Upkeep) invalidCertificates() Lapses {
-	return slices.Concat(u.CertificatesExpired, u.CertificatesEarly)
-}
-
 // ServeUnencrypted responds to a plain HTTP request on a port that requires TLS.
 func ServeUnencrypted(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Connection", "close")

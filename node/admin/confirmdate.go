@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -16,12 +15,3 @@ type ClockJump struct {
 // ConfirmDate takes today's date as YYYY-MM-DD, and ends a ClockJump if the cluster's clock shows that day.
 var ConfirmDate = changes[string, None]("POST /v1/lifecycle/confirm-date", metadata.EventSettings,
 	"confirm the date", "date").parameter("date,required")
-
-func (s *Status) clockJump() string {
-	j := s.ClockJump
-	if j == nil {
-		return ""
-	}
-	return fmt.Sprintf("the date has jumped ahead to %s; lifecycle rules and governance locks go by %s, and catch up gradually",
-		j.Date.UTC().Format(time.DateOnly), j.ExpiryDate.UTC().Format(time.DateOnly))
-}

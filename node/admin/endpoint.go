@@ -199,11 +199,3 @@ func fillLists(v reflect.Value) {
 		}
 	}
 }
-
-// list makes an absent list an empty one: [] in JSON, not null.
-func list[T any](s []T) []T {
-	if s == nil {
-		return []T{}
-	}
-	return s
-}

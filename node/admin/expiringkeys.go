@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"fmt"
-	"strings"
-	"time"
-)
+import "time"
 
 // ExpiringKeys describes the working access keys that expire within a week.
 type ExpiringKeys struct {
@@ -20,13 +16,4 @@ const NamedExpiringKeys = 3
 type ExpiringKey struct {
 	ID      string    `json:"access_key_id"`
 	Expires time.Time `json:"expires"`
-}
-
-func (e ExpiringKeys) message() string {
-	var named []string
-	for _, k := range e.First {
-		named = append(named, fmt.Sprintf("%q (%s)", k.ID, k.Expires.UTC().Format(time.RFC3339)))
-	}
-	more := e.Count - len(named)
-	return when(e.Count > 0, "access keys expire within a week: "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other key")))
 }

@@ -1,11 +1,5 @@
 package admin
 
-import (
-	"time"
-
-	"github.com/partstore/partstore/internal/traffic"
-)
-
 // Work is the progress of one kind of background work.
 type Work struct {
 	Kind        string   `json:"kind"` // heal, move, narrow, scheme or scrub
@@ -20,30 +14,6 @@ type Work struct {
 	Stalled bool `json:"stalled,omitempty"`
 	// Waiting is the part of Left that no drive can take.
 	Waiting int64 `json:"waiting,omitempty"`
-}
-
-// scrubbing combines the running scrub passes, if they have anything to read. The slowest pass determines the time
-// left.
-func scrubbing(nodes []Node, now time.Time) []Work {
-	w := Work{Kind: "scrub", What: "scrub", Unit: "chunks"}
-	for _, n := range nodes {
-		for _, s := range n.Stores {
-			if s.Scrub == nil {
-				continue
-			}
-			done, left := int64(s.Scrub.Read), int64(max(0, s.Scrub.Total-s.Scrub.Read))
-			if w.Done, w.Left = w.Done+done, w.Left+left; done < 2 {
-				continue // the first chunk is read at once, which says nothing of the pace
-			}
-			if seconds := now.Sub(s.Scrub.Began).Seconds() * float64(left) / float64(done); w.SecondsLeft == nil || seconds > *w.SecondsLeft {
-				w.SecondsLeft = &seconds
-			}
-		}
-	}
-	if w.Left == 0 {
-		return nil
-	}
-	return []Work{w}
 }
 
 // Growth is the rate at which drive usage grows.
@@ -62,29 +32,6 @@ type Space struct {
 	FullestPercent int       `json:"fullest_percent"`
 }
 
-// space bases the forecast on the free space that the scheme can use, if that is known.
-func space(nodes []Node, growth Growth, usable *Usable) Space {
-	all := Space{Growth: growth}
-	counts := func(s Store) bool { return s.State == StoreUp && s.Duty == "in" && s.FreeBytes >= 0 }
-	all.CapacityBytes, all.FreeBytes = rawSpace(nodes, counts)
-	for _, n := range nodes {
-		for _, s := range n.Stores {
-			if !counts(s) {
-				continue
-			}
-			if taken := s.percentTaken(); all.Fullest == nil || taken > all.FullestPercent {
-				all.Fullest, all.FullestPercent = &StoreRef{ID: s.ID, Node: n.Ref(), Dir: s.Dir}, taken
-			}
-		}
-	}
-	free := all.FreeBytes
-	if usable != nil {
-		free = usable.RawFreeBytes
-	}
-	all.DaysToFull = growth.daysToFill(free)
-	return all
-}
-
 // Answers summarizes the client requests of the last minutes, on the nodes that currently respond.
 type Answers struct {
 	Minutes int         `json:"minutes"`
@@ -99,23 +46,4 @@ type AnswerTimes struct {
 	P50         float64   `json:"p50"`
 	P99         float64   `json:"p99"`
 	P99ByMinute []float64 `json:"p99_by_minute"` // of a whole hour, oldest first; 0: no request
-}
-
-// answerMinutes is the period that Answers covers.
-const answerMinutes = 5
-
-func answers(hour *traffic.Minutes) Answers {
-	var now traffic.Minute
-	for _, m := range hour[len(hour)-answerMinutes:] {
-		now.Merge(m)
-	}
-	times := func(t traffic.Times) AnswerTimes {
-		return AnswerTimes{Requests: t.Count(), P50: t.Quantile(0.5), P99: t.Quantile(0.99)}
-	}
-	a := Answers{Minutes: answerMinutes, Reads: times(now.Reads), Writes: times(now.Writes), Failed: now.Failed}
-	for _, m := range hour {
-		a.Reads.P99ByMinute = append(a.Reads.P99ByMinute, m.Reads.Quantile(0.99))
-		a.Writes.P99ByMinute = append(a.Writes.P99ByMinute, m.Writes.Quantile(0.99))
-	}
-	return a
 }

@@ -13,33 +13,22 @@ const (
 	daySeconds        = 24 * 3600
 )
 
-// supports reports whether the history is long enough to look so many days ahead.
-func (g Growth) supports(days float64) bool {
+// Supports reports whether the history is long enough to look so many days ahead.
+func (g Growth) Supports(days float64) bool {
 	return g.Seconds >= minHistorySeconds && days*daySeconds <= forecastReach*g.Seconds
-}
-
-// daysToFill is nil if usage does not grow, or if the history does not support the result.
-func (g Growth) daysToFill(freeBytes int64) *float64 {
-	if g.BytesPerDay <= 0 {
-		return nil
-	}
-	if days := float64(freeBytes) / float64(g.BytesPerDay); g.supports(days) {
-		return &days
-	}
-	return nil
 }
 
 // Forecast says in one sentence when the drives will be full, or why that is not known.
 func (s Space) Forecast() string {
 	history := roughly(s.Seconds)
 	switch {
-	case !s.supports(0):
+	case !s.Supports(0):
 		return "No forecast yet: it needs an hour of history."
 	case s.BytesPerDay <= 0:
 		return fmt.Sprintf("Usage has not grown in the last %s.", history)
 	}
 	rate := fmt.Sprintf("at %s a day, measured over the last %s.", units.FormatBytes(s.BytesPerDay), history)
-	if s.DaysToFull == nil || !s.supports(*s.DaysToFull) { // earlier releases report any number of days
+	if s.DaysToFull == nil || !s.Supports(*s.DaysToFull) { // earlier releases report any number of days
 		return fmt.Sprintf("Not full within %s %s", roughly(forecastReach*s.Seconds), rate)
 	}
 	return fmt.Sprintf("Full in %s %s", roughly(*s.DaysToFull*daySeconds), rate)

@@ -1,11 +1,6 @@
 package admin
 
-import (
-	"cmp"
-	"time"
-
-	"github.com/partstore/partstore/internal/traffic"
-)
+import "time"
 
 // Stored is what all buckets hold. Sizes are those of the objects, without redundancy.
 type Stored struct {
@@ -36,22 +31,6 @@ type Throughput struct {
 	ByMinute []Load `json:"by_minute"` // of an hour, oldest first; the last minute is still being counted
 }
 
-func throughput(hour *traffic.Minutes, now time.Time) Throughput {
-	perSecond := func(m traffic.Minute, seconds float64) Load {
-		return Load{Requests: float64(m.Requests) / seconds, BytesIn: float64(m.BytesIn) / seconds, BytesOut: float64(m.BytesOut) / seconds}
-	}
-	var t Throughput
-	var recent traffic.Minute
-	for i, m := range hour {
-		t.ByMinute = append(t.ByMinute, perSecond(m, 60))
-		if i >= len(hour)-answerMinutes {
-			recent.Merge(m)
-		}
-	}
-	t.Load = perSecond(recent, float64(60*(answerMinutes-1)+now.Second()+1))
-	return t
-}
-
 // NodeSummary is a node with its address and drives.
 type NodeSummary struct {
 	NodeBrief
@@ -72,24 +51,4 @@ type DriveSummary struct {
 	FreeBytes     int64  `json:"free_bytes"` // -1 if unknown
 	// Space is the same for drives that use the same free space, as in DriveVolume.
 	Space string `json:"space,omitempty"`
-}
-
-func (n Node) summary(finding string) NodeSummary {
-	sum := NodeSummary{
-		NodeBrief: n.brief(finding), Zone: n.Zone, Address: cmp.Or(n.Addresses.Peer, n.LastAddress),
-		LastSeen: n.LastSeen, Version: n.Version, Drives: []DriveSummary{}, MaintenanceUntil: n.MaintenanceUntil,
-	}
-	for _, s := range n.Stores {
-		state := cmp.Or(
-			when(s.Duty == "out" || s.Duty == "dead", s.Duty),
-			when(s.State != StoreUp, string(s.State)),
-			when(s.Duty == "draining", s.Duty),
-			when(s.Full, "full"),
-			string(StoreUp),
-		)
-		sum.Drives = append(sum.Drives, DriveSummary{
-			Name: cmp.Or(s.Dir, s.ID.String()), State: state, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space,
-		})
-	}
-	return sum
 }

@@ -1,9 +1,6 @@
 package admin
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/auth/policy"
 )
@@ -36,20 +33,3 @@ type MissingGrantQuery struct {
 
 // ListMissingGrants is the route that lists up to 1,000 missing grants.
 var ListMissingGrants = shows[MissingGrantQuery, MissingGrants]("GET /v1/kms/missing-grants").inConsole(policy.ManageAccess)
-
-func (m MissingGrants) message() string {
-	var named []string
-	for _, g := range m.First {
-		named = append(named, g.Message)
-	}
-	more := m.Count - len(named)
-	return strings.Join(named, "; ") + when(more > 0, "; and "+count(more, "other missing grant"))
-}
-
-func (m MissingGrants) commands() (all [][]string) {
-	for _, g := range m.First {
-		all = append(all, g.Command)
-	}
-	slices.SortFunc(all, slices.Compare)
-	return slices.CompactFunc(all, slices.Equal)
-}

@@ -15,17 +15,6 @@ type LastBackup struct {
 	ExposedDir string `json:"exposed_dir,omitempty"`
 }
 
-const backupExposedAdvice = "mount the drive with the [options](backups.md#mounts-without-file-modes) that `partctl backup create` " +
-	"prints, or back up to another drive and delete that directory. The next complete backup ends this finding. " +
-	"If someone may have read the backups, replace the root key and the other secrets"
-
-func (s *Status) backupExposed() string {
-	if s.LastBackup == nil || s.LastBackup.ExposedDir == "" {
-		return ""
-	}
-	return fmt.Sprintf("other accounts can read the secrets in the backup directory %q", s.LastBackup.ExposedDir)
-}
-
 // Describe returns the text that follows the label "Last complete backup:", or "" for nil.
 func (b *LastBackup) Describe() string {
 	switch {

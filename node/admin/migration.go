@@ -1,11 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -190,58 +187,4 @@ type OpenMigration struct {
 	Failed  int64  `json:"failed"`
 
 	WaitsForSpace bool `json:"waits_for_space,omitempty"`
-}
-
-func (m OpenMigration) failing() bool {
-	return m.Failed > 0 || m.State == MigrationRetrying || m.State == MigrationStopped || m.State == MigrationDiffers
-}
-
-// waitsForSpace reports whether the state of the takeover already explains a migration.
-func (s *Status) waitsForSpace(m OpenMigration) bool {
-	return s.Takeover.State == TakeoverPaused && m.WaitsForSpace && m.Failed == 0
-}
-
-// maxNamedMigrations keeps a finding readable while hundreds of buckets are migrated.
-const maxNamedMigrations = 5
-
-// migrating describes the migrations that are failing, or the others.
-func (s *Status) migrating(failing bool) string {
-	var all []string
-	for _, m := range s.Migrations {
-		if m.failing() != failing || s.waitsForSpace(m) {
-			continue
-		}
-		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, count(int(m.Left), "version"))
-		if m.Failed > 0 {
-			text += fmt.Sprintf(" (%d failed)", m.Failed)
-		}
-		if !m.Indexed {
-			text += ", and the bucket is closed to clients"
-		}
-		all = append(all, text)
-	}
-	if more := len(all) - maxNamedMigrations; more > 0 {
-		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
-	}
-	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing && !s.Takeover.awaitsFree() {
-		text := cmp.Or(s.Takeover.Advice, DescribeTakeover(s.Takeover.State))
-		if s.Takeover.State == TakeoverCopied { // and yet it needs attention
-			text = "the MinIO volume is copied, but some access was lost or a step has failed"
-		}
-		all = append(all, text)
-	}
-	return strings.Join(all, "; ")
-}
-
-// migrationStatusCommands show the details of the failing migrations.
-func migrationStatusCommands(s *Status) (all [][]string) {
-	if s.Takeover.NeedsAttention {
-		all = append(all, []string{"partctl", "migrate", "volume"})
-	}
-	for _, m := range s.Migrations {
-		if m.failing() && !s.waitsForSpace(m) && len(all) < maxNamedMigrations {
-			all = append(all, []string{"partctl", "migrate", "status", "--bucket", m.Bucket})
-		}
-	}
-	return all
 }

@@ -9,18 +9,3 @@ type Recovery struct {
 	// Command recovers the copy of the answering node. It is absent if that copy is outdated.
 	Command []string `json:"command,omitempty"`
 }
-
-func (r *Recovery) message() string {
-	if r == nil {
-		return ""
-	}
-	return r.Node.Name + " has no usable copy of the registry: " + r.Reason +
-		when(r.Others, ". Stop all nodes, run partctl registry recover on each, and confirm on the node with the highest last entry")
-}
-
-func (r *Recovery) commands() [][]string {
-	if len(r.Command) == 0 {
-		return nil
-	}
-	return [][]string{r.Command}
-}

@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"fmt"
-	"slices"
-	"time"
-)
+import "time"
 
 // RegistryAudit is the latest check of all registry rows that a node knows of.
 type RegistryAudit struct {
@@ -22,21 +18,4 @@ type RegistryAudit struct {
 
 	// StopsGC says that no chunks are deleted until an audit passes.
 	StopsGC bool `json:"stops_gc,omitempty"`
-}
-
-// failure is the message of ReasonInconsistent.
-func (a *RegistryAudit) failure() string {
-	if a == nil || len(a.Problems)+len(a.IndexProblems) == 0 {
-		return ""
-	}
-	all := slices.Concat(a.Problems, a.IndexProblems)
-	return fmt.Sprintf("the registry audit at log index %d failed%s: %s%s", a.Index,
-		when(a.StopsGC, ", so garbage collection is stopped"), all[0], when(len(all) > 1, "; and more"))
-}
-
-func (a *RegistryAudit) cure() [][]string {
-	if len(a.Problems) == 0 {
-		return commands("partctl", "registry", "reindex")
-	}
-	return append(commands("partctl", "registry", "backup", "inconsistent.backup"), commands("partctl", "support", "bundle")...)
 }

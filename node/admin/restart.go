@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"slices"
-
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 )
@@ -56,27 +54,3 @@ var (
 	FinishRestart = changes[layout.NodeID, None]("DELETE /v1/restart", metadata.EventMember,
 		"finish restart", "node").parameter("node,required")
 )
-
-// unrelatedToRestart are the findings that a restart does not make worse, and that waiting would not end. Settings differ
-// in the middle of any restart that changes one.
-var unrelatedToRestart = []string{
-	ReasonCertificateExpires, ReasonDrivesFull, ReasonDriveSlow, ReasonObjectsLost, ReasonNarrowed,
-	ReasonFeedBlocked, ReasonFeedLost, ReasonReplicaDiverged, ReasonSettingsDiffer,
-}
-
-// UntilRestartable describes the findings that must end before a rolling restart takes the next node.
-func (s *Status) UntilRestartable() (waits []string) {
-	if s.Health == HealthOK {
-		return nil
-	}
-	for _, r := range s.Reasons {
-		harmless := slices.Contains(unrelatedToRestart, r.Code)
-		for _, f := range findings {
-			harmless = harmless || f.code == r.Code && f.health == HealthOK
-		}
-		if !harmless {
-			waits = append(waits, r.Code+": "+r.Message)
-		}
-	}
-	return waits
-}

@@ -1,11 +1,6 @@
 package admin
 
-import (
-	"fmt"
-	"strings"
-
-	"github.com/partstore/partstore/node/auth/policy"
-)
+import "github.com/partstore/partstore/node/auth/policy"
 
 // The endpoints for the settings that belong to the cluster. The registry stores a change and its event together.
 var (
@@ -70,50 +65,4 @@ type SettingDifference struct {
 	Key   string        `json:"key"`
 	Nodes []NodeSetting `json:"nodes"`
 	Steps []Remedy      `json:"steps"`
-}
-
-func (all SettingDifferences) message() string {
-	var texts []string
-	for _, d := range all {
-		texts = append(texts, d.describe())
-	}
-	return when(len(all) > 0, "nodes answer clients differently: "+strings.Join(texts, "; "))
-}
-
-func (d SettingDifference) describe() string {
-	var values, texts []string
-	users := map[string][]NodeRef{}
-	for _, n := range d.Nodes {
-		if users[n.Value] == nil {
-			values = append(values, n.Value)
-		}
-		users[n.Value] = append(users[n.Value], n.Node)
-	}
-	for _, value := range values {
-		named := users[value][:min(len(users[value]), namedLapses)]
-		more := len(users[value]) - len(named)
-		texts = append(texts, fmt.Sprintf("%.200q on %s", value, names(named))+when(more > 0, " and "+count(more, "other node")))
-	}
-	return d.Key + " is " + strings.Join(texts, ", but ")
-}
-
-func (all SettingDifferences) steps() (steps []Remedy) {
-	for _, d := range all {
-		steps = append(steps, d.Steps...)
-	}
-	return steps
-}
-
-// commands returns those of each setting's first step, because a later step can be an alternative with the opposite
-// effect. It leaves out a restart that helps only after an edit by hand.
-func (all SettingDifferences) commands() (found [][]string) {
-	for _, d := range all {
-		if len(d.Steps) == 0 {
-			continue
-		}
-		if first := d.Steps[0].Commands; len(first) > 0 && first[0][0] != "systemctl" {
-			found = append(found, first...)
-		}
-	}
-	return found
 }

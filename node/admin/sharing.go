@@ -3,11 +3,8 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
-
-	"github.com/partstore/partstore/internal/layout"
 )
 
 // DriveVolume names what a directory is stored on. Compare the names with those of other drives, on any
@@ -45,7 +42,7 @@ func SharingOf(nodes []Node) *Sharing {
 		}
 	}
 	var sharing Sharing
-	for _, same := range withSameKey(drives, func(d drive) string { return d.Disk }) {
+	for _, same := range WithSameKey(drives, func(d drive) string { return d.Disk }) {
 		disk := SharedDisk{OneFileSystem: true}
 		for _, d := range same {
 			disk.Drives, disk.OneFileSystem = append(disk.Drives, d.StoreRef), disk.OneFileSystem && d.FileSystem == same[0].FileSystem
@@ -55,7 +52,7 @@ func SharingOf(nodes []Node) *Sharing {
 		})
 		sharing.Disks = append(sharing.Disks, disk)
 	}
-	for _, same := range withSameKey(nodes, hostInUse) {
+	for _, same := range WithSameKey(nodes, HostInUse) {
 		var refs []NodeRef
 		for _, n := range same {
 			refs = append(refs, n.Ref())
@@ -68,10 +65,10 @@ func SharingOf(nodes []Node) *Sharing {
 	return &sharing
 }
 
-func hostInUse(n Node) string { return when(!n.Retired() && !n.IsFormer(), n.Host) }
+func HostInUse(n Node) string { return when(!n.Retired() && !n.IsFormer(), n.Host) }
 
-// withSameKey returns the sets of two or more items that have the same key, other than "".
-func withSameKey[T any](items []T, key func(T) string) (sets [][]T) {
+// WithSameKey returns the sets of two or more items that have the same key, other than "".
+func WithSameKey[T any](items []T, key func(T) string) (sets [][]T) {
 	at := map[string]int{}
 	for _, item := range items {
 		k := key(item)
@@ -127,49 +124,13 @@ func (s *Sharing) DescribeHosts() string {
 	return abridge(all, "; ")
 }
 
-func (s *Sharing) nodesOnDisks() (nodes []NodeRef) {
-	for _, disk := range s.Disks {
-		for _, d := range disk.Drives {
-			if !slices.Contains(nodes, d.Node) {
-				nodes = append(nodes, d.Node)
-			}
-		}
-	}
-	return nodes
-}
-
-// hardware is what the fault tolerance needs to know of the nodes. In the zero value, nothing is shared.
-type hardware struct {
-	layout.Hardware
-	dataDisks        map[layout.NodeID]string
-	mirrorOnDataDisk bool
-	hostSpansZones   bool
-}
-
-func hardwareOf(nodes []Node) hardware {
-	h := hardware{Hardware: layout.Hardware{Disks: map[layout.StoreID]string{}, Hosts: map[layout.NodeID]string{}}, dataDisks: map[layout.NodeID]string{}}
-	for _, n := range nodes {
-		h.Hosts[n.ID], h.dataDisks[n.ID] = n.Host, n.DataVolume.Disk
-		for _, s := range n.Stores {
-			h.Disks[s.ID] = s.Volume.Disk
-			if n.Mirror != "" && path.Dir(n.Mirror) == path.Clean(s.Dir) && s.Volume.Disk != "" && s.Volume.Disk == n.DataVolume.Disk {
-				h.mirrorOnDataDisk = true
-			}
-		}
-	}
-	for _, same := range withSameKey(nodes, hostInUse) {
-		h.hostSpansZones = h.hostSpansZones || slices.ContainsFunc(same, func(n Node) bool { return n.Zone != same[0].Zone })
-	}
-	return h
-}
-
 // CountSpaceOnce corrects the sums of Add for the drives that share their space.
 func (c *StoreCounts) CountSpaceOnce(nodes []Node) {
-	c.CapacityBytes, c.FreeBytes = rawSpace(nodes, func(s Store) bool { return !s.Retired() })
+	c.CapacityBytes, c.FreeBytes = RawSpace(nodes, func(s Store) bool { return !s.Retired() })
 }
 
-// rawSpace adds up the size of some drives, and the free space of those that are up. Shared space counts once.
-func rawSpace(nodes []Node, counts func(Store) bool) (capacity, free int64) {
+// RawSpace adds up the size of some drives, and the free space of those that are up. Shared space counts once.
+func RawSpace(nodes []Node, counts func(Store) bool) (capacity, free int64) {
 	type amounts struct{ capacity, free int64 }
 	spaces := map[string]amounts{}
 	for _, n := range nodes {

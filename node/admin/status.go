@@ -184,7 +184,8 @@ type Status struct {
 	// Setting is the scheme that the answering node is set to, if that is not the cluster's.
 	Setting *layout.Scheme `json:"scheme_setting,omitempty"`
 
-	evidence Evidence
+	// Evidence lets health.Assess find the causes of its findings. It stays on the node.
+	Evidence Evidence `json:"-"`
 }
 
 // Digest is a hash of a registry's whole state at one log index, and what the

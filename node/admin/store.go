@@ -105,8 +105,8 @@ type RefusedDir struct {
 	Fault string `json:"fault"`
 }
 
-// percentTaken returns the percentage of the drive's capacity that is in use, or 0 if that is unknown.
-func (s Store) percentTaken() int {
+// PercentTaken returns the percentage of the drive's capacity that is in use, or 0 if that is unknown.
+func (s Store) PercentTaken() int {
 	if s.CapacityBytes <= 0 || s.FreeBytes < 0 {
 		return 0
 	}

@@ -102,11 +102,6 @@ type OpenTakeover struct {
 	Advice         string `json:"advice,omitempty"` // see Takeover
 }
 
-// awaitsFree reports whether all that is left to do is to free MinIO's files.
-func (t OpenTakeover) awaitsFree() bool {
-	return !t.NeedsAttention && (t.State == TakeoverCopied || t.State == TakeoverVerifying || t.State == TakeoverFreeing)
-}
-
 // FreeRequest is the request of FreeVolume.
 type FreeRequest struct {
 	// DiscardUncopied also deletes the versions without a verified copy that an earlier free has listed.

@@ -2,8 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"strings"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -34,20 +32,3 @@ type UnreadDiscard struct {
 // is set, and with ErrRefused during a hold or if the data can be read again.
 var DiscardUnread = changes[UnreadDiscard, None]("POST /v1/store/discard-unreadable", metadata.EventLayout,
 	"discard unreadable data", "store", "allow_data_loss")
-
-func (s *Status) mirrorHasIOError() bool { return strings.Contains(s.MirrorFault, syscall.EIO.Error()) }
-
-// unreadDrive describes a drive with files that it cannot read.
-func (s causeSearch) unreadDrive(d nodeDrive) Cause {
-	c := Cause{Summary: "cannot read " + d.Unread.String(), Detail: d.Unread.Error}
-	c.Steps = []Remedy{checkDisk(d.node.Name, "; the node keeps the files, reads them again, and rebuilds their chunks if it can")}
-	if s.repairPaused() {
-		c.Steps = append(c.Steps, resumeRepair())
-	}
-	if d.MissingChunks > 0 || d.Leaving > 0 {
-		c.Risk = "the affected objects have less redundancy, and those without any cannot be downloaded"
-		guide := Remedy{Text: `if chunks stay missing, follow "A drive cannot read some files" in docs/guides/troubleshooting.md`}
-		c.Steps = append(c.Steps, guide)
-	}
-	return c
-}

@@ -124,23 +124,3 @@ func (l *Lapses) addIf(is bool, n Node, detail string) {
 		*l = append(*l, Lapse{n.Ref(), detail})
 	}
 }
-
-// namedLapses is how many nodes a message names: all may have the same certificate.
-const namedLapses = 3
-
-// message describes the problem and the affected nodes. It returns "" if there are none.
-func (l Lapses) message(what string) string {
-	var named []string
-	for _, one := range l[:min(len(l), namedLapses)] {
-		named = append(named, fmt.Sprintf("%s (%s)", one.Name, one.Detail))
-	}
-	more := len(l) - len(named)
-	return when(len(l) > 0, what+": "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other node")))
-}
-
-func (l Lapses) nodes() (all []NodeRef) {
-	for _, one := range l {
-		all = append(all, one.NodeRef)
-	}
-	return all
-}

@@ -19,13 +19,3 @@ type UploadLimit struct {
 	// Slow is set if it is much slower than others of its kind, which is also a finding. Otherwise it is merely at full load.
 	Slow bool `json:"slow,omitempty"`
 }
-
-// slowLinks returns the limit that names the slow links, or the zero value.
-func (s *Status) slowLinks() UploadLimit {
-	for _, l := range s.UploadLimits {
-		if l.Kind == LimitLink && l.Slow {
-			return l
-		}
-	}
-	return UploadLimit{}
-}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -67,3 +68,11 @@ func TestConditionalPutLeavesNothing(t *testing.T) {
 		})
 	}
 }
+
+func (contested) BucketRights(context.Context, string) (metadata.BucketRights, error) {
+	return metadata.BucketRights{}, nil
+}
+
+func (contested) CheckQuota(context.Context, metadata.PlannedWrite) error { return nil }
+
+func (contested) DefaultEncryption(context.Context, string) (sse.Mode, error) { return sse.Mode{}, nil }

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testprometheus"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // trial is a scenario under way.
@@ -99,7 +100,7 @@ func (x *trial) storeOf(node int) string { return x.listNodes()[node-1].Stores[0
 func (x *trial) follow(code string) {
 	x.Helper()
 	s, err := x.admin().Status(x.Context())
-	s.AssumeLost()
+	health.AssumeLost(&s)
 	for i, r := range s.Reasons {
 		if r.LastResort != nil {
 			s.Reasons[i].Commands = slices.Concat(r.LastResort.Commands, r.Commands)

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // startSpare starts seven nodes, one more than a group has slots, that decide
@@ -116,7 +117,7 @@ func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 	c.Eventually("events say that something was wrong, and is not", func() bool {
 		l, err := c.Admin(other).Events(t.Context(), admin.MaxEventLimit)
 		begins := func(e admin.Event) bool { return e.Kind == metadata.EventFindingBegins }
-		return err == nil && slices.ContainsFunc(l.Events, begins) && len(admin.Begun(l.Events)) == 0
+		return err == nil && slices.ContainsFunc(l.Events, begins) && len(health.Begun(l.Events)) == 0
 	})
 	for key := range objects { // at this very moment, not some time later
 		report, err := c.Admin(other).InspectVersion(t.Context(), bucket, key, "")

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // growingDrives are empty and have 1 GiB, except the second one, whose size can change.
@@ -60,7 +61,7 @@ func TestNodesOnOneDiskAreHealthyWithoutFaultTolerance(t *testing.T) {
 	const disk = 1 << 40 // see testcluster.Drive
 	s := c.AwaitStatus(1, "health is ok", func(s admin.Status) bool { return s.Health == admin.HealthOK && len(s.Voters) == 3 })
 	if s.Tolerance.Drives != 0 || s.Tolerance.Hosts == nil || *s.Tolerance.Hosts != 0 || s.Tolerance.IfSeparate == nil || !strings.Contains(s.Sharing.DescribeDisks(), c.Dir(3)) {
-		t.Errorf("fault tolerance %q, findings %+v", s.FaultTolerance(), s.Reasons)
+		t.Errorf("fault tolerance %q, findings %+v", health.FaultTolerance(&s), s.Reasons)
 	}
 	if s.Stores.CapacityBytes != disk || s.Stores.FreeBytes > disk || s.Usable.CapacityBytes > disk*2/3 || s.Usable.FreeBytes < disk/2 {
 		t.Errorf("drives %+v, usable %+v", s.Stores, s.Usable)

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 func hasFinding(s admin.Status, code string) bool {
@@ -38,7 +39,7 @@ func isClean(c *testcluster.Cluster) error { return cleanOn(c, 1)() }
 // cleanOn returns the check of "wait --for clean" on a node.
 func cleanOn(c *testcluster.Cluster, at int) func() error {
 	return func() error {
-		waits, err := admin.UntilClean(c.T.Context(), c.Admin(at))
+		waits, err := health.UntilClean(c.T.Context(), c.Admin(at))
 		if err == nil && len(waits) > 0 {
 			err = errors.New(strings.Join(waits, "; "))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 var eightPlusThree = layout.Scheme{Data: 8, Parity: 3}
@@ -60,7 +61,7 @@ func awaitSizedParts(c *testcluster.Cluster, objects map[string][]byte) {
 		})
 	}
 	c.Await("the cluster is clean", func() error {
-		waits, err := admin.UntilClean(c.T.Context(), c.Admin(1))
+		waits, err := health.UntilClean(c.T.Context(), c.Admin(1))
 		if len(waits) > 0 {
 			return fmt.Errorf("%q", waits)
 		}

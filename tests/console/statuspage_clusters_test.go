@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 	"github.com/partstore/partstore/node/ops/server"
 )
 
@@ -37,7 +38,7 @@ func (s *service) handler(access server.Access) http.Handler {
 	overview := admin.ShowOverview.HandleRead(func(context.Context) (admin.Overview, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.now.look.Overview(s.now.events, time.Now()), s.now.err
+		return health.Overview(s.now.look, s.now.events, time.Now()), s.now.err
 	})
 	return server.New(server.Config{Endpoints: []admin.Binding{overview}, Access: access})
 }
@@ -103,7 +104,7 @@ func (c *cluster) without(down ...int) *cluster {
 		s.Lost = append(s.Lost, admin.LostStore{StoreRef: n.Offline().Drives[0], Needed: true})
 	}
 	s.Stores.Up = s.Scheme.Total() // enough to rebuild on, which is the last resort
-	s.SetEvidence(admin.Evidence{Nodes: c.look.Nodes, Installation: admin.Installation{Compose: true}})
+	s.Evidence = admin.Evidence{Nodes: c.look.Nodes, Installation: admin.Installation{Compose: true}}
 	s.Tolerance = &admin.Tolerance{Drives: 1, Nodes: 1, DataDrives: 1}
 	s.Survives, s.Groups.Degraded, s.LongOffline = "node", 19, true
 	s.Margins.BySpare[2].Parts, s.Margins.BySpare[3].Parts = 710_685, parts-710_685

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 const (
@@ -157,7 +158,7 @@ func (s *site) promoteVictim() error {
 
 func (s *site) awaitClean() {
 	s.Await("the cluster is clean", func() error {
-		waits, err := admin.UntilClean(s.T.Context(), s.Admin(victim))
+		waits, err := health.UntilClean(s.T.Context(), s.Admin(victim))
 		if len(waits) > 0 {
 			return fmt.Errorf("waiting for %q", waits)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // These tests run the manual's procedures for clusters of one to three nodes. They take the
@@ -105,7 +106,7 @@ func (s *small) awaitAdvice(code, command string) {
 	s.T.Helper()
 	want := append([]string{"partctl"}, s.fill(command)...)
 	s.AwaitStatus(s.at, code+" suggests "+command, func(st admin.Status) bool {
-		st.AssumeLost()
+		health.AssumeLost(&st)
 		return slices.ContainsFunc(st.Reasons, func(r admin.Reason) bool {
 			return r.Code == code && r.LastResort != nil && slices.ContainsFunc(r.LastResort.Commands, func(c []string) bool { return slices.Equal(c, want) })
 		})

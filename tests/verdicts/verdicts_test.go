@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 var (
@@ -94,7 +95,9 @@ func TestDamageThatAReadHasMetCounts(t *testing.T) {
 	if s.unreadable() != 1 {
 		t.Fatal("the object does not need the drive")
 	}
-	s.AwaitStatus(1, "status says so", func(status admin.Status) bool { return strings.Contains(status.FaultTolerance(), "cannot be read") })
+	s.AwaitStatus(1, "status says so", func(status admin.Status) bool {
+		return strings.Contains(health.FaultTolerance(&status), "cannot be read")
+	})
 	s.tryGivingUp(other)
 	s.putBack(other)
 	s.tryStop(other.node)
@@ -110,7 +113,7 @@ func TestNotCleanBeforeANewDriveHasItsShare(t *testing.T) {
 	s := startSite(t, shapes[0], 1)
 	s.upload(30)
 	clean := func() bool {
-		waits, err := admin.UntilClean(t.Context(), s.admin())
+		waits, err := health.UntilClean(t.Context(), s.admin())
 		return err == nil && len(waits) == 0
 	}
 	s.Must(s.admin().ChangeRepair(t.Context(), metadata.RepairResume, 0))

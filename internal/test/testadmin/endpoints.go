@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 	"github.com/partstore/partstore/node/ops/operator"
 )
 
@@ -16,7 +17,7 @@ func statusEndpoints(c Cluster) []admin.Binding {
 	return append(operator.Watcher(c.Watch).Endpoints(),
 		admin.ShowStatus.HandleRead(func(ctx context.Context) (admin.Status, error) {
 			s, err := c.Status(ctx)
-			s.Assess()
+			health.Assess(&s)
 			return s, err
 		}),
 		admin.ListNodes.Handle(func(ctx context.Context, all *string) (admin.NodeList, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // AddToStatus fills in the state of the index, access keys, buckets, feeds and migrations.
@@ -17,7 +18,7 @@ func (o *Operator) AddToStatus(s *admin.Status) {
 	s.MissingGrants = o.missingGrants()
 	s.Restores = o.runningRestores()
 	feeds, _ := o.FeedStatus(context.Background()) // other findings report an unusable registry
-	s.Feeds = feeds.Health()
+	s.Feeds = health.OfFeeds(feeds)
 	s.Migrations = o.openMigrations()
 	s.Takeover = o.openTakeover()
 	s.UnexpiredVersions = o.unexpiredVersions()

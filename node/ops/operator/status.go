@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // statusEndpoints binds the routes that describe the cluster.
@@ -35,24 +36,24 @@ func (l *Local) serveStatus(context.Context) (admin.Status, error) {
 	if s == nil {
 		return admin.Status{}, l.cfg.Agent.WhyStarting()
 	}
-	s.Assess()
+	health.Assess(s)
 	return *s, nil
 }
 
 // serveStatus answers without a leader too: that is when it is needed most.
 func (o *Operator) serveStatus(ctx context.Context) (admin.Status, error) {
 	if s := o.cfg.Agent.UnusableStatus(); s != nil {
-		s.Assess()
+		health.Assess(s)
 		return *s, nil
 	}
 	s, err := o.open.Status.Status(ctx)
 	if err != nil {
 		return admin.Status{}, err
 	}
-	s.Assess()
+	health.Assess(&s)
 	if len(s.Reasons) > 0 {
 		if events, err := o.Events(ctx, admin.MaxEventLimit); err == nil {
-			s.Date(events) // the status is useful even without start times
+			health.SetStartTimes(&s, events) // the status is useful even without start times
 		}
 	}
 	return s, nil
@@ -98,6 +99,6 @@ func (o *Operator) serveOverview(ctx context.Context, _ admin.None) (admin.Overv
 	ctx = context.WithoutCancel(ctx) // a canceled request must not make nodes appear offline to later viewers
 	look := o.open.Status.Overview(ctx)
 	events, _ := o.Events(ctx, admin.MaxEventLimit) // the overview is useful even without events
-	o.last.Overview, o.last.until = look.Overview(events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
+	o.last.Overview, o.last.until = health.Overview(look, events, began), time.Now().Add(min(9*time.Since(began), overviewAge))
 	return o.last.Overview, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/cluster/plan"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // Status returns the status of the whole cluster as this node sees it, for the admin API. It asks every online
@@ -69,7 +70,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	// chunks tolerate. The cluster also needs a Raft majority, so limit that value to the largest kind of domain
 	// whose loss leaves a majority of the voters. The limit is never lower than LevelDrive. Skip the limit if
 	// there is a single voter and other nodes have copies of the registry, because an operator can recover the
-	// registry from such a copy. The text from admin.Status.FaultTolerance tells the operator about this case.
+	// registry from such a copy. The text from health.FaultTolerance tells the operator about this case.
 	if len(s.Voters) > 1 || len(s.Copies) == 0 {
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
@@ -134,11 +135,11 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	// The field Alone means that the only voter refuses writes because no other node can store a second copy of
 	// them. The voter notices and reports this state only after its next write. To report it sooner, also set
 	// Alone if all nodes that should store the second copy are down and the voter has no mirror.
-	s.Alone = s.Alone || s.OthersDown() && s.Mirror == ""
+	s.Alone = s.Alone || health.OthersDown(&s) && s.Mirror == ""
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
 	}
-	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace.Get())
+	health.MeasureOutage(&s, nodes, time.Now(), cl.uptime(), cl.open.OutGrace.Get())
 	stuck := cl.addForecast(ctx, &s, topology, nodes, pending)
 	s.Traffic = cl.traffic(nodes)
 	s.UploadLimits = cl.uploadLimits(nodes, s.Traffic)
@@ -147,14 +148,14 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	if pending.caughtUp {
 		cl.addSpaceUsage(&s, topology.Groups)
 	}
-	s.CountToleranceOn(plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
+	health.CountToleranceOn(&s, plan.WithoutIncomplete(cl.forTolerance(view), nodes), nodes)
 	pending.limitSurvives(&s)
 	cl.open.Manager.AddToStatus(&s)
-	s.SetEvidence(admin.Evidence{
+	s.Evidence = admin.Evidence{
 		Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology),
 		GCGrace:       clustersettings.ShowDuration(cl.open.GCGrace.Get()),
 		FormerAddress: cl.cfg.Agent.FormerAddress(),
-	})
+	}
 	s.ClocksDiffer = cl.open.Clock.Undecided()
 	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
 	return s

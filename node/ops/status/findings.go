@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/membership"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // findingsInterval is the longest time between the leader's health checks. The checks run more often if OutGrace,
@@ -24,7 +25,7 @@ const findingsInterval = 10 * time.Second
 func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	// lasting tracks the findings that have begun and not ended. It is nil until this node has become the leader
 	// and has loaded the earlier findings from the registry's events.
-	var lasting *admin.Lasting
+	var lasting *health.Lasting
 	reset := func() {
 		lasting = nil
 		cl.leaderFindings.Store(nil)
@@ -45,7 +46,7 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 		if err != nil || ctx.Err() != nil {
 			return // try again at the next interval
 		}
-		s.Assess()
+		health.Assess(&s)
 		cl.driveCounts.Store(&s.Stores)
 		cl.leaderFindings.Store(&s.Reasons)
 		if lasting == nil {
@@ -53,7 +54,7 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 			if err != nil {
 				return
 			}
-			lasting = admin.NewLasting(admin.Begun(events))
+			lasting = health.NewLasting(health.Begun(events))
 		}
 		begins, ends := lasting.Look(s.Reasons)
 		for _, r := range begins {
@@ -112,7 +113,7 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 		found = g.cluster.findings()
 	}
 	if s := g.agent.UnusableStatus(); s != nil {
-		s.Assess()
+		health.Assess(s)
 		found = s.Reasons
 	}
 	for _, r := range found {

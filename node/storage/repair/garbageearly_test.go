@@ -64,3 +64,5 @@ func TestFreeAttemptsLeavesOtherGarbage(t *testing.T) {
 		t.Errorf("asked to delete %v, and %d entries are left", q.asked, len(q.entries))
 	}
 }
+
+func (*attemptQueue) IndexStatus() (metadata.IndexStatus, error) { return metadata.IndexStatus{}, nil }

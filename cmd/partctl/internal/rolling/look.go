@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // cluster is the result of one look.
@@ -56,7 +57,7 @@ func (r *run) look(ctx context.Context) (c cluster, _ error) {
 		progress = progressFromVersions(upgrade, status.Node.ID)
 	}
 	c.nodes = describe(list.Nodes, progress)
-	c.through, c.held, c.findings = progress.Through, upgrade.Held(), status.UntilRestartable()
+	c.through, c.held, c.findings = progress.Through, upgrade.Held(), health.UntilRestartable(&status)
 	c.holdUnknown, c.uncounted = upgrade.Common() == 0, status.PartsUncounted
 	return c, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // operator has the operations that need the admin API.
@@ -109,7 +110,7 @@ func (a api) clean(ctx context.Context) error {
 		}
 	}
 	return a.ask(ctx, a.nodes[0], func(ctx context.Context, c *admin.Client) error {
-		waits, err := admin.UntilClean(ctx, c)
+		waits, err := health.UntilClean(ctx, c)
 		if len(waits) > 0 {
 			return errors.New(strings.Join(waits, "; "))
 		}

@@ -1,0 +1,36 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+)
+
+func when(is bool, text string) string {
+	if !is {
+		return ""
+	}
+	return text
+}
+
+func names(nodes []NodeRef) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.Name)
+	}
+	return strings.Join(all, " ")
+}
+
+func count(n int, thing string) string {
+	if n == 1 {
+		return "1 " + thing
+	}
+	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+// list makes an absent list an empty one: [] in JSON, not null.
+func list[T any](s []T) []T {
+	if s == nil {
+		return []T{}
+	}
+	return s
+}

@@ -1,0 +1,76 @@
+package health
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Assess computes the health and its reasons, worst first, from the other fields of s. An offline node or drive is
+// reported through its slots. It gets its own reason only if it has no slots, or if bringing it back is not enough.
+func Assess(s *admin.Status) {
+	s.Health, s.Reasons = admin.HealthOK, []admin.Reason{}
+	for _, f := range findings {
+		message := f.found(s)
+		if message == "" {
+			continue
+		}
+		if s.Health == admin.HealthOK {
+			s.Health = f.health
+		}
+		r := admin.Reason{Code: f.code, Message: message, Severity: f.severity, Risk: f.risk}
+		if f.nodes != nil {
+			r.Nodes = f.nodes(s)
+		}
+		advise(s, &r, f, s.LongOffline)
+		s.Reasons = append(s.Reasons, r)
+	}
+	s.Causes = findCauses(s)
+	shareAdvice(s, s.LongOffline)
+}
+
+var link = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
+
+// plain removes the Markdown links from a text of the manual.
+func plain(markdown string) string {
+	return strings.ReplaceAll(link.ReplaceAllString(markdown, "$1"), "`", "")
+}
+
+func otherSetting(s *admin.Status) string {
+	if s.Setting == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s has the setting scheme: %s, which only applies to new clusters; this cluster uses %s. To change it, run: partctl scheme set %s",
+		s.Node.Name, s.Setting, s.Scheme, s.Setting)
+}
+
+// registryFull reports whether the leader refuses what adds to the registry.
+func registryFull(s *admin.Status) bool {
+	return s.TightVoters > 0 && len(s.Voters)-s.TightVoters <= len(s.Voters)/2
+}
+
+func digestDiffers(d *admin.Digest) string {
+	if d == nil || len(d.Other) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the registry of %d of %d nodes differs from this node's at index %d: %s", len(d.Other), d.Asked, d.Index, names(d.Other))
+}
+
+func storeCountsFull(c admin.StoreCounts) string {
+	return fmt.Sprintf("%d of %d drives full", c.Full, c.Total-c.Retired)
+}
+
+func wrongClocks(clocks []admin.WrongClock) string {
+	var all []string
+	for _, c := range clocks {
+		ahead, way := time.Duration(c.AheadSeconds*float64(time.Second)).Round(time.Second), "ahead"
+		if ahead < 0 {
+			ahead, way = -ahead, "behind"
+		}
+		all = append(all, fmt.Sprintf("%s %s %s", c.Name, ahead, way))
+	}
+	return "clocks differ from the majority: " + strings.Join(all, ", ")
+}

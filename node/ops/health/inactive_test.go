@@ -1,0 +1,18 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+func TestInactiveSettingsAreReported(t *testing.T) {
+	s := admin.Status{InactiveSettings: admin.InactiveSettings{Count: 3, First: []admin.InactiveSetting{{"photos", "mirror"}}}}
+	Assess(&s)
+	i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonSettingsInactive })
+	if i < 0 || !strings.HasSuffix(s.Reasons[i].Message, `mirror of "photos" and 2 other settings`) {
+		t.Errorf("findings: %+v", s.Reasons)
+	}
+}

@@ -1,0 +1,31 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// unrelatedToRestart are the findings that a restart does not make worse, and that waiting would not end. Settings differ
+// in the middle of any restart that changes one.
+var unrelatedToRestart = []string{
+	admin.ReasonCertificateExpires, admin.ReasonDrivesFull, admin.ReasonDriveSlow, admin.ReasonObjectsLost, admin.ReasonNarrowed,
+	admin.ReasonFeedBlocked, admin.ReasonFeedLost, admin.ReasonReplicaDiverged, admin.ReasonSettingsDiffer,
+}
+
+// UntilRestartable describes the findings that must end before a rolling restart takes the next node.
+func UntilRestartable(s *admin.Status) (waits []string) {
+	if s.Health == admin.HealthOK {
+		return nil
+	}
+	for _, r := range s.Reasons {
+		harmless := slices.Contains(unrelatedToRestart, r.Code)
+		for _, f := range findings {
+			harmless = harmless || f.code == r.Code && f.health == admin.HealthOK
+		}
+		if !harmless {
+			waits = append(waits, r.Code+": "+r.Message)
+		}
+	}
+	return waits
+}

@@ -1,0 +1,203 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+)
+
+// CountTolerance sets s.Tolerance from a view and from s.Survives, s.Margins and the copies of
+// the registry in s.
+func CountTolerance(s *admin.Status, v *layout.View) {
+	s.Tolerance = new(toleranceOn(s, v, hardware{}))
+}
+
+// CountToleranceOn is CountTolerance for the disks and hosts that the nodes report. It also sets
+// s.Sharing, and lowers what s and s.Groups survive.
+func CountToleranceOn(s *admin.Status, v *layout.View, nodes []admin.Node) {
+	CountTolerance(s, v)
+	s.Sharing = admin.SharingOf(nodes)
+	h := hardwareOf(nodes)
+	if h.hostSpansZones {
+		limitSurvives(s, layout.LevelNode)
+	}
+	if s.Sharing == nil && !h.mirrorOnDataDisk {
+		return
+	}
+	separate, actual := *s.Tolerance, toleranceOn(s, v, h)
+	if actual.Nodes < separate.Nodes { // a node can still fail without its host
+		actual.Hosts, actual.Nodes = new(actual.Nodes), separate.Nodes
+	}
+	if actual.DataDrives == 0 && separate.DataDrives > 0 {
+		limitSurvives(s, layout.LevelNone)
+	}
+	if separate.Drives > actual.Drives {
+		actual.IfSeparate = &separate
+	}
+	s.Tolerance = &actual
+}
+
+func limitSurvives(s *admin.Status, limit layout.Level) {
+	for wider := limit + 1; wider <= layout.LevelZone; wider++ {
+		if s.Survives == wider.String() {
+			s.Survives = limit.String()
+		}
+		if s.Groups.Survives == wider.String() {
+			s.Groups.Survives = limit.String()
+		}
+	}
+}
+
+func toleranceOn(s *admin.Status, v *layout.View, h hardware) admin.Tolerance {
+	if s.Survives == layout.LevelNone.String() {
+		return admin.Tolerance{}
+	}
+	limit := math.MaxInt
+	if spare, found := leastSpare(s.Margins); found { // a part may lack chunks
+		limit = spare
+	}
+	drives, nodes := v.Tolerance(h.Hardware, limit)
+	registryDrives, registryNodes := registryTolerance(s, h.dataDisks), registryTolerance(s, h.Hosts)
+	if len(s.Voters) == 2 && len(countBy(s.Voters, h.dataDisks)) == 2 || s.Mirror != "" && !h.mirrorOnDataDisk {
+		registryDrives = max(registryDrives, 1)
+	}
+	return admin.Tolerance{Drives: min(drives, registryDrives), Nodes: min(nodes, registryNodes), DataDrives: drives}
+}
+
+// registryTolerance returns how many disks or hosts can fail and leave the registry on another node,
+// given that of each node.
+func registryTolerance(s *admin.Status, domains map[layout.NodeID]string) int {
+	if len(s.Voters) == 1 && !OthersDown(s) && len(countBy(slices.Concat(s.Voters, s.Copies), domains)) > 1 {
+		return 1
+	}
+	working := slices.DeleteFunc(slices.Clone(s.Voters), func(n admin.NodeRef) bool { return cannotVote(s, n) })
+	majority := len(s.Voters)/2 + 1
+	return layout.FailuresTolerated(countBy(working, domains), max(0, len(working)-majority))
+}
+
+// countBy returns how many of the nodes each domain has. A node whose domain is not known has its own.
+func countBy(nodes []admin.NodeRef, domains map[layout.NodeID]string) (counts []int) {
+	known := map[string]int{}
+	for _, n := range nodes {
+		if domain := domains[n.ID]; domain != "" {
+			known[domain]++
+		} else {
+			counts = append(counts, 1)
+		}
+	}
+	return slices.AppendSeq(counts, maps.Values(known))
+}
+
+// leastSpare returns the number of chunks that the worst part can lose, if parts were counted.
+func leastSpare(m admin.Margins) (spare int, found bool) {
+	for _, c := range m.BySpare {
+		if c.Parts > 0 {
+			return c.Spare, true
+		}
+	}
+	return 0, false
+}
+
+func isUnreadable(s *admin.Status) bool {
+	spare, _ := leastSpare(s.Margins)
+	return s.Groups.Unreadable > 0 || spare < 0
+}
+
+func registryOnOneDrive(s *admin.Status) bool {
+	return len(s.Voters) == 1 && len(s.Copies) == 0 && s.Mirror == ""
+}
+
+// FaultTolerance is the text that follows the label "Fault tolerance:".
+func FaultTolerance(s *admin.Status) string {
+	text := describeTolerance(s)
+	if t := s.Tolerance; t != nil && t.IfSeparate != nil && !onlySharedDiskIsFatal(s) {
+		text += " With separate disks, it would be " + toleranceDescribe(*t.IfSeparate, "")
+	}
+	return text
+}
+
+// onlySharedDiskIsFatal reports whether a node can fail, but not a disk that several nodes share.
+func onlySharedDiskIsFatal(s *admin.Status) bool {
+	t := s.Tolerance
+	return t != nil && t.Drives == 0 && t.Nodes > 0 && s.Sharing != nil && len(s.Sharing.Disks) > 0
+}
+
+func sharedDisk(s *admin.Status) string {
+	switch {
+	case len(s.Sharing.Disks) > 1 || len(nodesOnDisks(s.Sharing)) < s.Nodes.Up:
+		return "a disk that several nodes share"
+	case s.Tolerance.Nodes == 1:
+		return "the disk that the nodes share"
+	}
+	return "the disk that they share"
+}
+
+func describeTolerance(s *admin.Status) string {
+	t := s.Tolerance
+	switch {
+	case s.Survives == "":
+		return "unknown."
+	case inRestore(s):
+		return "none. Some data is still only in the backup."
+	case s.Groups.Total == 0:
+		return "none. The cluster is still forming."
+	case isUnreadable(s):
+		return "none. Some data cannot be read now."
+	case onlySharedDiskIsFatal(s):
+	case s.Survives == layout.LevelNone.String() || t != nil && t.DataDrives == 0:
+		return "none. A drive failure will lose data."
+	case t != nil && t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty)+len(s.Former) > 0:
+		return "none. Another drive failure can leave the registry without a quorum."
+	case registryOnOneDrive(s) || t != nil && t.Drives == 0:
+		return "none. A failure of the drive that holds the registry will lose data."
+	case t == nil: // an earlier release responded
+		return fmt.Sprintf("at least 1 %s.", s.Survives)
+	}
+	text := []string{toleranceDescribe(*t, s.Survives)}
+	switch {
+	case onlySharedDiskIsFatal(s):
+		text[0] = count(t.Nodes, "node") + ", but not " + sharedDisk(s) + "."
+	case t.Hosts == nil:
+	case *t.Hosts == 0:
+		text = append(text, "Some nodes share a host, and the loss of that host can lose data.")
+	default:
+		text = append(text, fmt.Sprintf("Some nodes share a host, so only %s can fail.", count(*t.Hosts, "host")))
+	}
+	if t.DataDrives > t.Drives {
+		text = append(text, fmt.Sprintf("The registry is the limit; the chunks alone tolerate %s.", count(t.DataDrives, "drive failure")))
+	}
+	if len(s.Voters) == 2 || len(s.Voters) == 1 && t.Nodes > 0 {
+		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", cmp.Or(when(len(s.Voters) == 2, "a voter"), names(s.Voters))))
+	}
+	if s.AwaitingData != nil {
+		text = append(text, "That excludes the objects that were not restored.")
+	}
+	if len(s.Fenced) > 0 {
+		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", count(len(s.Fenced), "fenced drive")))
+	}
+	if len(s.Upkeep.DrivesUnchecked) > 0 {
+		text = append(text, "It may be less, because some drives are not checked yet.")
+	}
+	if len(s.Unhealed)+len(s.Upkeep.PartsLost) > 0 {
+		text = append(text, "Objects with chunks that could not be healed tolerate less.")
+	}
+	return strings.Join(text, " ")
+}
+
+// toleranceDescribe also names a rack or zone, if that is the widest failure that the cluster survives.
+func toleranceDescribe(t admin.Tolerance, widest string) string {
+	drives, nodes := count(t.Drives, "drive"), count(t.Nodes, "node")
+	switch {
+	case t.Nodes == 0:
+		return drives + ", but not a whole node."
+	case widest == layout.LevelRack.String() || widest == layout.LevelZone.String():
+		return fmt.Sprintf("%s, %s or 1 %s.", drives, nodes, widest)
+	}
+	return drives + " or " + nodes + "."
+}

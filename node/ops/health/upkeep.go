@@ -1,0 +1,28 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// namedLapses is how many nodes a message names: all may have the same certificate.
+const namedLapses = 3
+
+// lapsesMessage describes the problem and the affected nodes. It returns "" if there are none.
+func lapsesMessage(l admin.Lapses, what string) string {
+	var named []string
+	for _, one := range l[:min(len(l), namedLapses)] {
+		named = append(named, fmt.Sprintf("%s (%s)", one.Name, one.Detail))
+	}
+	more := len(l) - len(named)
+	return when(len(l) > 0, what+": "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other node")))
+}
+
+func lapsesNodes(l admin.Lapses) (all []admin.NodeRef) {
+	for _, one := range l {
+		all = append(all, one.NodeRef)
+	}
+	return all
+}
