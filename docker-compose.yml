@@ -78,8 +78,7 @@ services:
   secrets:
     <<: *tool
     build: {context: ., args: *base-images}
-    # With --version, an image of 0.4 succeeds too. Its checkout has the secrets already.
-    entrypoint: [/partd, compose-secrets, /secrets, /checkout, --version]
+    entrypoint: [/partd, compose-secrets, /secrets, /checkout]
     environment:
       <<: *given-secrets
       COMPOSE_SECRETS_SOCKET: /socket/secrets
@@ -88,7 +87,7 @@ services:
       test: [CMD, /partd, compose-secrets, /secrets, /checkout, --check]
       interval: 10s
       start_period: 60s
-    tmpfs: [/data] # otherwise, docker-compose passes node1's volume on from the container of 0.5
+    tmpfs: [/data] # instead of an anonymous volume
     volumes: ["./.secrets:/secrets", ".:/checkout:ro", "socket:/socket"]
 
   # Runs "partctl backup" with BACKUP_DIR at /backup, as in "docker compose run --rm backup create /backup".

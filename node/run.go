@@ -92,6 +92,9 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	} else if err := n.agent.FindCluster(ctx); err != nil {
 		return nil, err
 	}
+	if err := n.agent.RefuseOldPeers(ctx); err != nil {
+		return nil, err
+	}
 	w.spawn("other clusters", n.agent.LogForeignClusters)
 	n.agent.Opening.Store(true)
 	n.dir.LeaveTrace()

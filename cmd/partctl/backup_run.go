@@ -168,8 +168,5 @@ func expectBackups(ctx context.Context, c *admin.Client, b admin.ExpectedBackups
 			break
 		}
 	}
-	if admin.IsNoRoute(err) {
-		return fmt.Errorf("%w: a backup schedule needs release 0.7 on all nodes", admin.ErrRefused)
-	}
 	return err
 }

@@ -70,8 +70,6 @@ confirmation.`,
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		s, err := c.ReplicaStatus(ctx, args[0])
 		switch {
-		case admin.IsNoRoute(err) && !dryRun: // a failover must not wait for an upgrade
-			s = admin.ReplicaStatus{Bucket: args[0], Replica: true}
 		case err != nil:
 			return err
 		case dryRun:

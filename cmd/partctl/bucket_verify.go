@@ -163,9 +163,6 @@ func printVerifyReport(w io.Writer, r admin.VerifyReport) {
 	}
 	t.AppendRow(row("result", verifyOutcome(r.Verification)))
 	t.Render()
-	if !r.Attributes {
-		fmt.Fprintln(w, "Metadata, tags and locks were not compared, because the node runs an older release. Upgrade it, then compare again.")
-	}
 	if r.Equal+r.Differences+r.NotCompared == 0 {
 		fmt.Fprintln(w, "Nothing was compared, because neither side has such objects. Check the bucket, the target and the prefix.")
 	}
@@ -227,7 +224,7 @@ func printMigrationVerifications(w io.Writer, all ...admin.Migration) {
 // printVerifiedBucket prints a bucket with the stored results of its comparisons.
 func (e *env) printVerifiedBucket(ctx context.Context, c *admin.Client, b admin.Bucket) error {
 	all, err := c.Verifications(ctx, b.Name)
-	if err != nil && !admin.IsNoRoute(err) {
+	if err != nil {
 		return err
 	}
 	shown := struct {

@@ -26,7 +26,6 @@ moved, also with --dry-run. Then every node checks that the installed partd
 accepts its settings. If that is another release, the command backs up the
 registry and holds the cluster version, so that you can downgrade until you run
 "partctl upgrade --release".
-For a node of release 0.6 or earlier, it prints the manual step and waits.
 
 The command stops at the first problem, and continues when you run it again. The
 exit status is 3 after --timeout, and 4 if a node cannot be stopped safely. One

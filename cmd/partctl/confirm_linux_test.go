@@ -80,8 +80,6 @@ func TestDestructiveCommandsAskOnATerminal(t *testing.T) {
 		{"node replace node2 node3", "Data to rebuild", "Marked the drives of node node2 dead", true},
 		{"node demote node2 --force", "may not tolerate", "Demoted node node2", false},
 		{"member remove node2", "removes node node2 from the registry", "Removed node node2", true},
-		{"member replace node2 node3", "node3 takes it", "Removed node node2", true},
-		{"member leave", "removes node node1", "Removed node node1", true},
 		{"member reset gone1", "role of node gone1", "now chooses the role", false},
 		{"upload abort photos a_b " + upload.ID.String(), "'photos/a b', and permanently deletes 5.0 MiB", "Aborted the upload", true},
 		{"upload abort --older-than 7d", "aborts 1 uploads", "Aborted 1 uploads", true},

@@ -41,7 +41,7 @@ func allowsDataLoss(override string) (bool, error) {
 	switch override {
 	case "":
 		return false, nil
-	case "allow-data-loss", "no-margin":
+	case "allow-data-loss":
 		return true, nil
 	}
 	return false, fmt.Errorf("%w: unknown override %q; the only one is allow-data-loss", errUsage, override)

@@ -84,7 +84,7 @@ func printHealth(w io.Writer, s admin.Status) {
 			fmt.Fprintf(w, "Uploads wait for %s\n", terminal.Line(l.Message))
 		}
 	}
-	causes := health.Diagnosis(&s)
+	causes := s.Causes
 	for _, line := range offlineLines(withoutCause(s.Offline, causes)) {
 		fmt.Fprintln(w, line)
 	}
@@ -93,7 +93,7 @@ func printHealth(w io.Writer, s admin.Status) {
 	}
 }
 
-// withoutCause returns the offline nodes that no cause describes, as in the response of an earlier release.
+// withoutCause returns the offline nodes that no cause describes.
 func withoutCause(nodes []admin.OfflineNode, causes []admin.Cause) []admin.OfflineNode {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n admin.OfflineNode) bool {
 		return slices.ContainsFunc(causes, func(c admin.Cause) bool { return c.Node == n.NodeRef })
@@ -171,7 +171,7 @@ func age(d time.Duration) string {
 
 // causeLines is the short form of health: each cause, with its consequences indented under it.
 func causeLines(s admin.Status) (lines []string) {
-	for _, c := range health.Diagnosis(&s) {
+	for _, c := range s.Causes {
 		if c.Code != "" {
 			c.Summary = c.Code + ": " + c.Summary
 		}

@@ -60,7 +60,7 @@ func TestHelpGroupsCommandsByTask(t *testing.T) {
 }
 
 func TestHelpPointsToTheEverydayCommand(t *testing.T) {
-	for name, want := range map[string]string{"status": "health", "overview": "health", "doctor": "health", "member": "node", "raft": "node", "cluster": "node"} {
+	for name, want := range map[string]string{"status": "health", "overview": "health", "doctor": "health", "member": "node", "cluster": "node"} {
 		if _, help, _ := partctl(t, newFakeCluster(), name, "--help"); !strings.Contains(help, `"partctl `+want+`"`) {
 			t.Errorf("the help of %s does not point to %s:\n%s", name, want, help)
 		}
@@ -95,17 +95,6 @@ func TestGuessesGetASuggestion(t *testing.T) {
 		status, stdout, stderr := partctl(t, newFakeCluster(), strings.Fields(line)...)
 		if status != 2 || stdout != "" || !strings.Contains(stderr, want) || line == "xyzzy" && strings.Contains(stderr, "Did you") {
 			t.Errorf("partctl %s = %d, want 2 and %s:\n%s%s", line, status, want, stdout, stderr)
-		}
-	}
-}
-
-func TestStoreIsAnAliasOfDrive(t *testing.T) {
-	f := newFakeCluster()
-	const sim = "sim --nodes 12 --zones 3 --groups 100 --rack 2 --seed 7 "
-	for drive, store := range map[string]string{"drive list": "store list", sim + "--drives 2": sim + "--stores 2"} {
-		status, got, stderr := partctl(t, f, strings.Fields(drive)...)
-		if _, want, _ := partctl(t, f, strings.Fields(store)...); status != 0 || got != want {
-			t.Errorf("%s = %d:\n%s%s\nwant the output of %s:\n%s", drive, status, got, stderr, store, want)
 		}
 	}
 }

@@ -251,9 +251,8 @@ second. This cannot be undone; "partctl key disable" can.`, asGiven, (*admin.Cli
 
 func newKeyReseal(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "re-encrypt",
-		Aliases: []string{"reseal"},
-		Short:   "Re-encrypt stored keys with the current key-encryption key",
+		Use:   "re-encrypt",
+		Short: "Re-encrypt stored keys with the current key-encryption key",
 		Long: `Re-encrypt the secrets of access keys and targets, the KMS keys that are not in
 Vault or OpenBao, and the data keys of SSE-S3 objects and uploads, with the first
 key in sealing_keys. Object data is not rewritten.

@@ -20,44 +20,41 @@ import (
 
 func newMember(e *env) *cobra.Command {
 	reset := newMemberVerb(e, metadata.MembersUnwish, "reset", "Let the cluster choose a node's role automatically again",
-		`Undo the effect of promote, demote, remove, replace or leave on a node, so that
+		`Undo the effect of promoting, demoting, removing or replacing a node, so that
 the cluster decides automatically whether it votes. A node that is being removed
 stays a member. A node that was already removed joins again when you restart it.
 No member loses its vote.`)
-	reset.Aliases = []string{"unwish"} // what it was called
-	cmd := group("member", "List the registry's members and choose its Raft voters",
-		newMemberList(e), newPromote(e, "member"), newDemote(e, "member"),
-		newMemberReplace(e),
+	cmd := group("member", "List and remove the registry's members",
+		newMemberList(e),
 		newMemberVerb(e, metadata.MembersRemove, "remove", "Remove a member from the registry",
 			`Remove a member from the registry, whether it is online or not. If it is a voter,
 another member that has caught up takes its vote. The node keeps serving its
 chunks, so drain it before you shut it down permanently.`),
-		newMemberLeave(e),
 		reset)
-	cmd.Long = `List the registry's members and choose its Raft voters. These commands change
-only who has a copy of the registry and who votes; they move no object data.
+	cmd.Long = `List and remove the registry's members. These commands change only who has a copy
+of the registry and who votes; they move no object data.
 
-To add, remove or replace a node, use "partctl node" instead.`
+To add, remove, replace, promote or demote a node, use "partctl node" instead.`
 	return cmd
 }
 
-func newPromote(e *env, parent string) *cobra.Command {
+func newPromote(e *env) *cobra.Command {
 	cmd := newMemberVerb(e, metadata.MembersPromote, "promote", "Make a node a registry voter",
 		`Make a node a voter, in preference to members that were not promoted. If the
 cluster already has all its voters, the one that joined last and was not
 promoted loses its vote. The node must have caught up with the leader.
 "partctl member reset" undoes this.`)
-	cmd.Example = "  partctl " + parent + " promote node3"
+	cmd.Example = "  partctl node promote node3"
 	return cmd
 }
 
-func newDemote(e *env, parent string) *cobra.Command {
+func newDemote(e *env) *cobra.Command {
 	cmd := newMemberVerb(e, metadata.MembersDemote, "demote", "Make a node a non-voter",
 		`Make a node a non-voter until you promote it or run "partctl member reset". It
 keeps its copy of the registry. Another member that has caught up becomes a voter
 instead; if there is none, the cluster goes from 5 voters to 3. Fewer than 3
 voters requires --force.`)
-	cmd.Example = "  partctl " + parent + " demote node3"
+	cmd.Example = "  partctl node demote node3"
 	return cmd
 }
 
@@ -119,53 +116,6 @@ func newMemberVerb(e *env, verb metadata.MembersVerb, name, short, long string) 
 	}
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
 		return m.run(ctx, c, args[0], "")
-	})
-	return cmd
-}
-
-func newMemberReplace(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "replace OLD [NEW]",
-		Short: "Remove a member and give its vote to another",
-		Long: `Make NEW a voter, then remove OLD, whether it is online or not. Without NEW, the
-cluster picks a non-voter. NEW must be a member that has caught up: start the
-node and wait until "partctl member list" shows it. If OLD is not a voter, as in
-a two-node cluster or after a recovery, it is only removed.
-
-If OLD is dead, its data is rebuilt after out_grace, or immediately after
-"partctl drive replace". "partctl node replace" does both steps.`,
-		Example: "  partctl member replace node3 node7 --yes",
-		Args:    oneOrTwo("OLD", "NEW"),
-	}
-	m := newMemberChange(e, cmd, metadata.MembersReplace)
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, args []string) error {
-		by := ""
-		if len(args) == 2 {
-			by = args[1]
-		}
-		return m.run(ctx, c, args[0], by)
-	})
-	return cmd
-}
-
-func newMemberLeave(e *env) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "leave",
-		Short: "Remove the contacted node from the registry",
-		Long: `Remove the node at --admin from the registry. It hands over leadership, and
-another member that has caught up takes its vote. The node keeps serving its
-chunks to other nodes, but no longer serves clients. The command is refused if
-too few voters would remain.`,
-		Example: "  partctl member leave --admin http://127.0.0.1:7073 --yes",
-		Args:    exactly(),
-	}
-	m := newMemberChange(e, cmd, metadata.MembersRemove)
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		s, err := c.Status(ctx)
-		if err != nil {
-			return err
-		}
-		return m.run(ctx, c, s.Node.ID.String(), "")
 	})
 	return cmd
 }

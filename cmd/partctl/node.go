@@ -18,7 +18,7 @@ import (
 
 func newNode(e *env) *cobra.Command {
 	cmd := group("node", "List, add, remove and replace nodes", newNodeList(e), newNodeInvite(e), newNodeOKToStop(e), newNodeMaintenance(e),
-		newNodeDrain(e), newNodeDecommission(e), newNodeOKToRemove(e), newNodeReplace(e), newPromote(e, "node"), newDemote(e, "node"),
+		newNodeDrain(e), newNodeDecommission(e), newNodeOKToRemove(e), newNodeReplace(e), newPromote(e), newDemote(e),
 		newNodeSkipWait(e))
 	cmd.Long = `List, add, remove and replace nodes.
 

@@ -25,7 +25,7 @@ is down, PEER and DIRECTORY show the last known values, and LAST SEEN shows when
 it was last online. Notes below the nodes name each one that is in maintenance, or
 that its peers have found much slower than the others in the last 5 minutes.
 
-S3 is "-" if the node is down, has its S3 API off, or runs an older release.`,
+S3 is "-" if the node is down, or has its S3 API off.`,
 		Example: `  partctl node list
   partctl node list --all`,
 		Args: exactly(),

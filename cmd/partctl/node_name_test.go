@@ -59,7 +59,7 @@ var namesakeStates = map[string]func(*namesakes){
 func TestDestructiveCommandsAskForTheIDOfASharedName(t *testing.T) {
 	for state, change := range namesakeStates {
 		for _, line := range []string{
-			"node decommission n3", "node replace n3 node1", "member remove n3", "member replace n3",
+			"node decommission n3", "node replace n3 node1", "member remove n3",
 			"drive replace n3:/p", "drive remove n3:/p", "drive out n3:/p", "drive drain n3:/p --override allow-data-loss",
 		} {
 			f := newNamesakes(change)
@@ -89,7 +89,7 @@ func TestASharedNameMeansTheCurrentNode(t *testing.T) {
 
 func TestANamesakeIsRemovedWhenThereIsNoDoubt(t *testing.T) {
 	f := newNamesakes(func(*namesakes) {})
-	status, _, stderr := partctl(t, f, "member", "replace", f.old.ID.String(), "n3", "--yes")
+	status, _, stderr := partctl(t, f, "member", "remove", f.old.ID.String(), "--yes")
 	if status != 0 || f.changes[0].Node != f.old.ID {
 		t.Errorf("by its ID: status %d, %s, changes %v", status, stderr, f.changes)
 	}

@@ -64,9 +64,8 @@ func printOverview(w io.Writer, o admin.Overview) {
 		t.AppendRow(row("work", work.What+": "+work.Progress()))
 	}
 	a := o.Answers
-	if load := o.Throughput; len(load.ByMinute) > 0 { // earlier releases do not report it
-		t.AppendRow(row("throughput", fmt.Sprintf("%s/s in, %s/s out", size(int64(load.BytesIn)), size(int64(load.BytesOut)))))
-	}
+	load := o.Throughput
+	t.AppendRow(row("throughput", fmt.Sprintf("%s/s in, %s/s out", size(int64(load.BytesIn)), size(int64(load.BytesOut)))))
 	t.AppendRow(row("reads", answerTimes(a.Reads, a.Minutes)))
 	t.AppendRow(row("writes", answerTimes(a.Writes, a.Minutes)))
 	t.AppendRow(row("failed", fmt.Sprintf("%d in %d minutes", a.Failed, a.Minutes)))

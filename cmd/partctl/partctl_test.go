@@ -362,12 +362,12 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"status of a degraded one", broken, "status", 3, []string{"degraded", "group_degraded: 60 groups with reduced redundancy; down: node3", "address 10.0.0.3:7071", "those in 60 of 60 groups"}},
 		{"status without a leader", down, "status", 3, []string{"unavailable", "no_leader", "none known"}},
 		{"nodes", sound, "node list", 0, []string{"node1", "east", "voter", "41", "v0.1.0", "unknown", "10.0.0.2:7071", "2023-11-14T22:13:20Z", "1.0 GiB", "/mnt/b", "EIO on it", "/mnt/c", "of another node"}},
-		{"stores", sound, "store list", 0, []string{layout.StoreID{0xfe}.String(), "out", "57", "absent"}},
-		{"drain without margin", sound, "store drain " + layout.StoreID{0xfe}.String(), 4, []string{"redundancy or free space"}},
-		{"drain all the same", sound, "store drain --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"4 slots"}},
-		{"plan of a drain", sound, "store drain --dry-run " + layout.StoreID{0xfe}.String(), 4, []string{"3.0 GiB", "1m30s", "too few nodes", "Nothing was done"}},
-		{"store in", sound, "store in " + layout.StoreID{0xfe}.String(), 0, []string{"keeps 4 slots"}},
-		{"unknown store", sound, "store out fe", 1, []string{"not found"}},
+		{"stores", sound, "drive list", 0, []string{layout.StoreID{0xfe}.String(), "out", "57", "absent"}},
+		{"drain without margin", sound, "drive drain " + layout.StoreID{0xfe}.String(), 4, []string{"redundancy or free space"}},
+		{"drain all the same", sound, "drive drain --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"4 slots"}},
+		{"plan of a drain", sound, "drive drain --dry-run " + layout.StoreID{0xfe}.String(), 4, []string{"3.0 GiB", "1m30s", "too few nodes", "Nothing was done"}},
+		{"drive in", sound, "drive in " + layout.StoreID{0xfe}.String(), 0, []string{"keeps 4 slots"}},
+		{"unknown store", sound, "drive out fe", 1, []string{"not found"}},
 		{"ok to stop", sound, "node ok-to-stop node1", 0, []string{"Safe to stop.", "while stopped: 1 drive.", "Voters left: 4 (3 needed)"}},
 		{"not ok to stop", sound, "node ok-to-stop node1 node2", 4, []string{"lose its majority", "redundancy or free space"}},
 		{"drain a node without margin", sound, "node drain node1", 4, []string{"redundancy or free space"}},
@@ -390,19 +390,19 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"remove without a leader", down, "node ok-to-remove node99", 4, []string{"registry unavailable"}},
 		{"stop nothing", sound, "node ok-to-stop", 2, []string{"NODE..."}},
 		{"stop a stranger", sound, "node ok-to-stop node99", 1, []string{"not found"}},
-		{"plan of a drain all the same", sound, "store drain --dry-run --override no-margin " + layout.StoreID{0xfe}.String(), 0, []string{"too few nodes", "Nothing was done"}},
-		{"unknown override", sound, "store replace --override all " + layout.StoreID{0xfe}.String(), 2, []string{"override"}},
+		{"plan of a drain all the same", sound, "drive drain --dry-run --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"too few nodes", "Nothing was done"}},
+		{"unknown override", sound, "drive replace --override all " + layout.StoreID{0xfe}.String(), 2, []string{"override"}},
 		{"members", sound, "member list", 0, []string{"node3", "voter", "Removed:", "gone1", "Version 7, settled"}},
 		{"members without a leader", down, "member list", 4, []string{"registry unavailable"}},
-		{"promote a stranger", sound, "member promote node9", 1, []string{`"node9" is not a member`}},
-		{"promote one of two of a name", sound, "member promote twin", 2, []string{"use the ID"}},
-		{"demote too many", sound, "member demote node3", 1, []string{"it would leave 1 of 3 voters"}},
-		{"decide on an old version", sound, "member promote node2 --version 3", 1, []string{"changed by another request"}},
-		{"force has no place in promote", sound, "member promote node2 --force", 2, []string{"usage"}},
+		{"promote a stranger", sound, "node promote node9", 1, []string{`"node9" is not a member`}},
+		{"promote one of two of a name", sound, "node promote twin", 2, []string{"use the ID"}},
+		{"demote too many", sound, "node demote node3", 1, []string{"it would leave 1 of 3 voters"}},
+		{"decide on an old version", sound, "node promote node2 --version 3", 1, []string{"changed by another request"}},
+		{"force has no place in promote", sound, "node promote node2 --force", 2, []string{"usage"}},
 		{"force has no place in reset", sound, "member reset node2 --force", 2, []string{"usage"}},
 		{"reset a stranger", sound, "member reset node9", 1, []string{`"node9" is not a member`}},
-		{"promote one that was removed", sound, "member promote gone1", 1, []string{`"gone1" is not a member`}},
-		{"replace without a node", sound, "member replace", 2, []string{"OLD NEW"}},
+		{"promote one that was removed", sound, "node promote gone1", 1, []string{`"gone1" is not a member`}},
+		{"replace without a node", sound, "node replace", 2, []string{"OLD NEW"}},
 		{"look before making a cluster", sound, "cluster bootstrap", 0, []string{"was here before. Check that its drive is mounted.", "node1, node2", "Nothing was done"}},
 		{"make a cluster", sound, "cluster bootstrap --yes", 0, []string{"Created cluster " + layout.ClusterID{0xcd}.String(), "node1, node2"}},
 		{"invite a machine", sound, "node invite --for 2h", 0, []string{"partd join node1 --token jointoken\n", "expires at"}},
@@ -451,9 +451,9 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"throttle all no more", sound, "repair throttle 0 --total", 0, []string{"limit is removed"}},
 		{"throttle no more", sound, "repair throttle 0", 0, []string{"uses its heal_bandwidth setting"}},
 		{"throttle to a number of no unit", sound, "repair throttle 10", 2, []string{"usage", "64KiB/s"}},
-		{"hurry", sound, "repair hurry", 0, []string{"run at full speed"}},
+		{"hurry", sound, "repair full-speed", 0, []string{"run at full speed"}},
 		{"repair, in a hurry", sound, "repair status", 0, []string{"run at full speed"}},
-		{"yield", sound, "repair yield", 0, []string{"re-encoding run at low priority"}},
+		{"yield", sound, "repair low-priority", 0, []string{"re-encoding run at low priority"}},
 		{"repair, yielding", sound, "repair status -o json", 0, []string{`"hurries": false`}},
 		{"make some at once", sound, "repair throttle --at-once 12", 0, []string{"at most 12 chunks at a time"}},
 		{"repair, bounded", sound, "repair status", 0, []string{"limit: 12 chunks (2 for each of 5 nodes)"}},
@@ -473,8 +473,8 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"what if", sound, "durability --scheme 8+3 --groups 7 --heal-time 48h --zones 3 --zone-failures 0.01 -o json", 0, []string{`"8+3"`, `"groups": 7`, `"heal_seconds": 172800`, `"zones": 3`}},
 		{"what if a drive cannot heal", sound, "durability --heal-time -1s", 2, []string{"usage"}},
 		{"what if there were no scheme", sound, "durability --scheme 4", 2, []string{"usage"}},
-		{"simulation", down, "sim --nodes 12 --zones 3 --stores 2 --groups 100 --rack 2 --seed 7 --stored 1TiB --bandwidth 100MiB/s", 0, []string{"Seed 7", "24 drives", "100 groups 4+2", "+1 %", "GROUPS LOST", "zone", "rack", "1.0 TiB", "100.0 MiB"}},
-		{"simulation in JSON", down, "sim --nodes 12 --zones 3 --stores 2 --groups 100 --scheme 3+1 -o json", 0, []string{`"seed"`, `"3+1"`, `"at_risk"`, `"share_slots"`}},
+		{"simulation", down, "sim --nodes 12 --zones 3 --drives 2 --groups 100 --rack 2 --seed 7 --stored 1TiB --bandwidth 100MiB/s", 0, []string{"Seed 7", "24 drives", "100 groups 4+2", "+1 %", "GROUPS LOST", "zone", "rack", "1.0 TiB", "100.0 MiB"}},
+		{"simulation in JSON", down, "sim --nodes 12 --zones 3 --drives 2 --groups 100 --scheme 3+1 -o json", 0, []string{`"seed"`, `"3+1"`, `"at_risk"`, `"share_slots"`}},
 		{"simulation of growth", down, "sim --grow-to 30 --drives 1 --seed 7", 0, []string{"1 to 30 drives", "1+1", "4+2", "128", "Bytes moved / necessary"}},
 		{"simulation of growth in JSON", down, "sim --grow-to 30 -o json", 0, []string{`"steps"`, `"necessary_bytes"`}},
 		{"simulation of growth with groups", down, "sim --grow-to 30 --groups 5", 2, []string{"--groups cannot be used"}},
@@ -602,14 +602,13 @@ func TestMemberCommandsDecide(t *testing.T) {
 		node, by int // index of the member; by -1: none
 		force    bool
 	}{
-		{"promote node2", metadata.MembersPromote, 1, -1, false},
-		{"demote node3 --force", metadata.MembersDemote, 2, -1, true},
-		{"remove node2 --yes", metadata.MembersRemove, 1, -1, false},
-		{"replace node2 node3 --yes --version 7", metadata.MembersReplace, 1, 2, false},
-		{"replace node2 --yes", metadata.MembersReplace, 1, -1, false},
-		{"leave --yes --force", metadata.MembersRemove, 0, -1, true},
-		{"reset node2", metadata.MembersUnwish, 1, -1, false},
-		{"unwish node2", metadata.MembersUnwish, 1, -1, false}, // as releases called it
+		{"node promote node2", metadata.MembersPromote, 1, -1, false},
+		{"node demote node3 --force", metadata.MembersDemote, 2, -1, true},
+		{"member remove node2 --yes", metadata.MembersRemove, 1, -1, false},
+		{"member remove node1 --yes --force", metadata.MembersRemove, 0, -1, true},
+		{"node replace node2 node3 --yes --version 7", metadata.MembersReplace, 1, 2, false},
+		{"node replace node2 --yes", metadata.MembersReplace, 1, -1, false},
+		{"member reset node2", metadata.MembersUnwish, 1, -1, false},
 	}
 	for _, tc := range tests {
 		t.Run(tc.args, func(t *testing.T) {
@@ -618,13 +617,12 @@ func TestMemberCommandsDecide(t *testing.T) {
 			if tc.by >= 0 {
 				want.By = f.members.Members[tc.by].ID
 			}
-			args := append([]string{"member"}, strings.Fields(tc.args)...)
-			status, stdout, stderr := partctl(t, f, args...)
+			status, stdout, stderr := partctl(t, f, strings.Fields(tc.args)...)
 			if status != 0 || len(f.changes) != 1 || f.changes[0] != want {
-				t.Errorf("partctl member %s = %d, decided %+v, want %+v\n%s%s", tc.args, status, f.changes, want, stdout, stderr)
+				t.Errorf("partctl %s = %d, decided %+v, want %+v\n%s%s", tc.args, status, f.changes, want, stdout, stderr)
 			}
 			if !strings.Contains(stdout, "Version 8, settled") {
-				t.Errorf("partctl member %s does not show the members afterwards:\n%s", tc.args, stdout)
+				t.Errorf("partctl %s does not show the members afterwards:\n%s", tc.args, stdout)
 			}
 		})
 	}
@@ -642,7 +640,7 @@ func TestMemberCommandsDecide(t *testing.T) {
 		t.Errorf("remove without --yes = %d, decided %v, shows %q", status, f.changes, stdout)
 	}
 	f.stuck = true
-	if status, stdout, _ := partctl(t, f, "member", "promote", "node2", "--wait", "10ms"); status != 3 || !strings.Contains(stdout, "in progress") {
+	if status, stdout, _ := partctl(t, f, "node", "promote", "node2", "--wait", "10ms"); status != 3 || !strings.Contains(stdout, "in progress") {
 		t.Errorf("promote that is not followed = %d, want 3; shows %q", status, stdout)
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 func newRegistry(e *env) *cobra.Command {
 	return group("registry", "Back up, restore and recover the registry (the metadata store)", newRegistryCapacity(e), newRegistryBackup(e), newRegistryVerify(e),
-		newRegistryRestore(e), newRegistryRecover(e), newRegistryAdopt(e), newRegistryRelease(e), newRegistryReindex(e), newRegistryDiscard(e), newTransfer(e, "registry"))
+		newRegistryRestore(e), newRegistryRecover(e), newRegistryAdopt(e), newRegistryRelease(e), newRegistryReindex(e), newRegistryDiscard(e), newTransfer(e))
 }
 
 func newRegistryCapacity(e *env) *cobra.Command {

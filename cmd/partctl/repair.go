@@ -160,9 +160,8 @@ const (
 
 func newRepairHurry(e *env) *cobra.Command {
 	return &cobra.Command{
-		Use:     "full-speed",
-		Aliases: []string{"hurry"},
-		Short:   "Run healing, drains and re-encoding at full speed",
+		Use:   "full-speed",
+		Short: "Run healing, drains and re-encoding at full speed",
 		Long: `Stop healing, drains, rebalancing and re-encoding from backing off when client
 latency rises, until you run "partctl repair low-priority". Bandwidth limits
 still apply. Expect much higher client latency.`,
@@ -175,7 +174,6 @@ still apply. Expect much higher client latency.`,
 func newRepairYield(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "low-priority",
-		Aliases: []string{"yield"},
 		Short:   "Run drains and re-encoding at low priority (default)",
 		Example: "  partctl repair low-priority",
 		Args:    exactly(),

@@ -122,7 +122,7 @@ func newRoot(e *env) *cobra.Command {
 	section(root, "Monitor", newOverview(e), newSpace(e), newEvents(e), newWait(e))
 	section(root, "Troubleshoot", newDoctor(e), newTop(e), newTrace(e), newSupport(e))
 	section(root, "Protect data and free space", newScheme(e), newRepair(e), newScrub(e), newGC(e))
-	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newRaft(e), newCluster(e))
+	section(root, "Manage the registry (metadata)", newRegistry(e), newMember(e), newCluster(e))
 	section(root, "Plan a cluster", newDurability(e), newSim(e))
 	root.AddCommand(newVersion(e))
 	root.SetVersionTemplate("{{.Version}}\n")

@@ -120,7 +120,7 @@ On a terminal, a change to less redundancy asks first, unless you add --yes.`,
 	}
 	cmd.Flags().BoolVar(&c.DryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().BoolVar(&c.Force, "force", false, "proceed even if fault tolerance drops or free space is too low")
-	cmd.Flags().StringVar(&override, "override", "", "`name` of an override: allow-data-loss (or no-margin) permits 1+0, and implies --force")
+	cmd.Flags().StringVar(&override, "override", "", "`name` of an override: allow-data-loss permits 1+0, and implies --force")
 	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	return cmd
 }

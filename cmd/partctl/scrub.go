@@ -58,14 +58,11 @@ func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
 				continue
 			}
 			read := fmt.Sprintf("%d of %d", s.Scrub.Read, max(s.Scrub.Read, s.Scrub.Total))
-			period := "-" // older nodes do not report it
-			if s.Scrub.PeriodSeconds > 0 {
-				period = longTime(s.Scrub.PeriodSeconds)
-			}
 			if s.Scrub.Hurried {
 				read += " (run)"
 			}
-			t.AppendRow(row(s.Node.Name, s.cell(w), orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged, period))
+			t.AppendRow(row(s.Node.Name, s.cell(w), orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged,
+				longTime(s.Scrub.PeriodSeconds)))
 		}
 		t.Render()
 	})

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/cmd/partctl/internal/simulation"
-	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
 )
@@ -87,8 +86,7 @@ drives that transfer 130 to 230 MB/s.`,
 	f := cmd.Flags()
 	f.IntVar(&in.Zones, "zones", 100, "`number` of zones")
 	f.IntVar(&in.Nodes, "nodes", 10_000, "total `number` of nodes, spread evenly over the zones")
-	f.IntVar(&in.StoresPerNode, "stores", 12, "`number` of drives per node")
-	cliflag.Alias(f, "drives", "stores")
+	f.IntVar(&in.StoresPerNode, "drives", 12, "`number` of drives per node")
 	f.IntVar(&in.Groups, "groups", 1_000_000, "`number` of placement groups")
 	f.IntVar(&in.RackNodes, "rack", 20, "`number` of nodes per rack")
 	f.IntVar(&in.Draws, "draws", 3, "`number` of failures to simulate of each kind: a zone, a rack, and 1% of the nodes")

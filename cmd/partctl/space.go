@@ -77,7 +77,7 @@ func (e *env) clusterSpace(ctx context.Context, c *admin.Client) error {
 			printClusterSpace(w, s)
 		} else {
 			printLines(w, storedLines(sumSizes(report.Buckets), totalInBuckets))
-			fmt.Fprintln(w, "The node did not report parity or data being freed. It runs an older release, or its registry lags.")
+			fmt.Fprintln(w, "The node did not report parity or data being freed, because its registry lags or has no quorum.")
 		}
 		fmt.Fprintln(w)
 		printBucketSpace(w, report.Buckets)

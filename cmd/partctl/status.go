@@ -56,7 +56,7 @@ func (e *env) status(ctx context.Context, c *admin.Client, _ []string) error {
 func printStatus(w io.Writer, s admin.Status) {
 	printField(w, "health", string(s.Health))
 	printField(w, "", causeLines(s)...)
-	if slices.ContainsFunc(health.Diagnosis(&s), func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
+	if slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
 		printField(w, "", `Run "partctl health" to see what to do.`)
 	}
 	printField(w, "fault tolerance", health.FaultTolerance(&s))

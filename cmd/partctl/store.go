@@ -25,7 +25,6 @@ back, "partctl drive in" returns it to service.`+safetyCheckHelp),
 		newStoreReplace(e),
 		newStoreIn(e),
 		newStoreDiscard(e))
-	cmd.Aliases = []string{"store"}
 	return cmd
 }
 
@@ -71,7 +70,7 @@ If there is too little redundancy or free space, nothing is changed and the exit
 status is 4. --override allow-data-loss skips this check. On a terminal, a
 destructive change shows its plan and asks first, unless you add --yes.`
 
-const overrideDriveChecks = "`name` of an override: allow-data-loss (or no-margin) skips the checks of redundancy and free space"
+const overrideDriveChecks = "`name` of an override: allow-data-loss skips the checks of redundancy and free space"
 
 // newDriveStateCommand returns a command that sets the state of a drive.
 func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Command {

@@ -67,9 +67,6 @@ func currentDrive(ctx context.Context, c *admin.Client, name string) (listedStor
 }
 
 func (r driveReturn) run(ctx context.Context, c *admin.Client, s listedStore) error {
-	if err := r.checkCanUnfence(ctx, c, s); err != nil {
-		return err
-	}
 	plan, err := decideStoreOf(ctx, c, r.decision, s.Store)
 	if err != nil {
 		return err
@@ -101,20 +98,6 @@ func describeReturn(plan admin.StorePlan) string {
 	}
 	return fmt.Sprintf("The drive keeps %d slots, %s. It takes back any slots that are still moving away, if they fit.",
 		plan.Slots, size(plan.Bytes))
-}
-
-// checkCanUnfence refuses to ask a node of an earlier release, which would report success and leave the fence.
-func (r driveReturn) checkCanUnfence(ctx context.Context, c *admin.Client, s listedStore) error {
-	if s.State != admin.StoreFenced || s.Unfence.Step != "" {
-		return nil
-	}
-	preview := r.decision
-	preview.DryRun = true
-	plan, err := decideStoreOf(ctx, c, preview, s.Store)
-	if err == nil && !plan.Unfences {
-		return fmt.Errorf("%w: %s stays fenced: lifting a fence needs release 0.6 on the node that partctl connects to", admin.ErrRefused, s.label())
-	}
-	return err
 }
 
 // unfenceResult is the answer to "drive in" for a fenced drive.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/admin"
@@ -57,12 +56,11 @@ func addFilter(cmd *cobra.Command) func(context.Context, *admin.Client) (url.Val
 	given := map[string]*string{}
 	for _, term := range traffic.Terms {
 		flag := term.Name
-		if flag == "dialect" { // the parameter keeps the name that older nodes know
+		if flag == "dialect" { // the name of the parameter in the admin API
 			flag = "api"
 		}
 		given[term.Name] = cmd.Flags().String(flag, "", term.Help)
 	}
-	cliflag.Alias(cmd.Flags(), "dialect", "api")
 	return func(ctx context.Context, c *admin.Client) (url.Values, error) {
 		terms := url.Values{}
 		for name, text := range given {

@@ -47,15 +47,10 @@ func (e *env) uploadList(ctx context.Context, c *admin.Client, q admin.UploadQue
 	if err != nil {
 		return err
 	}
-	for i := range l.Uploads {
-		if err := addSize(ctx, c, &l.Uploads[i]); err != nil {
-			return err
-		}
-	}
 	return e.print(l, func(w io.Writer) {
 		t := newTable(w, "BUCKET", "KEY", "UPLOAD", optional("CREATED"), "SIZE")
 		for _, u := range l.Uploads {
-			t.AppendRow(row(u.Bucket, terminal.Word(u.Key), u.ID, timestamp(u.Created), size(*u.Bytes)))
+			t.AppendRow(row(u.Bucket, terminal.Word(u.Key), u.ID, timestamp(u.Created), size(uploadSize(u))))
 		}
 		t.Render()
 		if n := len(l.Uploads); l.More && n > 0 {
@@ -65,18 +60,7 @@ func (e *env) uploadList(ctx context.Context, c *admin.Client, q admin.UploadQue
 	})
 }
 
-// addSize sets u.Bytes if a node of an earlier release has listed the upload without it.
-func addSize(ctx context.Context, c *admin.Client, u *admin.Upload) error {
-	if u.Bytes != nil {
-		return nil
-	}
-	d, err := c.Upload(ctx, metadata.UploadRef{Bucket: u.Bucket, Key: u.Key, ID: u.ID})
-	if err != nil && !hasEnded(err) {
-		return err
-	}
-	u.Bytes = &d.Size
-	return nil
-}
+func uploadSize(u admin.Upload) int64 { return *cmp.Or(u.Bytes, new(int64)) }
 
 // hasEnded reports whether err says that a listed upload is gone, because its client was faster.
 func hasEnded(err error) bool {

@@ -73,11 +73,11 @@ func (a *abortedUploads) visit(ctx context.Context, c *admin.Client, u admin.Upl
 		return err
 	case found.Idle:
 		a.Count++
-		a.Bytes += *u.Bytes
+		a.Bytes += uploadSize(u)
 		a.uploads = append(a.uploads, u)
 	default:
 		a.Active++
-		a.ActiveBytes += *u.Bytes
+		a.ActiveBytes += uploadSize(u)
 	}
 	return nil
 }
@@ -149,9 +149,6 @@ func (e *env) visitUploads(ctx context.Context, c *admin.Client, f uploadFilter,
 		err := eachUpload(ctx, c, b.Name, func(u admin.Upload) error {
 			if !f.until.IsZero() && u.Created.After(f.until) {
 				return nil
-			}
-			if err := addSize(ctx, c, &u); err != nil {
-				return err
 			}
 			p.say("%d", done.Count)
 			return done.visit(ctx, c, u, f.idle)

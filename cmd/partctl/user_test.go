@@ -107,7 +107,7 @@ func TestResealSaysWhetherOldKeysAreNeeded(t *testing.T) {
 		{fakeAccess{lost: 1}, 3, "3 objects and uploads need a key-encryption key that this node does not have"},
 		{fakeAccess{others: []admin.NodeRef{{Name: "node7"}}}, 3, "Node node7 uses a different key-encryption key"},
 	} {
-		if got, stdout, stderr := partctl(t, &tc.f, "key", "reseal"); got != tc.want || !strings.Contains(stdout, tc.shows) {
+		if got, stdout, stderr := partctl(t, &tc.f, "key", "re-encrypt"); got != tc.want || !strings.Contains(stdout, tc.shows) {
 			t.Errorf("exits %d, want %d and %q:\n%s%s", got, tc.want, tc.shows, stdout, stderr)
 		}
 	}
@@ -127,7 +127,7 @@ func TestUsersAndKeys(t *testing.T) {
 		{"key create usr-nobody", 1, "user not found"},
 		{"key create usr-0123", 0, "the secret"},
 		{"key list", 0, "stale"},
-		{"key reseal", 0, "Re-encrypted 1 access keys"},
+		{"key re-encrypt", 0, "Re-encrypted 1 access keys"},
 		{"key list", 0, "current"},
 		{"key disable KEY1", 0, "Disabled"},
 		{"key list --user usr-0123", 0, "disabled"},

@@ -39,7 +39,6 @@ func defaultEndpoints(hosts string, args []string) (flags []string) {
 	f.SetOutput(io.Discard)
 	var api string
 	f.StringVar(&api, "api", "", "")
-	f.StringVar(&api, "dialect", "", "")
 	f.String("endpoint", "", "")
 	f.String("start", "", "")
 	if f.Parse(args) != nil || f.NArg() > 0 || f.Changed("endpoint") || f.Changed("start") {

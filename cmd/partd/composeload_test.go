@@ -15,7 +15,6 @@ func TestComposeLoadAimsOnlyARunWithoutATarget(t *testing.T) {
 		"--verify --ledger run -o json":  qingstor,
 		"-ojson --ops=5":                 qingstor,
 		"--verify --api s3":              s3,
-		"--dialect=s3":                   s3,
 		"--ops 5 --endpoint http://b:90": "",
 		"--start 3":                      "",
 		"verify --ledger run":            "",

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -21,7 +20,7 @@ import (
 // newComposeSecrets returns the command behind the service "secrets" of docker-compose.yml.
 // scripts/make-env writes the same files on the host.
 func newComposeSecrets(environ []string) *cobra.Command {
-	var showVersion, check bool
+	var check bool
 	cmd := &cobra.Command{
 		Use:   "compose-secrets DIRECTORY CHECKOUT",
 		Short: "Generate the missing secrets of the Compose cluster",
@@ -38,9 +37,6 @@ the command keeps running until it is stopped.`,
 			if len(args) != 2 {
 				return fmt.Errorf("%w: %s", errUsage, cmd.UseLine())
 			}
-			if showVersion {
-				fmt.Fprintln(cmd.OutOrStdout(), version.Line("partd"))
-			}
 			dir, checkout := args[0], args[1]
 			if check {
 				_, err := os.Stat(filepath.Join(dir, composeSecretsDir, "admin_tokens")) // written last
@@ -52,7 +48,6 @@ the command keeps running until it is stopped.`,
 			return writeComposeSecrets(dir, checkout, environ)
 		},
 	}
-	cmd.Flags().BoolVar(&showVersion, "version", false, "also print the version")
 	cmd.Flags().BoolVar(&check, "check", false, "only check that the secrets have been written")
 	return cmd
 }

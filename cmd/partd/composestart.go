@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// Variables of docker-compose.yml; see deploy/compose/DESIGN.md. They lack our prefix, so that older images ignore them.
+// Variables of docker-compose.yml; see deploy/compose/DESIGN.md. They are no settings, so they lack our prefix.
 const (
 	secretsDirEnv    = "COMPOSE_SECRETS_DIR"
 	secretsSocketEnv = "COMPOSE_SECRETS_SOCKET"

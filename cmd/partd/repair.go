@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -30,8 +29,7 @@ with the same settings as "partd serve".`,
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	newStore := cmd.Flags().Bool("new-store", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
-	cliflag.Alias(cmd.Flags(), "new-drive", "new-store")
+	newStore := cmd.Flags().Bool("new-drive", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
 	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {

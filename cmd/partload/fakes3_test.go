@@ -197,7 +197,7 @@ func (f *fakeS3) complete(w http.ResponseWriter, parts map[int][]byte, key strin
 
 func s3Load(t *testing.T, url string, args ...string) (status int, r report.Report, stderr string) {
 	t.Helper()
-	return partload(t, url, append([]string{"--dialect", "s3", "--region", "nowhere-1"}, args...)...)
+	return partload(t, url, append([]string{"--api", "s3", "--region", "nowhere-1"}, args...)...)
 }
 
 func TestEveryWorkloadPassesOnAGoodS3Store(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"github.com/partstore/partstore/cmd/partload/load/analysis"
 	"github.com/partstore/partstore/cmd/partload/load/faults"
 	"github.com/partstore/partstore/cmd/partload/load/mix"
-	"github.com/partstore/partstore/internal/cliflag"
 )
 
 // options is what the flags and the environment say about a run.
@@ -49,7 +48,6 @@ func declareTarget(f *pflag.FlagSet, c *load.Config) {
 	f.StringVar(&c.SecretAccessKey, "secret-access-key", "", "`secret` access key; prefer the environment variable, because flags appear in the process list (env: PARTSTORE_SECRET_ACCESS_KEY, AWS_SECRET_ACCESS_KEY)")
 	f.StringVar(&c.Dialect, "api", c.Dialect, "`API` of the endpoints: qingstor or s3")
 	f.Lookup("api").DefValue = "detected"
-	cliflag.Alias(f, "dialect", "api")
 	f.StringVar(&c.Region, "region", c.Region, "`region` for S3 signatures (env: AWS_REGION, AWS_DEFAULT_REGION)")
 	f.IntVar(&c.Clients, "clients", c.Clients, "`number` of concurrent clients")
 	f.IntVar(&c.Retries, "retries", c.Retries, "`number` of retries after a 503 response or a broken connection")

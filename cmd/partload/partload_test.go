@@ -205,7 +205,7 @@ func TestUsageErrors(t *testing.T) {
 	for _, args := range [][]string{
 		{"--workload", "nonsense"}, {"--part-size", "5MB"}, {"--part-size", "6GiB"}, {"--part-size", "1:0"}, {"--clients", "0"},
 		{"-o", "xml"}, {"--endpoint", "nowhere"}, {"stray"}, {"--unknown"}, {"--parts", "-1"}, {"--range-size", "0"},
-		{"--dialect", "s3", "--payload", "plain"}, {"--payload", "signed"}, {"--drives", "2"},
+		{"--api", "s3", "--payload", "plain"}, {"--payload", "signed"}, {"--drives", "2"},
 		{"--rate", "0"}, {"--rate", "NaN"}, {"--slo", "put.p99<80"}, {"--slo", "head.p99<1s"}, {"--nodes", "leader"}, {"--nodes", "any"},
 		{"--max-bytes", "0"}, {"--until-stable=5"}, {"--start", "3"}, {"--bucket", "a/b"}, {"--duration", "-1s"},
 		{"--report", "r.txt"}, {"--report", "no/such/r.html"}, {"--workload", "logs", "--parts", "3"},

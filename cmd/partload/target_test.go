@@ -62,7 +62,7 @@ func TestTargetComesFromFlagsEnvironmentAndEndpoint(t *testing.T) {
 		{"S3 by its error", own, "--endpoint " + xml, target(xml, "s3", "own", "", "us-east-1")},
 		{"QingStor with AWS variables", aws, "--endpoint " + qingstor, target(qingstor, "qingstor", "aws", "", "eu-1")},
 		{"unknown API with AWS variables", aws, "--endpoint " + unknown, target(unknown, "s3", "aws", "", "eu-1")},
-		{"--api first", aws, "--dialect qingstor", target(s3, "qingstor", "aws", "", "eu-1")},
+		{"--api first", aws, "--api qingstor", target(s3, "qingstor", "aws", "", "eu-1")},
 	} {
 		o, f := &options{Config: load.Defaults()}, pflag.NewFlagSet("", pflag.ContinueOnError)
 		o.declare(f, env{})

@@ -135,7 +135,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            # Fails until a lost volume is rebuilt, so that no other pod is evicted. Older images ignore the query.
+            # Fails until a lost volume is rebuilt, so that no other pod is evicted.
             httpGet: {path: "/readyz?check=rebuild", port: admin}
             periodSeconds: 5
             timeoutSeconds: 3

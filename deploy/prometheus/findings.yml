@@ -441,7 +441,7 @@ groups:
           severity: warning
         annotations:
           summary: "A voter repeatedly stalls for at least twice election_timeout. Its machine is overloaded, or the CPU limit of its container is too low. It votes late, and leadership is moved away from it."
-          description: "Impact: the registry may be briefly without a leader. Fix: give the node more CPU time, or make it a non-voter with partctl member demote."
+          description: "Impact: the registry may be briefly without a leader. Fix: give the node more CPU time, or make it a non-voter with partctl node demote."
           runbook: docs/reference/health-codes.md#node_slow
       - alert: PartstoreCertificateExpires
         expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="warning"}[2m])) > 0

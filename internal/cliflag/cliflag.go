@@ -46,18 +46,6 @@ func Extend(cmd *cobra.Command, home string) {
 	}
 }
 
-// Alias makes --alias another spelling of the flag --name, and says so in its help.
-func Alias(flags *pflag.FlagSet, alias, name string) {
-	flags.Lookup(name).Usage += " (alias: --" + alias + ")"
-	normalize := flags.GetNormalizeFunc()
-	flags.SetNormalizeFunc(func(f *pflag.FlagSet, given string) pflag.NormalizedName {
-		if given == alias {
-			given = name
-		}
-		return normalize(f, given)
-	})
-}
-
 // converted rewrites a value before the flag parses it.
 type converted struct {
 	pflag.Value

@@ -96,7 +96,7 @@ type KeyList struct {
 	Configured []Key `json:"configured,omitempty"`
 }
 
-// Resealed is the answer to "key reseal".
+// Resealed is the answer to "key re-encrypt".
 type Resealed struct {
 	Keys    int `json:"keys"`              // the number of keys that were re-encrypted
 	Targets int `json:"targets,omitempty"` // whose credentials were re-encrypted
@@ -105,7 +105,7 @@ type Resealed struct {
 	LostKMSKeys int `json:"lost_kms_keys,omitempty"` // that this node cannot decrypt
 }
 
-// ResealedData is one step of "key reseal" through the objects and uploads.
+// ResealedData is one step of "key re-encrypt" through the objects and uploads.
 type ResealedData struct {
 	Seen   int    `json:"seen"`           // objects and uploads that were looked at
 	Sealed int    `json:"sealed"`         // the number of rows whose keys were re-encrypted

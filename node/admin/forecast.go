@@ -28,7 +28,7 @@ func (s Space) Forecast() string {
 		return fmt.Sprintf("Usage has not grown in the last %s.", history)
 	}
 	rate := fmt.Sprintf("at %s a day, measured over the last %s.", units.FormatBytes(s.BytesPerDay), history)
-	if s.DaysToFull == nil || !s.Supports(*s.DaysToFull) { // earlier releases report any number of days
+	if s.DaysToFull == nil {
 		return fmt.Sprintf("Not full within %s %s", roughly(forecastReach*s.Seconds), rate)
 	}
 	return fmt.Sprintf("Full in %s %s", roughly(*s.DaysToFull*daySeconds), rate)

@@ -36,7 +36,7 @@ type Upload struct {
 	Key     string          `json:"key"`
 	ID      layout.UploadID `json:"id"`
 	Created time.Time       `json:"created"`
-	// Bytes is the size of its parts. It is set only in an UploadList, and not by earlier releases.
+	// Bytes is the size of its parts. It is set only in an UploadList.
 	Bytes *int64 `json:"size,omitempty"`
 }
 

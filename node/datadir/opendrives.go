@@ -300,7 +300,7 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 		if s.Dir != o.own {
 			s.Err = fmt.Errorf(`%w; to use it, run "partctl drive add" or "partd replace-drive MOUNTPOINT"`, s.Err)
 		} else if missing[0].Store == o.Identity.Store {
-			s.Err = fmt.Errorf("%w; if it is lost permanently, stop the node and run: %s --new-store", s.Err, repairCommand(o.DataDir))
+			s.Err = fmt.Errorf("%w; if it is lost permanently, stop the node and run: %s --new-drive", s.Err, repairCommand(o.DataDir))
 		}
 		return nil
 	}

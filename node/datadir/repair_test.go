@@ -127,7 +127,7 @@ func TestRepairLetsAStoreOpenWithoutItsSegments(t *testing.T) {
 	d.repair("b/segments")
 	for _, s := range d.open("a", "b") {
 		if s.Err != nil {
-			t.Errorf("store in %s: %v", s.Dir, s.Err)
+			t.Errorf("drive in %s: %v", s.Dir, s.Err)
 		}
 		d.close(s)
 	}
@@ -142,7 +142,7 @@ func TestOnlyALostStoreIsReplaced(t *testing.T) {
 	if _, err := ReplaceStore(d.path("data"), []string{d.path("moved")}); err == nil {
 		t.Fatal("replaced a store that is in another directory")
 	}
-	d.check([]string{"a", "b"}, "store: store: --new-store", "a: a", "b: b")
+	d.check([]string{"a", "b"}, "store: store: --new-drive", "a: a", "b: b")
 	if lost, err := ReplaceStore(d.path("data"), nil); err != nil || lost != d.had[StoreDir] {
 		t.Fatalf("ReplaceStore = %v, %v", lost, err)
 	}

@@ -19,7 +19,7 @@ import (
 // length-prefixed messages instead. Every linearizable read causes a few tiny calls, which cost far less this way.
 //
 // A call connection is only an optimization. It is opened in the background, and a call that finds no idle call
-// connection uses HTTP. Nodes of earlier releases refuse the upgrade, so calls to those nodes always use HTTP.
+// connection uses HTTP.
 
 // These constants are part of the protocol and must not change.
 const (

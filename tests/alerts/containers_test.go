@@ -46,8 +46,8 @@ var inContainers = []scenario{
 	{"a store is out and there is no other", "SlotsWaiting", func(x *trial) func() {
 		x.containers()
 		store := x.storeOf(4)
-		x.partctl("store", "out", store, "--override", "no-margin")
-		return func() { x.partctl("store", "in", store) }
+		x.partctl("drive", "out", store, "--override", "allow-data-loss")
+		return func() { x.partctl("drive", "in", store) }
 	}},
 	{"the token is wrong", "NothingScraped!", func(x *trial) func() {
 		c := x.containers()

@@ -180,7 +180,7 @@ func load(ctx context.Context, o options, r row, to target) (rep report.Report, 
 	ctx, cancel := context.WithTimeout(ctx, duration+rowTimeout)
 	defer cancel()
 	args := []string{
-		"--dialect", to.dialect, "--workload", r.workload, "--part-size", r.partSize, "--parts", strconv.Itoa(r.parts),
+		"--api", to.dialect, "--workload", r.workload, "--part-size", r.partSize, "--parts", strconv.Itoa(r.parts),
 		"--clients", strconv.Itoa(r.clients), "--objects", strconv.Itoa(max(r.objects, 1)), "--parallel", strconv.Itoa(max(r.parallel, 1)),
 		"--duration", duration.String(), "--output", "json",
 	}

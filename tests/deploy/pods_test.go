@@ -79,9 +79,9 @@ func (k *kubelet) checkStatus(scheme string) {
 	}
 }
 
-// previousImage builds the image of release 0.6.
+// previousImage builds the image of release 0.7.
 func previousImage(t *testing.T) string {
-	const commit = "06733bcf"
+	const commit = "c41db7a0"
 	tag := strings.Replace(version, "test", "previous", 1)
 	need(t, "git", "cat-file", "-e", commit)
 	dir := t.TempDir()

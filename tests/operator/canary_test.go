@@ -46,7 +46,7 @@ func (s *site) useAndMisuseSecrets(t *testing.T) {
 		{check + " --client-tls-key " + bad, "", "invalid"},
 		{check + " --config " + bad, "", "line 1"},
 		{load + secure(s.Endpoint(2)), "", "p99"},
-		{load + secure(s.S3(2).URL) + " --dialect s3 --secret-access-key " + wrong, "", "403"},
+		{load + secure(s.S3(2).URL) + " --api s3 --secret-access-key " + wrong, "", "403"},
 	} {
 		if out := s.run(c.line, slices.Concat(s.env, strings.Fields(c.env))...); !strings.Contains(out, c.says) {
 			t.Errorf("%s does not say %q:\n%s", c.line, c.says, out)

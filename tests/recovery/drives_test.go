@@ -137,14 +137,14 @@ func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
 		}
 		c.settle()
 
-		m.must("partctl store drain %s", moved)
+		m.must("partctl drive drain %s", moved)
 		c.await("the drive is drained", func() error {
 			if s := c.storeOn(m, third); s.Slots+s.Leaving > 0 {
 				return fmt.Errorf("store: %+v", s)
 			}
 			return nil
 		})
-		m.must("partctl store replace %s", moved)
+		m.must("partctl drive replace %s", moved)
 		m.drives = m.drives[:2]
 		m.restart()
 		c.settle()

@@ -34,7 +34,7 @@ func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
 				if grace > waitTimeout {
 					m.awaitReport("already has an offline node named node3")
 					c.await("the drive is marked dead", func() error { // the dead node may have been the leader
-						return first.succeeds("partctl", "store", "replace", dead.String(), "--override", "no-margin")
+						return first.succeeds("partctl", "drive", "replace", dead.String(), "--override", "allow-data-loss")
 					})
 				}
 				c.await("the new node is ready", func() error { return m.succeeds("partd", "healthcheck") })
@@ -140,7 +140,7 @@ func (c *cluster) passTerm(term uint64, a, b *machine) {
 		if s.Leader.Name == a.name {
 			next = b
 		}
-		return errors.Join(fmt.Errorf("the term is %d", s.Term), a.succeeds("partctl", "raft", "transfer", next.name))
+		return errors.Join(fmt.Errorf("the term is %d", s.Term), a.succeeds("partctl", "registry", "transfer", next.name))
 	})
 }
 

@@ -177,18 +177,18 @@ func (c *cluster) ctl(partctl string, node int, args ...string) (out []byte, sta
 func (c *cluster) takeBack(partctl string, node int) {
 	c.T.Helper()
 	through := node%c.Count() + 1
-	out, status := c.ctl(partctl, through, "store", "list", "-o", "json")
+	out, status := c.ctl(partctl, through, "drive", "list", "-o", "json")
 	var stores []struct {
 		ID   string
 		Node struct{ Name string }
 	}
 	if err := json.Unmarshal(out, &stores); err != nil || status != 0 {
-		c.T.Fatalf("partctl store list ends with %d: %s", status, out)
+		c.T.Fatalf("partctl drive list ends with %d: %s", status, out)
 	}
 	for _, s := range stores {
 		if s.Node.Name == fmt.Sprintf("node%d", node) {
-			if out, status := c.ctl(partctl, through, "store", "in", s.ID); status != 0 {
-				c.T.Fatalf("partctl store in ends with %d: %s", status, out)
+			if out, status := c.ctl(partctl, through, "drive", "in", s.ID); status != 0 {
+				c.T.Fatalf("partctl drive in ends with %d: %s", status, out)
 			}
 		}
 	}

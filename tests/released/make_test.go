@@ -33,9 +33,9 @@ func makeDirectories(t *testing.T, p programs, packed string) {
 		all.Root = makeOtherRoot(t, p, filepath.Join(dir, "root"))
 	}
 	c.obey(p.partctl, "user create henry --id usr-henry", "key create usr-henry", "repair throttle --at-once 24", "repair throttle --total 500MiB/s",
-		"member demote node4", "gc run", "node drain node6 --wait 2m")
+		"node demote node4", "gc run", "node drain node6 --wait 2m")
 	if p.knows >= hurriesSince {
-		c.obey(p.partctl, "repair hurry")
+		c.obey(p.partctl, "repair full-speed")
 	}
 	c.Must(c.Stop(5))
 	s.put("narrow", text("narrow", 300_000), nil) // node 6 has no slot

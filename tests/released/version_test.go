@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// hurriesSince is the first cluster version with "partctl repair hurry".
+// hurriesSince is the first cluster version with "partctl repair full-speed".
 const hurriesSince = metadata.Version6
 
 // version asks a node of today's program for the version of the cluster.
@@ -46,7 +46,7 @@ func (u *upgrade) keepsVersion(node int) {
 		u.notYet(node, "key", "disable", u.AccessKeyID)
 	}
 	if u.old.knows < hurriesSince {
-		u.notYet(node, "repair", "hurry")
+		u.notYet(node, "repair", "full-speed")
 	}
 	if u.old.knows < scopesSince {
 		u.refusesScopes(node)

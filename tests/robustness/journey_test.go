@@ -105,7 +105,7 @@ func beginJourney(t *testing.T) *journey {
 		},
 	})
 	j.Must(os.Mkdir(drive, 0o700))
-	j.operate("repair", "hurry") // the more is under way, the more a kill can hit
+	j.operate("repair", "full-speed") // the more is under way, the more a kill can hit
 	j.book = j.newBook()
 	j.kept = j.book.fill(20, journeySizes)
 	if s, err := j.Status(1); err != nil || s.Health != admin.HealthOK || s.Survives != "nothing" ||

@@ -53,7 +53,7 @@ func TestTheLossOfTheDataDriveLosesNothing(t *testing.T) {
 	c.Must(c.Start(1))
 	c.AwaitReady()
 	writers.verify()
-	c.partctl(0, "store", "replace", lost, "--override", "no-margin", "--admin", c.AdminURL(1))
+	c.partctl(0, "drive", "replace", lost, "--override", "allow-data-loss", "--admin", c.AdminURL(1))
 	c.partctl(0, "registry", "release", "--admin", c.AdminURL(1))
 	c.AwaitStatus(1, "a second copy of everything", func(s admin.Status) bool {
 		// The machine's drives may be nearly full, or differ in size, which is another matter.

@@ -38,7 +38,7 @@ func TestPartloadTakesItsOwnClusterThroughAPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(testbin.Path(t, "partload"), "--start", "3", "--partd", partd, "--faults", "plan", "--workload", "logs", "--rate", "20/s",
-		"--dialect", "s3", "--nodes", "leader", "--retries", "120", "--verify", "--report", "report.json")
+		"--api", "s3", "--nodes", "leader", "--retries", "120", "--verify", "--report", "report.json")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+scratch)
 	out, err := cmd.CombinedOutput()
 	r, unread := report.Read(filepath.Join(dir, "report.json"))

@@ -361,7 +361,7 @@ func TestUseAllDrivesOfANode(t *testing.T) {
 	s.uploadsResume()
 	const giveUp = "partctl drive replace DRIVE --override allow-data-loss"
 	s.awaitAdvice(admin.ReasonUnreadable, giveUp)
-	s.partctl(4, "store", "replace", s.words["DRIVE"], "--admin", s.AdminURL(1))
+	s.partctl(4, "drive", "replace", s.words["DRIVE"], "--admin", s.AdminURL(1))
 	s.do(giveUp)
 	s.AwaitStatus(s.at, "only objects are lost", func(st admin.Status) bool {
 		return st.Health == admin.HealthDegraded && st.Reasons[0].Code == admin.ReasonObjectsLost && st.Groups.Whole == st.Groups.Total

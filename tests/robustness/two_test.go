@@ -40,7 +40,7 @@ func TestTheLossOfOneOfTwoNodesLosesNothing(t *testing.T) {
 			}
 			for _, n := range list.Nodes {
 				if n.ID == s.Voters[0].ID {
-					c.partctl(0, "store", "replace", n.Stores[0].ID.String(), "--override", "no-margin", "--admin", c.AdminURL(left))
+					c.partctl(0, "drive", "replace", n.Stores[0].ID.String(), "--override", "allow-data-loss", "--admin", c.AdminURL(left))
 				}
 			}
 			return nil

@@ -28,7 +28,6 @@ type source struct {
 	admin.BackupStart
 	client  *admin.Client
 	timeout time.Duration
-	old     bool // it runs release 0.5 or earlier
 	watch   *watchdog
 	renewal renewal
 	endHold func() // may be called more than once
@@ -61,19 +60,11 @@ func (s *source) repeat(ctx context.Context, limit time.Duration, test func(erro
 // start takes the hold. It waits for an election, but not for a node that is not running.
 func (s *source) start(ctx context.Context) error {
 	responded := func(err error) bool { return isTransient(err) && errors.As(err, new(*admin.Error)) }
-	err := s.repeat(ctx, 2*s.timeout, responded, func(ctx context.Context) (err error) {
+	return s.repeat(ctx, 2*s.timeout, responded, func(ctx context.Context) (err error) {
 		s.renewal.asked = time.Now()
 		s.BackupStart, err = admin.StartBackup.Call(ctx, s.client, admin.None{})
 		return err
 	})
-	if s.old = admin.IsNoRoute(err); !s.old {
-		return err
-	}
-	s.NodeBackup, err = admin.BeginBackup.Call(ctx, s.client, admin.None{})
-	if errors.Is(err, admin.ErrRefused) {
-		return fmt.Errorf("%w. To back up a cluster, upgrade its nodes to release 0.6 or later", err)
-	}
-	return err
 }
 
 // resume returns nil if a download that has failed with err should be repeated now. Only the hold of a cluster
@@ -102,10 +93,7 @@ func (s *source) snapshot(ctx context.Context, w io.Writer, failures int) error 
 	s.watch.awaitNode(longest)
 	defer s.watch.awaitNode(0)
 	w = snapshotWriter{w, s.watch, longest}
-	switch {
-	case s.old:
-		return s.client.RegistryBackup(ctx, w)
-	case !s.Cluster:
+	if !s.Cluster {
 		return s.client.BackupSnapshot(ctx, q, w)
 	}
 	open := func(ctx context.Context) (io.ReadCloser, error) {
@@ -119,9 +107,6 @@ func (s *source) snapshot(ctx context.Context, w io.Writer, failures int) error 
 
 // report tells the cluster of a complete backup.
 func (s *source) report(ctx context.Context, r admin.BackupReport) error {
-	if s.old {
-		return nil
-	}
 	return s.repeat(ctx, s.timeout, isTransient, func(ctx context.Context) error {
 		_, err := admin.ReportBackup.Call(ctx, s.client, r)
 		return err

@@ -74,9 +74,6 @@ func (s *Service) knowsEncryption() bool {
 // followPeer turns default_encryption on if the node has it in its own settings. It fails if asking again may help.
 func (s *Service) followPeer(ctx context.Context, node layout.NodeID) error {
 	r, err := s.ask(ctx, node, Request{})
-	if calls.IsUnsupported(err) { // its release cannot tell
-		return nil
-	}
 	if err == nil && r.Profile.encryptsByItself() {
 		s.log.Info("default_encryption is on, because another node has it", "peer", node)
 		s.inheritEncryption()

@@ -1,15 +1,8 @@
 package clusterconfig
 
 import (
-	"context"
-	"slices"
-	"time"
-
-	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/clustersettings"
-	"github.com/partstore/partstore/node/peer/calls"
 )
 
 // sourceNode stands for a flag, variable or file, if it is not known which, or if nodes use several.
@@ -72,52 +65,4 @@ func (p Profile) uses(setting clustersettings.Setting, cluster map[string]string
 
 func defaultOf(setting clustersettings.Setting) string {
 	return setting.Show(new(clustersettings.Defaults()))
-}
-
-// releasedProfile is the profile of one run of a node.
-type releasedProfile struct {
-	Profile
-	run layout.Incarnation
-}
-
-// releasedTimeout limits the wait for the diagnostics of a node.
-const releasedTimeout = 2 * time.Second
-
-// ReleasedProfile returns the profile of a node of 0.6 or earlier, or nil if it cannot be known. Such a node reveals its
-// settings only among its diagnostics, which are large, so it is asked once after each of its starts.
-func (s *Service) ReleasedProfile(ctx context.Context, node layout.NodeID) *Profile {
-	p, _ := s.askReleased(ctx, node) // p is nil after an error
-	return p
-}
-
-// askReleased is ReleasedProfile, but returns an error if asking again may help.
-func (s *Service) askReleased(ctx context.Context, node layout.NodeID) (*Profile, error) {
-	topology, _ := s.registry.LocalTopology()
-	i := slices.IndexFunc(topology.Members, func(m metadata.Member) bool { return m.ID == node })
-	if i < 0 || node == s.cfg.Calls.Self || s.registry.Knows(metadata.Version11) {
-		return nil, nil
-	}
-	run := topology.Members[i].Incarnation
-	cached, _ := s.released.Load(node)
-	if known, ok := cached.(releasedProfile); ok && known.run == run {
-		return &known.Profile, nil
-	}
-	question := calls.Question[struct{}, admin.NodeSupport]{Service: calls.Support, Timeout: releasedTimeout}
-	support, err := question.AskOne(ctx, s.cfg.Calls, node, struct{}{})
-	if calls.IsUnsupported(err) || err == nil && len(support.Settings) == 0 {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	p := Profile{Own: map[string]OwnValue{}, Unit: s.cfg.Installation.Unit}
-	for _, setting := range clustersettings.All() {
-		var values clustersettings.Values
-		text, shown := support.Settings[setting.Key]
-		if shown && setting.Parse(&values, text) == nil && setting.Show(&values) != defaultOf(setting) {
-			p.Own[setting.Key] = OwnValue{setting.Show(&values), sourceNode}
-		}
-	}
-	s.released.Store(node, releasedProfile{p, run})
-	return &p, nil
 }

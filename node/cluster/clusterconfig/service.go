@@ -10,7 +10,6 @@ package clusterconfig
 
 import (
 	"context"
-	"sync"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -43,8 +42,6 @@ type Config struct {
 type Service struct {
 	*Follower
 	cfg Config
-
-	released sync.Map // the releasedProfile of each layout.NodeID that runs 0.6 or earlier
 
 	peers peerPoll
 }

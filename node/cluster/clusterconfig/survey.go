@@ -68,14 +68,5 @@ func (s *Service) askAll(ctx context.Context, q Request) (all survey) {
 
 func (s *Service) ask(ctx context.Context, node layout.NodeID, q Request) (Response, error) {
 	question := calls.Question[Request, Response]{Service: calls.Settings, Local: s.Handle, Timeout: surveyTimeout}
-	r, err := question.AskOne(ctx, s.cfg.Calls, node, q)
-	if err != nil {
-		switch p, failure := s.askReleased(ctx, node); {
-		case p != nil:
-			return Response{Profile: *p}, nil
-		case failure != nil && calls.IsUnsupported(err):
-			err = failure
-		}
-	}
-	return r, err
+	return question.AskOne(ctx, s.cfg.Calls, node, q)
 }

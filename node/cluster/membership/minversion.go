@@ -41,10 +41,9 @@ func (a *Agent) MinVersion() metadata.Version {
 }
 
 // checkRelease refuses a new node that could never become a member, before it saves the cluster's secrets or ID.
-// A node that does not say what it knows supports at most version 9.
 func checkRelease(knows, cluster metadata.Version) error {
-	if max(knows, metadata.Version9) < cluster {
-		return fmt.Errorf("the joining node runs a release that is too old for cluster version %d; upgrade it, and join again", cluster)
+	if needs := max(cluster, oldestPeer); knows < needs {
+		return fmt.Errorf("the joining node runs a release that is too old for cluster version %d; upgrade it, and join again", needs)
 	}
 	return nil
 }

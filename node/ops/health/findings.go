@@ -742,12 +742,12 @@ var findings = []finding{
 		code: admin.ReasonSlow, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a voter repeatedly stalls for at least twice `election_timeout`. Its machine is overloaded, or the CPU limit of its container is too low. It votes late, and leadership is moved away from it",
 		risk:  "the registry may be briefly without a leader",
-		do:    "give the node more CPU time, or make it a non-voter with `partctl member demote`",
+		do:    "give the node more CPU time, or make it a non-voter with `partctl node demote`",
 		found: func(s *admin.Status) string {
 			return when(len(s.Slow) > 0, "repeated stalls delay the registry votes of: "+names(s.Slow))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Slow },
-		cure:  func(s *admin.Status) [][]string { return forEach(s.Slow, "partctl", "member", "demote") },
+		cure:  func(s *admin.Status) [][]string { return forEach(s.Slow, "partctl", "node", "demote") },
 	},
 	{
 		code: admin.ReasonCertificateExpires, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: time.Hour,

@@ -125,7 +125,7 @@ func FaultTolerance(s *admin.Status) string {
 // onlySharedDiskIsFatal reports whether a node can fail, but not a disk that several nodes share.
 func onlySharedDiskIsFatal(s *admin.Status) bool {
 	t := s.Tolerance
-	return t != nil && t.Drives == 0 && t.Nodes > 0 && s.Sharing != nil && len(s.Sharing.Disks) > 0
+	return t.Drives == 0 && t.Nodes > 0 && s.Sharing != nil && len(s.Sharing.Disks) > 0
 }
 
 func sharedDisk(s *admin.Status) string {
@@ -141,7 +141,7 @@ func sharedDisk(s *admin.Status) string {
 func describeTolerance(s *admin.Status) string {
 	t := s.Tolerance
 	switch {
-	case s.Survives == "":
+	case s.Survives == "" || t == nil:
 		return "unknown."
 	case inRestore(s):
 		return "none. Some data is still only in the backup."
@@ -150,14 +150,12 @@ func describeTolerance(s *admin.Status) string {
 	case isUnreadable(s):
 		return "none. Some data cannot be read now."
 	case onlySharedDiskIsFatal(s):
-	case s.Survives == layout.LevelNone.String() || t != nil && t.DataDrives == 0:
+	case s.Survives == layout.LevelNone.String() || t.DataDrives == 0:
 		return "none. A drive failure will lose data."
-	case t != nil && t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty)+len(s.Former) > 0:
+	case t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty)+len(s.Former) > 0:
 		return "none. Another drive failure can leave the registry without a quorum."
-	case registryOnOneDrive(s) || t != nil && t.Drives == 0:
+	case registryOnOneDrive(s) || t.Drives == 0:
 		return "none. A failure of the drive that holds the registry will lose data."
-	case t == nil: // an earlier release responded
-		return fmt.Sprintf("at least 1 %s.", s.Survives)
 	}
 	text := []string{toleranceDescribe(*t, s.Survives)}
 	switch {

@@ -56,10 +56,3 @@ func TestFaultTolerance(t *testing.T) {
 		}
 	}
 }
-
-func TestFaultToleranceOfAnEarlierRelease(t *testing.T) {
-	s := admin.Status{Groups: admin.GroupCounts{Total: 1}, Survives: "node"}
-	if got := FaultTolerance(&s); got != "at least 1 node." {
-		t.Errorf("got %q", got)
-	}
-}

@@ -26,8 +26,6 @@ func (o *Operator) TransferLeadership(ctx context.Context, to layout.NodeID) (ad
 		response, err = calls.Ask[transferResponse](ctx, o.cfg.Calls, was.Leader.ID, calls.Transfer, transferRequest{to})
 	}
 	switch {
-	case err != nil && !o.open.Registry.Knows(metadata.Version5):
-		return was, fmt.Errorf("%w: %s did not transfer leadership; older releases do so only when they are stopped: %w", admin.ErrUnavailable, was.Leader.Name, err)
 	case err != nil:
 		return was, fmt.Errorf("%w: %s did not transfer leadership: %w", admin.ErrUnavailable, was.Leader.Name, err)
 	case response.Refusal != "":

@@ -56,9 +56,9 @@ func (r *Restarter) survey(ctx context.Context, through int64) (p admin.RestartP
 	for i, m := range t.Members {
 		node := admin.RestartState{
 			NodeRef: admin.NodeRef{ID: m.ID, Name: m.Name}, Incarnation: m.Incarnation, HasTurn: hasTurn(m, r.Now()),
-			Manual: calls.IsUnsupported(errs[i]), NotReady: states[i].NotReady,
+			NotReady: states[i].NotReady,
 		}
-		if errs[i] != nil && !node.Manual {
+		if errs[i] != nil {
 			node.NotReady = errs[i].Error()
 		}
 		if m.Incarnation <= states[i].Through { // only a node that still waits keeps the restart unfinished

@@ -15,7 +15,7 @@ import (
 // ForController asks a node about its drives.
 func (cl *Cluster) ForController(ctx context.Context, node layout.NodeID) (control.Report, error) {
 	s, err := cl.Of(ctx, node)
-	r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
+	r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0}
 	// A removed node cannot finish its start or heal, so its drives stay out until it is a member again.
 	isMember := slices.ContainsFunc(cl.open.Registry.Status().Servers, func(s metadata.Server) bool { return s.Node == node })
 	r.Starting = r.Starting || !isMember
@@ -53,9 +53,7 @@ func disksIn(r Report) map[layout.StoreID]string {
 // ForUpgrade asks a node for its release and versions. Knows is 0 if it does not respond.
 func (cl *Cluster) ForUpgrade(ctx context.Context, node layout.NodeID) (m admin.UpgradeMember) {
 	if s := cl.Try(ctx, node); s != nil {
-		// Releases that support only cluster version 1 omit Knows and Pledged, so treat 0 in those fields as
-		// version 1.
-		m.Program, m.Knows, m.Pledged, m.Holds = s.Version, max(metadata.Version1, s.Knows), max(metadata.Version1, s.Pledged), s.Holds
+		m.Program, m.Knows, m.Pledged, m.Holds = s.Version, s.Knows, s.Pledged, s.Holds
 	}
 	return m
 }

@@ -112,7 +112,7 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	s := cl.Try(ctx, node.ID)
 	for i := range node.Stores { // gossip may still report the drives of a hung or restarting node as up
-		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0 && s.FreeBytes == 0)
+		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0)
 	}
 	if s == nil {
 		return
@@ -127,7 +127,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
 	cl.hardware.Store(node.ID, s.Hardware)
 	cl.activities.Store(node.ID, s.Activity)
-	cl.noteSettings(ctx, node.ID, s)
+	cl.profiles.Store(node.ID, s.Settings) // a node that is starting reports none, and serves no clients
 	node.Outdated, node.Queue = s.Outdated, s.Queue
 	node.RegistryStalled = s.RegistryStalled
 	node.DataDir = s.DataDir
@@ -148,13 +148,8 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
 	node.Addresses.Gossip = calls.WithPort(node.Addresses.Peer, s.GossipPort)
 	node.Addresses.S3 = reachableAt(s.S3Listen, node.Addresses.Peer)
-	if len(s.Stores) == 0 && s.FreeBytes == 0 {
-		// The node has not opened its drives, because it is starting or needs a newer binary. Report the free
-		// space as -1, which means unknown.
-		s.FreeBytes = -1
-	}
-	for i := range node.Stores {
-		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = s.FreeBytes, node.Freed, node.Scrub
+	for i := range node.Stores { // a node that has not opened a drive does not report it, so its free space is unknown
+		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = -1, node.Freed, node.Scrub
 	}
 	for _, reported := range s.Stores {
 		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == reported.ID })

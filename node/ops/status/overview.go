@@ -9,16 +9,14 @@ import (
 	"github.com/partstore/partstore/internal/traffic"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/peer/calls"
-	"github.com/partstore/partstore/node/storage/census"
 )
 
 // nodeFigures holds the statistics that one node contributes to Overview. They are not part of Report, a node's
 // regular description of its state, because nodes request Reports constantly. These statistics are needed only
 // while an operator has the overview open.
 type nodeFigures struct {
-	Node    layout.NodeID   `json:"node"` // earlier releases omit it
+	Node    layout.NodeID   `json:"node"`
 	Minutes traffic.Minutes `json:"minutes"`
-	Heal    census.Progress `json:"heal"`        // only earlier releases read it
 	Chunks  int64           `json:"chunk_bytes"` // total size of the chunks on the node's drives
 }
 
@@ -27,7 +25,7 @@ type nodeFigures struct {
 // census sooner, so that the progress stays current while an operator is watching.
 func (cl *Cluster) HandleFigures(context.Context, layout.NodeID, struct{}) (nodeFigures, error) {
 	cl.open.Census.Watched()
-	f := nodeFigures{Node: cl.cfg.Self, Minutes: cl.cfg.Instruments.Hour.Minutes(), Heal: cl.open.Census.Healing()}
+	f := nodeFigures{Node: cl.cfg.Self, Minutes: cl.cfg.Instruments.Hour.Minutes()}
 	for _, s := range cl.open.Drives.List() {
 		f.Chunks += s.Usage().LiveBytes
 	}

@@ -22,10 +22,9 @@ import (
 type Report struct {
 	AppliedIndex uint64    `json:"applied_index"`
 	Version      string    `json:"version"`
-	FreeBytes    int64     `json:"free_bytes"` // free space of the first drive, for old releases that do not read the field Stores
 	GossipPort   int       `json:"gossip_port"`
 	S3Listen     string    `json:"s3_listen,omitempty"`
-	Clock        time.Time `json:"clock"`            // the node's wall clock; zero if the node runs an old release
+	Clock        time.Time `json:"clock"`            // the node's wall clock
 	Damage       string    `json:"damage,omitempty"` // why the node's copy of the registry is incomplete or unusable
 	Fault        string    `json:"fault,omitempty"`  // the error of the disk that stores the registry, if it has failed
 	Room         string    `json:"room,omitempty"`   // free space for the registry: "enough", "low" or "none"
@@ -54,7 +53,7 @@ type Report struct {
 	// Knows is the highest cluster version that the node's binary supports. Pledged is the node's minimum version:
 	// the node has promised to run only binaries that support at least that cluster version. Holds is true while
 	// an operator has set the upgrade hold on the node, which keeps the minimum version, and so the cluster
-	// version, from rising. Releases that support only cluster version 1 omit all three fields.
+	// version, from rising.
 	Knows   metadata.Version `json:"knows"`
 	Pledged metadata.Version `json:"pledged"`
 	Holds   bool             `json:"holds,omitempty"`
@@ -144,7 +143,7 @@ func (cl *Cluster) Own() Report {
 	s.Stores, s.Fenced = cl.open.Drives.Statuses()
 	s.Hardware = cl.open.Drives.Hardware()
 	if len(s.Stores) > 0 {
-		s.FreeBytes, s.Missing = s.Stores[0].FreeBytes, cl.open.Drives.Missing()
+		s.Missing = cl.open.Drives.Missing()
 		s.OverdueTasks = cl.open.Background.OverdueTasks()
 	}
 	return s

@@ -28,9 +28,6 @@ var (
 	errUnsupported = errors.New("it runs an older release that does not support this")
 )
 
-// IsUnsupported reports whether AskOne failed because the node's release lacks the service.
-func IsUnsupported(err error) bool { return errors.Is(err, errUnsupported) }
-
 // AskOne sends the request to one node and waits up to q.Timeout for the response. If the request is addressed to
 // this node, AskOne calls q.Local instead.
 func (q Question[Request, Response]) AskOne(ctx context.Context, c *Client, to layout.NodeID, request Request) (response Response, err error) {

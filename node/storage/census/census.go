@@ -251,11 +251,3 @@ func (ct *Counter) Tallies() []layout.Tally {
 	}
 	return nil
 }
-
-// Healing returns the progress of healing on this node.
-func (ct *Counter) Healing() Progress {
-	if c := ct.last.Load(); c != nil {
-		return c.backlog.heal
-	}
-	return Progress{}
-}

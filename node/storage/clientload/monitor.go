@@ -2,7 +2,6 @@ package clientload
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
 	"github.com/partstore/partstore/node/storage/repair"
 )
@@ -148,10 +146,7 @@ func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 // askClients returns the request statistics of another node. A node that does not respond is treated as having no
 // clients, so that it cannot slow down healing.
 func (mo *Monitor) askClients(ctx context.Context, id layout.NodeID, request clientsRequest) repair.Clients {
-	c, err := calls.Ask[repair.Clients](ctx, mo.cfg.Calls, id, calls.Clients, request)
-	if errors.Is(err, peer.ErrUnknownService) { // the node runs an older release, which reports only its load
-		return repair.ClientsAt(mo.askLoad(ctx, id))
-	}
+	c, _ := calls.Ask[repair.Clients](ctx, mo.cfg.Calls, id, calls.Clients, request)
 	return c
 }
 

@@ -2,7 +2,6 @@ package holds
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/nodebackup"
-	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
@@ -179,7 +177,7 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 		theirs, err := c.cfg.Ask(ctx, s.Node, leases)
 		// Counting from before the request keeps nodes from prolonging each other's holds.
 		c.adopt(theirs, began)
-		return err == nil || errors.Is(err, peer.ErrUnknownService) // an older release has no holds to tell of
+		return err == nil
 	})
 	return reachOf(servers, func(i int) bool { return responded[i] })
 }

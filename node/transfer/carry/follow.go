@@ -8,7 +8,6 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
-	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/transfer/inflight"
 	"github.com/partstore/partstore/node/transfer/remote"
 )
@@ -41,9 +40,6 @@ func (p *Pool) follow(ctx context.Context, node layout.NodeID, o *Order) ([]byte
 		}
 		poll.Credit = credit.next(ctx, store, last)
 		r, err := p.Call(ctx, node, poll)
-		if errors.Is(err, peer.ErrUnknownService) { // an older release
-			err = errDeclined
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/health"
 )
@@ -20,7 +19,6 @@ type cluster struct {
 	through  layout.Incarnation
 	held     bool
 	findings []string // that must end before a node stops
-	oldAPI   bool     // the contacted node has no routes for restarts
 
 	holdUnknown bool // a node that may hold the version did not respond
 	uncounted   bool // the findings may overlook chunks that a node has missed
@@ -38,7 +36,7 @@ func (r *run) look(ctx context.Context) (c cluster, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	progress, err := admin.ShowRestart.Call(ctx, r.client, admin.None{})
-	if c.oldAPI = admin.IsNoRoute(err); err != nil && !c.oldAPI {
+	if err != nil {
 		return c, err
 	}
 	upgrade, err := r.client.Upgrade(ctx)
@@ -53,24 +51,10 @@ func (r *run) look(ctx context.Context) (c cluster, _ error) {
 	if err != nil {
 		return c, err
 	}
-	if c.oldAPI {
-		progress = progressFromVersions(upgrade, status.Node.ID)
-	}
 	c.nodes = describe(list.Nodes, progress)
 	c.through, c.held, c.findings = progress.Through, upgrade.Held(), health.UntilRestartable(&status)
 	c.holdUnknown, c.uncounted = upgrade.Common() == 0, status.PartsUncounted
 	return c, nil
-}
-
-func progressFromVersions(u admin.Upgrade, contacted layout.NodeID) (p admin.RestartProgress) {
-	for _, m := range u.Members {
-		state := admin.RestartState{NodeRef: m.NodeRef, Manual: m.Knows < metadata.Version11 || m.ID == contacted}
-		if m.Knows == 0 {
-			state.NotReady = notResponding
-		}
-		p.Nodes = append(p.Nodes, state)
-	}
-	return p
 }
 
 const notResponding = "it does not respond"
@@ -134,10 +118,3 @@ func (c cluster) releases() (all []string) {
 func (n node) name() string { return terminal.Word(n.Name) }
 
 func (n node) inOtherMaintenance() bool { return n.inMaintenance && !n.HasTurn }
-
-func (n node) restartedSince(before node) bool {
-	if before.Manual {
-		return !n.Manual
-	}
-	return n.Incarnation != before.Incarnation
-}

@@ -24,7 +24,7 @@ func (r *run) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	continues := c.through != 0 || slices.ContainsFunc(c.nodes, func(n node) bool { return n.HasTurn || n.Manual && c.held })
+	continues := c.through != 0 || slices.ContainsFunc(c.nodes, func(n node) bool { return n.HasTurn })
 	if continues {
 		r.say("Continuing an unfinished restart.")
 		r.unwell = time.Now()
@@ -34,7 +34,7 @@ func (r *run) begin(ctx context.Context) error {
 		if !continues {
 			r.through = max(r.through, n.Incarnation)
 		}
-		if n.Manual || !c.oldAPI && n.Incarnation <= r.through {
+		if n.Incarnation <= r.through {
 			r.pending[n.ID] = n
 		}
 	}
@@ -92,7 +92,7 @@ func (r *run) prepare(ctx context.Context, c cluster) error {
 			r.say("Node %s will change from %s to %s.", n.name(), n.release, programs[n.ID].Release)
 		}
 	}
-	upgrades := slices.ContainsFunc(c.nodes, func(n node) bool { return n.Manual || programs[n.ID].Differs })
+	upgrades := slices.ContainsFunc(c.nodes, func(n node) bool { return programs[n.ID].Differs })
 	if upgrades && r.DryRun {
 		r.say("Would first back up the registry, and hold the cluster version.")
 	} else if upgrades {
@@ -108,9 +108,6 @@ func (r *run) prepare(ctx context.Context, c cluster) error {
 func (r *run) checkPrograms(ctx context.Context, c cluster) (map[layout.NodeID]admin.InstalledProgram, error) {
 	programs := map[layout.NodeID]admin.InstalledProgram{}
 	for _, n := range c.nodes {
-		if n.Manual || c.oldAPI {
-			continue
-		}
 		checking, cancel := context.WithTimeout(ctx, actionTimeout)
 		program, err := admin.CheckRestart.Call(checking, r.client, n.ID)
 		cancel()
@@ -142,8 +139,8 @@ func (r *run) backUpAndHold(ctx context.Context) (err error) {
 
 // checkHold refuses to change the release of n once the hold of backUpAndHold has ended.
 func (r *run) checkHold(c cluster, n node) error {
-	switch upgrades := n.Manual || r.programs[n.ID].Differs; {
-	case !upgrades || c.held:
+	switch {
+	case !r.programs[n.ID].Differs || c.held:
 		return nil
 	case c.holdUnknown:
 		return fmt.Errorf("%w: not all nodes have said whether the cluster version is held", admin.ErrNotReady)

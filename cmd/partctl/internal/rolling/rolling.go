@@ -58,7 +58,6 @@ type run struct {
 	through  layout.Incarnation                       // see admin.RestartProgress
 	pending  map[layout.NodeID]node                   // as they were before their restart
 	programs map[layout.NodeID]admin.InstalledProgram // nil until prepare has succeeded
-	prompted layout.NodeID                            // the last node whose manual step was printed
 
 	progressed time.Time // when Timeout began
 	unwell     time.Time // when the cluster last was

@@ -44,7 +44,7 @@ func (r *run) step(ctx context.Context) (waits []string, _ error) {
 // recordRestarts takes the nodes that are back off the list. The cluster must be well.
 func (r *run) recordRestarts(c cluster) error {
 	for _, n := range r.listPending(c) {
-		if !n.restartedSince(r.pending[n.ID]) {
+		if n.Incarnation == r.pending[n.ID].Incarnation {
 			continue
 		}
 		if want, known := r.programs[n.ID]; known && want.Release != n.release {
@@ -98,12 +98,6 @@ func (r *run) act(ctx context.Context, c cluster) (waits []string, _ error) {
 	if err := r.checkHold(c, left[0]); err != nil {
 		return nil, err
 	}
-	if before, waiting := r.pending[r.prompted]; waiting { // even if the order has changed, because the operator may be typing
-		return []string{"you to restart node " + before.name() + " with the new release"}, nil
-	}
-	if left[0].Manual {
-		return nil, r.prompt(ctx, left[0])
-	}
 	return nil, r.restart(ctx, left[0], len(c.nodes))
 }
 
@@ -128,11 +122,7 @@ func (r *run) finish(ctx context.Context, c cluster) error {
 func (r *run) endTurn(ctx context.Context, n node) error {
 	ctx, cancel := context.WithTimeout(ctx, actionTimeout)
 	defer cancel()
-	end := admin.FinishRestart
-	if n.Manual { // it did not come back, and was downgraded
-		end = admin.EndMaintenance
-	}
-	_, err := end.Call(ctx, r.client, n.ID)
+	_, err := admin.FinishRestart.Call(ctx, r.client, n.ID)
 	return err
 }
 
@@ -148,21 +138,6 @@ func (r *run) restart(ctx context.Context, n node, total int) error {
 		r.say("Restarting node %s (%d of %d).", n.name(), total-len(r.result.Left)+1, total)
 	}
 	return err
-}
-
-// prompt prints the manual step. That repeats the check, because the operator may take it much later.
-func (r *run) prompt(ctx context.Context, n node) error {
-	if err := r.checkStop(ctx, n); err != nil {
-		return err
-	}
-	command := "systemctl restart partstore"
-	if !r.AllowDowntime {
-		command = "partctl node ok-to-stop " + n.name() + " && " + command
-	}
-	r.say("Node %s runs %s, which cannot restart itself. Install the new release on it, and run there:\n  %s", n.name(), n.release, command)
-	r.say("Without systemd, stop partd and start it again, or recreate its container.")
-	r.prompted, r.progressed = n.ID, time.Now()
-	return nil
 }
 
 func (r *run) checkStop(ctx context.Context, n node) error {

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/auth/iam"
 	"github.com/partstore/partstore/node/auth/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/object/erasure"
@@ -104,4 +105,5 @@ var unprovoked = []error{
 	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum,
 	erasure.ErrTooFewShards, shares.ErrBusy, context.DeadlineExceeded, context.Canceled,
+	iam.ErrImplicitKey, // a test connects from loopback; cmd/partd tries a remote client
 }

@@ -11,16 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func newRaft(e *env) *cobra.Command {
-	cmd := group("raft", "Change the registry's leader", newTransfer(e, "raft"))
-	cmd.Long = `Change the registry's leader. You rarely need this, because a node hands over
-leadership when it stops.
-
-To see the leader, or to add or remove nodes, use "partctl node".`
-	return cmd
-}
-
-func newTransfer(e *env, parent string) *cobra.Command {
+func newTransfer(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Transfer registry leadership to another voter",
@@ -29,7 +20,7 @@ it is the leader. Client requests wait during the election. The transfer is
 refused if NODE is not a voter, is offline, lags behind or is low on free space.
 
 The choice is not permanent: another node may win the next election.`,
-		Example: "  partctl " + parent + " transfer node2",
+		Example: "  partctl registry transfer node2",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
