@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
 	"go.yaml.in/yaml/v3"
 
@@ -41,7 +38,7 @@ type entry struct {
 }
 
 // apply returns the file with the edit made, and the old entries that it replaced, such as
-// "zone: a". It keeps all other lines, the encoding and the line ends.
+// "zone: a". It keeps all other lines and the line ends, and returns UTF-8.
 func (e edit) apply(file []byte) (edited []byte, old []entry, err error) {
 	text, err := textfile.Decode(file)
 	if err != nil {
@@ -74,7 +71,7 @@ func (e edit) apply(file []byte) (edited []byte, old []entry, err error) {
 	if after, err := splitSettings(text); err != nil || !e.turns(before, after) {
 		return nil, nil, fmt.Errorf("cannot change %s without changing other settings; edit the file by hand", e.name)
 	}
-	return encodeLike(file, text), old, nil
+	return []byte(text), old, nil
 }
 
 var (
@@ -211,23 +208,4 @@ func (e edit) turns(before, after settingsText) bool {
 	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(before.entries), ours), others, func(a, b entry) bool {
 		return a.key.Value == b.key.Value && a.text() == b.text()
 	})
-}
-
-// encodeLike encodes text with the byte-order mark and the encoding of a file.
-func encodeLike(file []byte, text string) (b []byte) {
-	var order binary.AppendByteOrder
-	switch {
-	case bytes.HasPrefix(file, []byte("\ufeff")):
-		return []byte("\ufeff" + text)
-	case bytes.HasPrefix(file, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(file, []byte("\xfe\xff")):
-		order = binary.BigEndian
-	default:
-		return []byte(text)
-	}
-	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
-		b = order.AppendUint16(b, unit)
-	}
-	return b
 }

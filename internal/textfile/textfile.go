@@ -22,32 +22,26 @@ func ReadAtMost(path string, limitMiB int64) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return Secret(b), nil
+}
+
+// Secret is Read for the contents of a file. Nodes of all releases must get the same result, so its rule never changes.
+func Secret(b []byte) string {
 	text, err := Decode(b)
 	if err != nil || strings.ContainsRune(text, utf8.RuneError) {
-		return strings.TrimRight(string(b), "\r\n"), nil
+		return strings.TrimRight(string(b), "\r\n")
 	}
-	return strings.TrimSpace(text), nil
+	return strings.TrimSpace(text)
 }
 
 // Decode returns the text of a file in UTF-8, or in UTF-16 with a byte-order mark. It keeps all
 // white space, so that line numbers stay correct. Any other encoding is an error.
 func Decode(b []byte) (string, error) {
-	text := strings.TrimPrefix(string(b), "\ufeff")
-	utf16 := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
-	if utf16 {
-		var err error
-		if text, _, err = transform.String(unicode.BOMOverride(transform.Nop), text); err != nil {
-			return "", fmt.Errorf("invalid UTF-16: %w", err)
-		}
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(b))
+	if at := strings.IndexRune(text, utf8.RuneError); at >= 0 && !utf8.Valid(b) { // IndexRune also finds invalid bytes
+		before := text[:at]
+		line, column := strings.Count(before, "\n")+1, utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:])+1
+		return "", fmt.Errorf("line %d, column %d: invalid character encoding; save the file as UTF-8", line, column)
 	}
-	line, column := 1, 1
-	for i, r := range text {
-		if r == utf8.RuneError && (utf16 || !strings.HasPrefix(text[i:], "\ufffd")) {
-			return "", fmt.Errorf("line %d, column %d: invalid character encoding; save the file as UTF-8", line, column)
-		}
-		if column++; r == '\n' {
-			line, column = line+1, 1
-		}
-	}
-	return text, nil
+	return text, err
 }

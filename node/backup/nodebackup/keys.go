@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/backup/backupinventory"
 	"github.com/partstore/partstore/internal/sealing"
+	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -19,7 +20,7 @@ import (
 func CheckKeys(b *admin.BackupNode, keys string) {
 	settings := slices.Collect(maps.Values(b.Environment))
 	for _, f := range b.Files {
-		settings = append(settings, strings.ReplaceAll(string(f.Data), "\x00", "")) // it may be UTF-16
+		settings = append(settings, textfile.Secret(f.Data))
 	}
 	for _, key := range sealing.SplitKeys(keys) {
 		if len(settings) > 0 && !slices.ContainsFunc(settings, func(text string) bool { return strings.Contains(text, key) }) {

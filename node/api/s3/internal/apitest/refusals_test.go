@@ -105,5 +105,5 @@ var unprovoked = []error{
 	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
 	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum,
 	erasure.ErrTooFewShards, shares.ErrBusy, context.DeadlineExceeded, context.Canceled,
-	iam.ErrImplicitKey, // a test connects from loopback; cmd/partd tries a remote client
+	iam.ErrImplicitKey, // see cmd/partd/implicitkey_test.go
 }
