@@ -88,11 +88,9 @@ func deviceBytes(device string) int64 {
 
 // zfsPool returns the pool of the dataset with a device number, given the text of mountinfo, or "".
 func zfsPool(mounts, device string) string {
-	for line := range strings.Lines(mounts) {
-		mount, source, isZFS := strings.Cut(line, " - zfs ")
-		if fields := strings.Fields(mount); isZFS && len(fields) > 2 && fields[2] == device {
-			dataset, _, _ := strings.Cut(source, " ")
-			pool, _, _ := strings.Cut(dataset, "/")
+	for _, m := range ParseMounts(mounts) {
+		if m.FSType == "zfs" && fmt.Sprintf("%d:%d", m.Major, m.Minor) == device {
+			pool, _, _ := strings.Cut(m.Source, "/")
 			return "zfs:" + pool
 		}
 	}

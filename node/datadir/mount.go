@@ -1,12 +1,11 @@
 package datadir
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/partstore/partstore/internal/host/nextboot"
 	"github.com/partstore/partstore/internal/vfs"
@@ -18,16 +17,9 @@ func Unmounted(dir string) string { return unmounted(mountTables(dir)) }
 
 // AbsentMounts is like Unmounted, but returns every such mount point instead of only the first. It also includes
 // fstab entries with the option noauto, which are not mounted at boot. That option is common for backup drives.
-func AbsentMounts(dir string) (absent []string) {
+func AbsentMounts(dir string) []string {
 	dir, fstab, mountinfo := mountTables(dir)
-	for l := range strings.Lines(fstab) {
-		if fields := strings.Fields(l); len(fields) >= 3 {
-			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // pass the fstab line without its options, so that noauto has no effect
-				absent = append(absent, at)
-			}
-		}
-	}
-	return absent
+	return absentMounts(dir, nextboot.FstabMountPoints(fstab, true), mountinfo)
 }
 
 // mountTables returns dir with symbolic links resolved, and the contents of /etc/fstab and /proc/self/mountinfo.
@@ -53,52 +45,22 @@ func isMountPoint(dir string) bool {
 }
 
 func unmounted(dir, fstab, mountinfo string) string {
+	return cmp.Or(absentMounts(dir, nextboot.FstabMountPoints(fstab, false), mountinfo)...)
+}
+
+// absentMounts returns those of the wanted mount points at or above dir on which nothing is mounted.
+func absentMounts(dir string, wanted []string, mountinfo string) (absent []string) {
 	mounted := nextboot.MountPoints(mountinfo)
-	for l := range strings.Lines(fstab) {
-		at := mountPointAtBoot(l)
-		if at == "" || slices.Contains(mounted, at) {
+	for _, at := range wanted {
+		if slices.Contains(mounted, at) {
 			continue
 		}
 		at = vfs.Resolve(at) // mountinfo lists paths with symbolic links resolved
 		if below, err := filepath.Rel(at, dir); err == nil && filepath.IsLocal(below) && !slices.Contains(mounted, at) {
-			return at
+			absent = append(absent, at)
 		}
 	}
-	return ""
-}
-
-// mountPointAtBoot returns the cleaned mount point of a line of fstab. It returns "" if the line mounts nothing at
-// boot, or mounts the root file system.
-func mountPointAtBoot(line string) string {
-	fields := strings.Fields(line) // the fields are the device, the mount point, the file system type and, if present, the mount options
-	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || fields[2] == "swap" || fields[2] == "ignore" ||
-		len(fields) > 3 && slices.Contains(strings.Split(fields[3], ","), "noauto") {
-		return ""
-	}
-	if filepath.Clean(fields[0]) == filepath.Clean(fields[1]) { // a directory that is bound to itself has no drive to miss
-		return ""
-	}
-	if at := filepath.Clean(unescaped(fields[1])); filepath.IsAbs(at) && at != "/" {
-		return at
-	}
-	return ""
-}
-
-// unescaped decodes the octal escapes that fstab and mountinfo use in paths, such as \040 for a space.
-func unescaped(path string) string {
-	var b strings.Builder
-	for path != "" {
-		if path[0] == '\\' && len(path) >= 4 {
-			if c, err := strconv.ParseUint(path[1:4], 8, 8); err == nil {
-				b.WriteByte(byte(c))
-				path = path[4:]
-				continue
-			}
-		}
-		b.WriteByte(path[0])
-		path = path[1:]
-	}
-	return b.String()
+	return absent
 }
 
 // OnAnonymousVolume reports whether dir is an anonymous container volume. Such a volume is not attached again when
@@ -111,8 +73,8 @@ func OnAnonymousVolume(dir string) bool {
 var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}/_data$`)
 
 func onAnonymousVolume(dir, mountinfo string) bool {
-	for l := range strings.Lines(mountinfo) {
-		if fields := strings.Fields(l); len(fields) > 4 && unescaped(fields[4]) == dir && anonymousVolume.MatchString(fields[3]) {
+	for _, m := range vfs.ParseMounts(mountinfo) {
+		if m.Mountpoint == dir && anonymousVolume.MatchString(m.Root) {
 			return true
 		}
 	}

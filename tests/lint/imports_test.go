@@ -123,6 +123,8 @@ var owner = map[string][]string{
 	"github.com/secure-io/sio-go": {
 		"internal/minio/miniocrypt", "internal/minio/miniovolume", "internal/minio/miniovolume/volumetest",
 	},
+	"github.com/moby/sys/mountinfo":     {"internal/vfs"},
+	"github.com/tinylib/msgp":           {"internal/minio/miniovolume"},
 	"github.com/minio/crc64nvme":        {"internal/checksum"},
 	"github.com/minio/highwayhash":      {"internal/minio/miniovolume", "internal/minio/miniovolume/volumetest"},
 	"github.com/minio/sio":              {"internal/minio/miniovolume", "internal/minio/miniovolume/volumetest"},

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -52,11 +53,27 @@ func (e *entry) drop(option string) {
 	e.options = slices.DeleteFunc(slices.Clone(e.options), func(o string) bool { return o == option })
 }
 
-func (m machine) fstab() (entries []entry, _ error) {
+func (m machine) fstab() ([]entry, error) {
 	text, err := m.read(fstabFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	return parseFstab(text), nil
+}
+
+// FstabMountPoints returns where the text of /etc/fstab mounts a drive, except the root directory. Without manual, it
+// omits the entries that are not mounted at boot.
+func FstabMountPoints(text string, manual bool) (points []string) {
+	for _, e := range parseFstab(text) {
+		hasDrive := e.kind != "swap" && e.kind != "ignore" && path.Clean(e.source) != e.point // a directory can be bound to itself
+		if hasDrive && e.point != "/" && (manual || !e.has("noauto")) {
+			points = append(points, e.point)
+		}
+	}
+	return points
+}
+
+func parseFstab(text string) (entries []entry) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || !path.IsAbs(fields[1]) {
@@ -69,7 +86,28 @@ func (m machine) fstab() (entries []entry, _ error) {
 		}
 		entries = append(entries, e)
 	}
-	return entries, nil
+	return entries
+}
+
+// unescape decodes the octal escapes that fstab uses in paths, such as \040 for a space.
+func unescape(path string) string {
+	var b strings.Builder
+	for path != "" {
+		if path[0] == '\\' && len(path) >= 4 {
+			if c, err := strconv.ParseUint(path[1:4], 8, 8); err == nil {
+				b.WriteByte(byte(c))
+				path = path[4:]
+				continue
+			}
+		}
+		b.WriteByte(path[0])
+		path = path[1:]
+	}
+	return b.String()
+}
+
+func escape(text string) string {
+	return strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(text)
 }
 
 // entryFor returns the line of fstab that would repeat a mount.

@@ -1,6 +1,7 @@
 package nextboot
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 // mount is a line of /proc/self/mountinfo.
 type mount struct {
-	id, parent   string
+	id, parent   int
 	device       string // MAJOR:MINOR
 	root         string // the directory of the file system that appears at point
 	point        string
@@ -35,7 +36,7 @@ type mountTable []mount
 // binds a directory to itself, so the mount point of a missing drive would look mounted.
 func MountPoints(mountinfo string) (points []string) {
 	table := parseMounts(mountinfo)
-	readOnly := map[string]mount{}
+	readOnly := map[int]mount{}
 	for _, m := range table {
 		if m.readOnlyView() {
 			readOnly[m.id] = m
@@ -65,15 +66,10 @@ func FileSystemOf(mountinfo, dir string) FileSystem {
 func (m machine) mounts() mountTable { return parseMounts(m.text("/proc/self/mountinfo")) }
 
 func parseMounts(mountinfo string) (table mountTable) {
-	for line := range strings.Lines(mountinfo) {
-		before, after, _ := strings.Cut(strings.TrimSpace(line), " - ")
-		own, super := strings.Split(before, " "), strings.Split(after, " ")
-		if len(own) < 6 || len(super) < 3 {
-			continue
-		}
+	for _, m := range vfs.ParseMounts(mountinfo) {
 		table = append(table, mount{
-			id: own[0], parent: own[1], device: own[2], root: unescape(own[3]), point: unescape(own[4]), options: strings.Split(own[5], ","),
-			kind: super[0], source: unescape(super[1]), superOptions: strings.Split(super[2], ","),
+			id: m.ID, parent: m.Parent, device: fmt.Sprintf("%d:%d", m.Major, m.Minor), root: m.Root, point: m.Mountpoint,
+			kind: m.FSType, source: m.Source, options: strings.Split(m.Options, ","), superOptions: strings.Split(m.VFSOptions, ","),
 		})
 	}
 	return table
@@ -119,13 +115,4 @@ func (t mountTable) bindSource(m mount) string {
 		}
 	}
 	return ""
-}
-
-// unescape decodes a field of fstab or mountinfo.
-func unescape(field string) string {
-	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(field)
-}
-
-func escape(text string) string {
-	return strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(text)
 }

@@ -106,7 +106,7 @@ func (b *Bucket) parseSettings(data []byte) error {
 		case name == "Created":
 			b.Created = u.time()
 		case name == "LockEnabled":
-			locked = u.expect(kindBool) == 1
+			locked = u.boolean()
 		default:
 			u.skip()
 		}

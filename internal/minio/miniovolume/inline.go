@@ -75,7 +75,7 @@ func scanInline(r *io.SectionReader, visit func(name string, data extent) bool) 
 		return u.err
 	}
 	var format, n int64
-	if err := next(func(u *unpacker) { format, n = u.integer(), u.expect(kindMap) }); err != nil {
+	if err := next(func(u *unpacker) { format, n = u.integer(), u.mapLength() }); err != nil {
 		return err
 	}
 	if format != 1 || n > maxVersions {
@@ -84,7 +84,7 @@ func scanInline(r *io.SectionReader, visit func(name string, data extent) bool) 
 	for range n {
 		var name string
 		var length int64
-		if err := next(func(u *unpacker) { name, length = string(u.bytes()), u.expect(kindBytes) }); err != nil {
+		if err := next(func(u *unpacker) { name, length = string(u.bytes()), u.binaryLength() }); err != nil {
 			return err
 		}
 		if length > r.Size()-offset {

@@ -130,7 +130,7 @@ func readHead(r io.ReaderAt, size int64) (minor int, start, length int64, err er
 	start, length = magicSize, size-magicSize
 	if minor > 0 {
 		u := unpacker{rest: head[magicSize:]}
-		length = u.expect(kindBytes)
+		length = u.binaryLength()
 		if start = int64(len(head) - len(u.rest)); u.err != nil {
 			return 0, 0, 0, u.err
 		}
@@ -178,7 +178,7 @@ func splitEntries(minor int, metadata []byte) (entries [][]byte, err error) {
 				u.skip()
 				continue
 			}
-			for range u.count(u.expect(kindArray), int64(maxVersions-len(entries))) {
+			for range u.count(u.arrayLength(), int64(maxVersions-len(entries))) {
 				entries = append(entries, u.skip())
 			}
 		}
@@ -319,7 +319,7 @@ func (s *storedVersion) readLegacy(u *unpacker) {
 }
 
 func readList[T any](u *unpacker, read func() T) (list []T) {
-	for range u.count(u.expect(kindArray), maxParts) {
+	for range u.count(u.arrayLength(), maxParts) {
 		list = append(list, read())
 	}
 	return list

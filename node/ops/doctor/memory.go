@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Memory returns how many bytes this process may use, or math.MaxInt64 if the system does not tell.
@@ -48,13 +50,12 @@ func cgroupDirs(root fs.FS, fsType, controller string) (dirs []string) {
 	}
 	top := path.Join("/sys/fs/cgroup", controller)
 	dir := path.Join(top, group)
-	for line := range strings.Lines(readText(root, "/proc/self/mountinfo")) {
-		f := strings.Fields(line) // the mounted group is the fourth, the mount point the fifth, the options the last
-		if len(f) < 10 || f[len(f)-3] != fsType || controller != "" && !slices.Contains(strings.Split(f[len(f)-1], ","), controller) {
+	for _, m := range vfs.ParseMounts(readText(root, "/proc/self/mountinfo")) {
+		if m.FSType != fsType || controller != "" && !slices.Contains(strings.Split(m.VFSOptions, ","), controller) {
 			continue
 		}
-		if below, ok := strings.CutPrefix(group+"/", strings.TrimSuffix(f[3], "/")+"/"); ok {
-			top, dir = f[4], path.Join(f[4], below)
+		if below, ok := strings.CutPrefix(group+"/", strings.TrimSuffix(m.Root, "/")+"/"); ok { // Root is the mounted group
+			top, dir = m.Mountpoint, path.Join(m.Mountpoint, below)
 		}
 	}
 	for ; strings.HasPrefix(dir, top+"/"); dir = path.Dir(dir) {

@@ -5,6 +5,9 @@ import (
 	"os"
 	"runtime"
 	"strings"
+
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
 )
 
 // Machine describes kernel, memory, load, drives and mounts, as far as the system tells.
@@ -26,12 +29,8 @@ func Machine() string {
 // of a network's file system may hold a password.
 func mounts(mountinfo string) string {
 	var b strings.Builder
-	for line := range strings.Lines(mountinfo) {
-		common, special, _ := strings.Cut(line, " - ")
-		if fields := strings.Fields(common); len(fields) >= 6 {
-			kind, _, _ := strings.Cut(special, " ")
-			fmt.Fprintln(&b, fields[2], fields[4], fields[5], kind)
-		}
+	for _, m := range vfs.ParseMounts(mountinfo) {
+		fmt.Fprintf(&b, "%d:%d %s %s %s\n", m.Major, m.Minor, terminal.Word(m.Mountpoint), m.Options, m.FSType)
 	}
 	return b.String()
 }
