@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backup/nodebackup"
@@ -89,7 +90,7 @@ func writeCreated(w io.Writer, b nodebackup.Created) {
 		if b.OfCluster() {
 			unit = "part"
 		}
-		fmt.Fprintf(w, "Warning: this run replaced %s in the backup directory. Check its drive.\n", countOf(b.Repaired, "damaged "+unit))
+		fmt.Fprintf(w, "Warning: this run replaced %s in the backup directory. Check its drive.\n", words.Count(b.Repaired, "damaged "+unit))
 	}
 	for _, n := range b.Deleted {
 		fmt.Fprintf(w, "Deleted the old backup %d.\n", n)
@@ -166,12 +167,12 @@ func writeDamage(w io.Writer, d nodebackup.Damage, advice string) {
 		return
 	}
 	fmt.Fprintf(w, "%s cannot be read. Apart from any incomplete uploads, this affects %s:\n",
-		countOf(d.LostParts, "part"), countOf(d.LostVersions, "version"))
+		words.Count(d.LostParts, "part"), words.Count(d.LostVersions, "version"))
 	for _, v := range d.Lost {
 		fmt.Fprintf(w, "  %s  %s\n", terminal.Word(v.Bucket+"/"+v.Key), terminal.Word(v.Version))
 	}
 	if more := d.LostVersions - len(d.Lost); more > 0 {
-		fmt.Fprintf(w, "  and %d more\n", more)
+		fmt.Fprintf(w, "  %s\n", words.More(more))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
@@ -112,12 +113,12 @@ func (e *env) extractFiles(ctx context.Context, c *nodebackup.Contents, q *backu
 		return degradedIf(r.Skipped > 0, list.end(extractedBackup{c.Backup.Number, q.Bucket, dir, r}))
 	}
 	fmt.Fprintf(e.out, "Extracted and verified %s (%s) from %s, into %s.\n",
-		countOf(r.Written, "object"), size(r.Bytes), backupTitle(c), terminal.Word(dir))
+		words.Count(r.Written, "object"), size(r.Bytes), backupTitle(c), terminal.Word(dir))
 	if r.Unchanged > 0 {
-		fmt.Fprintf(e.out, "%s already had the right content.\n", countOf(r.Unchanged, "file"))
+		fmt.Fprintf(e.out, "%s already had the right content.\n", words.Count(r.Unchanged, "file"))
 	}
 	if r.Skipped > 0 {
-		fmt.Fprintf(e.out, "The result is INCOMPLETE: it lacks %s.\n", countOf(r.Skipped, "object"))
+		fmt.Fprintf(e.out, "The result is INCOMPLETE: it lacks %s.\n", words.Count(r.Skipped, "object"))
 		writeExtractAdvice(e.out, reasons)
 	}
 	return degradedIf(r.Skipped > 0, nil)

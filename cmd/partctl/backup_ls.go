@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
@@ -135,7 +136,7 @@ func (e *env) printBackupBuckets(c *nodebackup.Contents) error {
 			t.AppendRow(row(terminal.Word(b.Name), timestamp(b.Created)))
 		}
 		t.Render()
-		fmt.Fprintf(w, "%s in %s.\n", countOf(len(buckets), "bucket"), backupTitle(c))
+		fmt.Fprintf(w, "%s in %s.\n", words.Count(len(buckets), "bucket"), backupTitle(c))
 	})
 }
 
@@ -188,7 +189,7 @@ func (e *env) printBackupObjects(ctx context.Context, c *nodebackup.Contents, s 
 	case e.output == formJSON:
 		err = list.end(map[string]any{"backup": c.Backup.Number, "bucket": s.Bucket})
 	default:
-		fmt.Fprintf(out, "%s in %s.\n", countOf(count, noun), backupTitle(c))
+		fmt.Fprintf(out, "%s in %s.\n", words.Count(count, noun), backupTitle(c))
 	}
 	return cmp.Or(err, out.Flush())
 }

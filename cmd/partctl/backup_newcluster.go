@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
@@ -159,7 +160,7 @@ func (r *restoredFirstNode) writeDataCheck(w io.Writer) {
 	switch {
 	case r.DataUnchecked:
 		if r.LostParts > 0 {
-			fmt.Fprintf(w, "Warning: the backup lacks %s.\n", countOf(r.LostParts, "part"))
+			fmt.Fprintf(w, "Warning: the backup lacks %s.\n", words.Count(r.LostParts, "part"))
 		}
 		fmt.Fprintf(w, "The object data in the backup was NOT checked. Before you erase any old node or drive, run:\n  %s\n",
 			terminal.Command(r.verify))

@@ -6,9 +6,9 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -79,14 +79,10 @@ func pendingAfterRecovery() []pendingStep {
 }
 
 func someBuckets(names []string) string {
-	const most = 10
-	switch {
-	case len(names) == 1:
+	if len(names) == 1 {
 		return "bucket " + names[0]
-	case len(names) > most:
-		return fmt.Sprintf("buckets %s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 	}
-	return "buckets " + strings.Join(names, ", ")
+	return "buckets " + words.First(names, 10, ", ")
 }
 
 func writePending(w io.Writer, steps []pendingStep) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/backup/nodebackup"
@@ -85,7 +86,7 @@ func (e *env) backupRepair(ctx context.Context, c *admin.Client, dir string, o n
 func writeRepairPlan(w io.Writer, r nodebackup.Repaired) {
 	p := r.Plan
 	t := newTable(w)
-	t.AppendRow(row("without data", fmt.Sprintf("%s, %s", countOf(r.NeededParts, "part"), size(r.NeededBytes))))
+	t.AppendRow(row("without data", fmt.Sprintf("%s, %s", words.Count(r.NeededParts, "part"), size(r.NeededBytes))))
 	t.AppendRow(row("nodes", p.Nodes))
 	t.AppendRow(row("drives", p.Drives))
 	t.AppendRow(row("scheme", p.Scheme))
@@ -108,7 +109,7 @@ func writeRepairPlan(w io.Writer, r nodebackup.Repaired) {
 func writeRepaired(w io.Writer, r repairReport) {
 	writeBackupWarnings(w, r.Warnings)
 	if !r.DryRun {
-		fmt.Fprintf(w, "Stored %s (%s).\n", countOf(r.StoredParts, "part"), size(r.StoredBytes))
+		fmt.Fprintf(w, "Stored %s (%s).\n", words.Count(r.StoredParts, "part"), size(r.StoredBytes))
 	}
 	if r.MissingParts > 0 {
 		writeMissingObjects(w, r.Missing)
@@ -126,7 +127,7 @@ func writeRepaired(w io.Writer, r repairReport) {
 			fmt.Fprintln(w, `To find damage that no read has detected yet, run "partctl scrub run", then repeat the repair.`)
 		}
 	default:
-		fmt.Fprintf(w, "The %s is INCOMPLETE: %s cannot be read.\n", what, countOf(r.MissingParts, "part"))
+		fmt.Fprintf(w, "The %s is INCOMPLETE: %s cannot be read.\n", what, words.Count(r.MissingParts, "part"))
 	}
 	if len(r.Pending) > 0 {
 		writePending(w, r.Pending)

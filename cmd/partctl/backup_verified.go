@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
@@ -36,7 +37,7 @@ func writeKnownDamage(w io.Writer, dir string, backups []listedBackup) {
 				b.Number, terminal.Command(verify))
 		case b.Known.MissingChunks > 0 && b.Known.LostParts == 0:
 			fmt.Fprintf(w, "Warning: backup %d has %s, which a restore rebuilds.\n",
-				b.Number, countOf(b.Known.MissingChunks, "missing or damaged chunk"))
+				b.Number, words.Count(b.Known.MissingChunks, "missing or damaged chunk"))
 		}
 	}
 }

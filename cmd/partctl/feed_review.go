@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -116,7 +117,7 @@ func (e *env) printReview(r review, summary string) error {
 	return degradedIf(r.Conflict > 0, e.print(r, func(w io.Writer) {
 		fmt.Fprintln(w, summary)
 		if r.Conflict > 0 {
-			fmt.Fprintf(w, "%s to resolve; see the list above.\n", countOf(r.Conflict, "conflict"))
+			fmt.Fprintf(w, "%s to resolve; see the list above.\n", words.Count(r.Conflict, "conflict"))
 		}
 	}))
 }
@@ -146,7 +147,7 @@ command. The target's key needs s3:GetObjectVersion.`,
 		if req.DryRun {
 			verb = "Nothing was done. Would copy back"
 		}
-		return e.printReview(r, fmt.Sprintf("%s %s, %d in place of older objects.", verb, countOf(r.Copy+r.Overwrite, "version"), r.Overwrite))
+		return e.printReview(r, fmt.Sprintf("%s %s, %d in place of older objects.", verb, words.Count(r.Copy+r.Overwrite, "version"), r.Overwrite))
 	})
 }
 
@@ -254,7 +255,7 @@ func (e *env) previewResume(ctx context.Context, c *admin.Client, bucket string)
 		}
 		if all, err = append(all, r), errors.Join(err, failed); failed == nil && e.output != formJSON {
 			fmt.Fprintf(e.out, "%s to %s: would delete %s, overwrite %d, and replace the tags or lock of %d.\n",
-				terminal.Word(r.Bucket), terminal.Word(r.Target), countOf(r.Delete, "version"), r.Overwrite, r.Update)
+				terminal.Word(r.Bucket), terminal.Word(r.Target), words.Count(r.Delete, "version"), r.Overwrite, r.Update)
 		}
 	}
 	return all, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -62,7 +63,7 @@ func printGarbage(w io.Writer, s admin.GarbageStatus) {
 func amount(a admin.Amount) string { return fmt.Sprintf("%s in %d chunks", size(a.Bytes), a.Chunks) }
 
 func seconds(s float64) string {
-	return time.Duration(s * float64(time.Second)).Round(time.Second).String()
+	return units.FormatDuration(time.Duration(s * float64(time.Second)).Round(time.Second))
 }
 
 func newGCRun(e *env) *cobra.Command {

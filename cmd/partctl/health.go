@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/health"
 )
@@ -130,7 +132,7 @@ func findingLabel(r admin.Reason) string {
 	if r.Since == nil {
 		return fmt.Sprintf("%s (%s)", r.Code, r.Severity)
 	}
-	return fmt.Sprintf("%s (%s, for %s)", r.Code, r.Severity, age(time.Since(*r.Since)))
+	return fmt.Sprintf("%s (%s, for %s)", r.Code, r.Severity, units.Roughly(time.Since(*r.Since).Seconds()))
 }
 
 func printAdvised(w io.Writer, commands [][]string) {
@@ -148,25 +150,9 @@ func offlineLines(nodes []admin.OfflineNode) (lines []string) {
 		lines = append(lines, terminal.Line(n.Name+" is down: "+n.Location()))
 	}
 	if more := len(nodes) - len(lines); more > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more: see partctl node list", more))
+		lines = append(lines, words.More(more)+": see partctl node list")
 	}
 	return lines
-}
-
-// age writes a time for people who want to know how long, not when.
-func age(d time.Duration) string {
-	switch {
-	case d < 0:
-		return "0s"
-	case d < time.Minute:
-		return d.Round(time.Second).String()
-	case d < time.Hour:
-		return fmt.Sprintf("%dm", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%dh%dm", int(d.Hours()), int(d.Minutes())%60)
-	default:
-		return fmt.Sprintf("%d days", int(d.Hours()/24))
-	}
 }
 
 // causeLines is the short form of health: each cause, with its consequences indented under it.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -96,7 +97,7 @@ func (e *env) askToReopen(ctx context.Context, c *admin.Client, bucket string, o
 		fmt.Fprintf(out, "unknown (%d): clients may have deleted them here. They are copied only with --undelete.\n", n)
 	}
 	will := fmt.Sprintf("Reopening the migration copies %s, even if clients have deleted such a key here since.\n"+
-		"Lifecycle rules, replication and bucket restores then wait until you finish the migration again.", countOf(copies, "version"))
+		"Lifecycle rules, replication and bucket restores then wait until you finish the migration again.", words.Count(copies, "version"))
 	if !e.willAsk(yes) {
 		fmt.Fprintln(out, will)
 	}
@@ -138,7 +139,7 @@ func printDifferentVersions(w io.Writer, c admin.MigrationComparison) {
 		}
 	}
 	if more := c.Left - int64(len(c.Differences)); more > 0 {
-		fmt.Fprintf(w, "  and %d more; list them with --differences\n", more)
+		fmt.Fprintf(w, "  %s; list them with --differences\n", words.More(more))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -90,7 +91,7 @@ only if every bucket that the source has now is finished.`,
 // dropFailedEarly leaves the migration open. On a full MinIO volume, the copy cannot end before the volume is freed,
 // and the failed versions prevent that.
 func (e *env) dropFailedEarly(ctx context.Context, c *admin.Client, m admin.Migration, yes bool) error {
-	will := fmt.Sprintf("This removes from %s %s that could not be copied.", terminal.Word(m.Bucket), countOf(m.Failed, "version"))
+	will := fmt.Sprintf("This removes from %s %s that could not be copied.", terminal.Word(m.Bucket), words.Count(m.Failed, "version"))
 	err := e.askFirst(ctx, yes, will)
 	for m.Failed > 0 && err == nil {
 		m, err = c.DropFailed(ctx, m.Bucket)

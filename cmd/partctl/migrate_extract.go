@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // extractedVolume is the result of "migrate extract".
@@ -63,7 +64,7 @@ func (e *env) extractVolume(cmd *cobra.Command, from, to string, all bool) error
 			return
 		}
 		fmt.Fprintf(w, "Copied %s to %s. It lacks the other keys, so keep your applications on Partstore.\n",
-			countOf(keys, "key"), terminal.Word(to))
+			words.Count(keys, "key"), terminal.Word(to))
 		fmt.Fprintf(w, "Start a temporary MinIO with its old variables and certificates:\n  %s\n",
 			terminal.Command([]string{"minio", "server", to, "--address", "127.0.0.1:9100"}))
 		fmt.Fprintln(w, `Download the versions that "partctl migrate volume" lists as failed, and upload them to Partstore.`)

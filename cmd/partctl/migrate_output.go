@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -104,7 +105,7 @@ func printMigrationFacts(w io.Writer, m admin.Migration) {
 		fmt.Fprintf(w, "    %s (version %s): two reads were equal\n", terminal.Word(v.Key), terminal.Word(v.VersionID))
 	}
 	if more := m.SizeOnly - int64(len(m.Unverified)); more > 0 && len(m.Unverified) > 0 {
-		fmt.Fprintf(w, "    and %d more; list them with --failures\n", more)
+		fmt.Fprintf(w, "    %s; list them with --failures\n", words.More(more))
 	}
 	line(m.Replaced.Versions > 0, "Replaced by clients", "%s", volume(m.Replaced))
 	line(m.Dropped.Versions > 0, "Dropped", "%s", volume(m.Dropped))
@@ -114,7 +115,7 @@ func printMigrationFacts(w io.Writer, m admin.Migration) {
 		fmt.Fprintf(w, "    %s (version %s): %s\n", terminal.Word(f.Key), terminal.Word(f.VersionID), f.Error)
 	}
 	if more := m.Failed - int64(len(m.Failures)); more > 0 && len(m.Failures) > 0 {
-		fmt.Fprintf(w, "    and %d more; list them with --failures\n", more)
+		fmt.Fprintf(w, "    %s; list them with --failures\n", words.More(more))
 	}
 	line(len(m.NotCopied) > 0, "Settings not copied", "%s", strings.Join(m.NotCopied, ", "))
 	line(m.Differences > 0, "Differences", "%d", m.Differences)

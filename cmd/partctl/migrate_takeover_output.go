@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -38,7 +39,7 @@ func (l takeoverList) print(w io.Writer, limit int) {
 		fmt.Fprintln(w, " ", item)
 	}
 	if more := len(l.items) - limit; more > 0 {
-		fmt.Fprintf(w, "  and %d more; to list them, run: partctl migrate volume\n", more)
+		fmt.Fprintf(w, "  %s; to list them, run: partctl migrate volume\n", words.More(more))
 	}
 }
 
@@ -90,13 +91,13 @@ func printTakeoverProgress(w io.Writer, t admin.Takeover) {
 	fmt.Fprintf(w, "MinIO volume %s: %s\n", terminal.Word(t.Dir), t.State)
 	if t.State != admin.TakeoverFreed {
 		fmt.Fprintf(w, "%d of %s finished. %d of %s left to copy (%s), %d failed.\n",
-			t.Finished, countOf(t.Buckets, "bucket"), t.Left.Versions, countOf(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
+			t.Finished, words.Count(t.Buckets, "bucket"), t.Left.Versions, words.Count(t.Total.Versions, "version"), size(t.Left.Bytes), t.Failed)
 	}
 	if t.Indexing > 0 {
-		fmt.Fprintf(w, "Indexing %s, whose clients get 503 until then; %s.\n", countOf(t.Indexing, "bucket"), admin.DescribeIndexTime(t.IndexSecondsLeft))
+		fmt.Fprintf(w, "Indexing %s, whose clients get 503 until then; %s.\n", words.Count(t.Indexing, "bucket"), admin.DescribeIndexTime(t.IndexSecondsLeft))
 	}
 	if t.Verified.Versions > 0 {
-		fmt.Fprintf(w, "Verified %s (%s).\n", countOf(t.Verified.Versions, "version"), size(t.Verified.Bytes))
+		fmt.Fprintf(w, "Verified %s (%s).\n", words.Count(t.Verified.Versions, "version"), size(t.Verified.Bytes))
 	}
 	if t.SpaceMissing > 0 && !t.PartlyFreed {
 		fmt.Fprintf(w, "To copy the rest and keep MinIO's files, the volume needs about %s more.\n", size(t.SpaceMissing))
@@ -131,7 +132,7 @@ func printTakeoverChoices(w io.Writer, t admin.Takeover) {
 	if t.Findings == 0 {
 		return
 	}
-	fmt.Fprintf(w, "MinIO's files are kept until you decide about %s.\n", countOf(t.Findings, "version"))
+	fmt.Fprintf(w, "MinIO's files are kept until you decide about %s.\n", words.Count(t.Findings, "version"))
 	if len(t.Conflicts) > 0 {
 		fmt.Fprintln(w, "  To choose a side in the conflicts: partctl migrate resolve --keep minio (or --keep partstore)")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -245,7 +246,7 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 			}
 			return nil
 		case err == nil && p.due():
-			p.say("%s", cmp.Or(currentWork(ctx, c), countOf(node.Needed(), "slot")+" left"))
+			p.say("%s", cmp.Or(currentWork(ctx, c), words.Count(node.Needed(), "slot")+" left"))
 		}
 	}
 	if e.output != formJSON {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -163,7 +164,7 @@ func (e *env) undelete(ctx context.Context, c *admin.Client, r admin.UndeleteReq
 	for {
 		page, err := admin.Undelete.Call(ctx, c, r)
 		if err != nil && r.After != "" && !r.DryRun {
-			err = fmt.Errorf("%w; undeleted at least %s; you can repeat the command", err, countOf(all.Undeleted, "object"))
+			err = fmt.Errorf("%w; undeleted at least %s; you can repeat the command", err, words.Count(all.Undeleted, "object"))
 		}
 		if err != nil {
 			return all, err
@@ -196,18 +197,18 @@ func (u undeleted) summary(bucket string) string {
 	if u.Done {
 		verb = "Undeleted"
 	}
-	lines := []string{fmt.Sprintf("%s %s in %s.", verb, countOf(u.Undeleted, "object"), terminal.Word(bucket))}
+	lines := []string{fmt.Sprintf("%s %s in %s.", verb, words.Count(u.Undeleted, "object"), terminal.Word(bucket))}
 	if u.Undeleted+u.Failed == 0 {
 		lines[0] = "Found nothing to undelete in " + terminal.Word(bucket) + "."
 	}
 	if u.Failed > 0 {
-		lines = append(lines, fmt.Sprintf("Could not undelete %s that changed at the same time.", countOf(u.Failed, "object")))
+		lines = append(lines, fmt.Sprintf("Could not undelete %s that changed at the same time.", words.Count(u.Failed, "object")))
 	}
 	if u.Earlier > 0 {
-		lines = append(lines, fmt.Sprintf("Skipped %s deleted before --since.", countOf(u.Earlier, "object")))
+		lines = append(lines, fmt.Sprintf("Skipped %s deleted before --since.", words.Count(u.Earlier, "object")))
 	}
 	if u.NoVersion > 0 {
-		lines = append(lines, fmt.Sprintf("Skipped %s with only delete markers and no data left.", countOf(u.NoVersion, "object")))
+		lines = append(lines, fmt.Sprintf("Skipped %s with only delete markers and no data left.", words.Count(u.NoVersion, "object")))
 	}
 	return strings.Join(lines, "\n")
 }

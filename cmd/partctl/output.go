@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Forms of the output. Both show the same fields.
@@ -66,17 +67,11 @@ func size(n int64) string {
 	if n < 0 {
 		return "?"
 	}
-	if n < 1<<10 {
-		return fmt.Sprintf("%d B", n)
-	}
 	return units.FormatBytes(n)
 }
 
 func sizeInParts(n int64, parts int) string {
-	if parts == 1 {
-		return size(n) + " in 1 part"
-	}
-	return fmt.Sprintf("%s in %d parts", size(n), parts)
+	return size(n) + " in " + words.Count(parts, "part")
 }
 
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -146,12 +141,4 @@ func (e *env) warn(warnings []string) {
 	for _, warning := range warnings {
 		fmt.Fprintln(terminal.NewWriter(e.err), "warning:", warning)
 	}
-}
-
-// countOf returns "1 object" or "2 objects".
-func countOf[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -120,7 +119,7 @@ func (e *env) repairStatus(ctx context.Context, c *admin.Client) error {
 			}
 			audited := "-"
 			if seconds := n.Heal.AuditAgeSeconds; seconds > 0 {
-				audited = age(time.Duration(seconds*float64(time.Second))) + " ago"
+				audited = units.Roughly(seconds) + " ago"
 			}
 			t.AppendRow(row(n.Node.Name, n.Heal.Chunks, n.Heal.Rebuilt, n.Heal.Recorded, n.Heal.Left, n.Heal.Narrow, audited, n.Heal.AllRebuilt, n.Heal.AllWidened, n.Heal.AllCopied, n.Heal.AllSettled, n.Heal.AllLetGo,
 				cmp.Or(n.Heal.LimitedBy, "-")))

@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -176,7 +177,7 @@ func wrongArguments(cmd *cobra.Command, want string, got []string) error {
 	if slices.Contains(got, "") {
 		given = "an empty argument"
 	} else if len(got) > 0 {
-		given = countOf(len(got), "argument")
+		given = words.Count(len(got), "argument")
 	}
 	return fmt.Errorf("%w: expected %s, but got %s; see %q", errUsage, want, given, cmd.CommandPath()+" --help")
 }

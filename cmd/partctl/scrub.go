@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -62,7 +63,7 @@ func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
 				read += " (run)"
 			}
 			t.AppendRow(row(s.Node.Name, s.cell(w), orNever(s.Scrub.Began), read, orNever(s.Scrub.Verified), s.Scrub.Damaged,
-				longTime(s.Scrub.PeriodSeconds)))
+				units.Roughly(s.Scrub.PeriodSeconds)))
 		}
 		t.Render()
 	})

@@ -70,7 +70,7 @@ func fleetTable(w io.Writer, r fleetsim.Result) {
 		r.Seed, r.Start.Nodes, r.Start.Drives, r.Scheme, size(r.Start.StoredBytes), size(r.Start.FreeBytes))
 	t := newTable(w, "DAY", "EVENT", "MOVED", "TAKES", "DEGRADED FOR", optional("DRIVES"), optional("STORED"), "FREE", "SLOTS THAT DO NOT FIT")
 	for _, o := range r.Outcomes {
-		t.AppendRow(row(fmt.Sprintf("%.0f", o.Day), o.Event, size(o.MovedBytes), longTime(o.Seconds), degradedFor(o),
+		t.AppendRow(row(fmt.Sprintf("%.0f", o.Day), o.Event, size(o.MovedBytes), units.Roughly(o.Seconds), degradedFor(o),
 			o.After.Drives, size(o.After.StoredBytes), size(o.After.FreeBytes), o.After.WaitingSlots))
 	}
 	t.Render()
@@ -86,17 +86,5 @@ func degradedFor(o fleetsim.Outcome) string {
 	case o.After.DegradedGroups > 0:
 		return "until replaced"
 	}
-	return longTime(o.DegradedSeconds)
-}
-
-// longTime formats a time of minutes to months.
-func longTime(seconds float64) string {
-	switch hours := seconds / 3600; {
-	case hours < 1:
-		return fmt.Sprintf("%.0f min", 60*hours)
-	case hours < 48:
-		return fmt.Sprintf("%.1f h", hours)
-	default:
-		return fmt.Sprintf("%.1f days", hours/24)
-	}
+	return units.Roughly(o.DegradedSeconds)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/health"
 )
@@ -111,7 +113,7 @@ func limitLines(s admin.Status) (lines []string) {
 func trafficLine(t admin.Traffic, nodesUp int) string {
 	line := fmt.Sprintf("%.1f requests/s, %s/s in, %s/s out", t.Requests, size(int64(t.BytesIn)), size(int64(t.BytesOut)))
 	if t.Failed > 0 {
-		line += ", " + countOf(t.Failed, "request") + " failed"
+		line += ", " + words.Count(t.Failed, "request") + " failed"
 	}
 	if t.Nodes < nodesUp {
 		line += fmt.Sprintf(" (on %d of %d nodes)", t.Nodes, nodesUp)
@@ -215,7 +217,7 @@ func registryAudit(a *admin.RegistryAudit) string {
 	if a.Began.IsZero() {
 		return verdict + " before this node started"
 	}
-	return fmt.Sprintf("%s %s ago", verdict, age(time.Since(a.Began)))
+	return fmt.Sprintf("%s %s ago", verdict, units.Roughly(time.Since(a.Began).Seconds()))
 }
 
 func atRisk(g admin.GroupCounts) string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -170,7 +171,7 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 		text += ".\nDestinations: none."
 	} else {
 		duration := time.Duration(plan.Seconds) * time.Second
-		text += fmt.Sprintf(", at least %s.\nDestinations: %s with %s free.", duration, countOf(plan.Targets, "node"), size(plan.Room))
+		text += fmt.Sprintf(", at least %s.\nDestinations: %s with %s free.", duration, words.Count(plan.Targets, "node"), size(plan.Room))
 	}
 	text += fmt.Sprintf("\nFault tolerance if this %s failed now: %s.", leaving, driveTolerance(plan.Margin))
 	text = strings.TrimSpace(text + "\n" + sharedHardwareNote(plan.SharedHardware))
@@ -180,7 +181,7 @@ func describePlanFor(leaving string, plan admin.StorePlan) string {
 		text += fmt.Sprintf("\nWarning: no other drive can take %d of the slots. They cannot be rebuilt until you add a drive.", plan.Waiting)
 	}
 	if plan.Narrowed > 0 {
-		groups := countOf(plan.Narrowed, "placement group")
+		groups := words.Count(plan.Narrowed, "placement group")
 		text += fmt.Sprintf("\nWarning: after the move, %s will no longer tolerate a node failure.", groups)
 		text += "\nTo restore that, add a drive to this drive's node, or add a node."
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -86,7 +87,7 @@ func (s listedStore) details() (lines []string) {
 		lines = append(lines, s.Duty+": "+or(s.reason()))
 	}
 	if left := s.Slots + s.Leaving; s.Duty != "in" && left > 0 {
-		lines = append(lines, countOf(left, "slot")+" left to move")
+		lines = append(lines, words.Count(left, "slot")+" left to move")
 	}
 	return lines
 }

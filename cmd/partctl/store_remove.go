@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -149,7 +150,7 @@ func (s listedStore) removed() bool {
 
 func (s listedStore) removalProgress() string {
 	if left := s.Slots + s.Leaving; left > 0 {
-		return countOf(left, "slot") + " left"
+		return words.Count(left, "slot") + " left"
 	}
 	return fmt.Sprintf("it is empty; waiting for node %s to retire it, which it does only while it runs", terminal.Word(s.Node.Name))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -90,7 +91,7 @@ func (a *abortedUploads) print(w io.Writer) {
 	}
 	if a.Active > 0 {
 		fmt.Fprintf(w, "Kept %s (%s) that may still be active. A shorter --idle-for keeps fewer.\n",
-			countOf(a.Active, "upload"), size(a.ActiveBytes))
+			words.Count(a.Active, "upload"), size(a.ActiveBytes))
 	}
 	if a.Aborted && a.Bytes > 0 {
 		fmt.Fprintln(w, `The space is freed after gc_grace, unless "partctl gc status" shows a pause or a hold.`)

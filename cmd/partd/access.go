@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/partstore/partstore/internal/host/systemd"
+	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/terminal"
 )
 
@@ -29,7 +30,7 @@ func (v value) usedPaths() (used []usedPath) {
 		return []usedPath{{key: v.key + fileSuffix, path: v.file}}
 	case v.text == "" || v.text == "off" || v.text == "-":
 	case v.key == "store_dirs":
-		for _, dir := range items(v.text) {
+		for _, dir := range settingtype.Items(v.text) {
 			used = append(used, usedPath{key: v.key, path: dir, write: true})
 		}
 	case v.key == "access_log_path": // rotation creates files beside it

@@ -159,7 +159,7 @@ func (c *settingsChange) check(content []byte) (v verdict) {
 	for _, e := range c.edits {
 		if s, ok := settingNamed(e.name); ok && e.name == s.key && file.values[s.key] != "" {
 			own := value{setting: s, text: file.values[s.key]}
-			if err := s.set(new(serveConfig), own.canonicalWord()); err != nil {
+			if err := s.Set(new(serveConfig), own.canonicalWord()); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", s.key, err))
 			}
 		}

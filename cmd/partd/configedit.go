@@ -91,14 +91,17 @@ func splitSettings(text string) (settingsText, error) {
 	t.end = len(t.lines)
 	var file yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &file); err != nil {
-		return t, blameSpace(text, syntaxError(err))
+		return t, textfile.ExplainYAML(text, err)
 	}
 	if len(file.Content) == 0 || file.Content[0].Tag == "!!null" {
 		return t, nil
 	}
 	top := file.Content[0]
-	if top.Kind != yaml.MappingNode || top.Style&yaml.FlowStyle != 0 {
-		return t, blameSpace(text, errors.New(`this command needs one "name: value" setting per line, without braces around them; edit the file by hand`))
+	if top.Kind != yaml.MappingNode {
+		return t, textfile.ExplainYAML(text, fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
+	}
+	if top.Style&yaml.FlowStyle != 0 {
+		return t, errors.New(`this command needs one "name: value" setting per line, without braces around them; edit the file by hand`)
 	}
 	t.indent = strings.Repeat(" ", top.Content[0].Column-1)
 	if i := slices.IndexFunc(t.lines[top.Content[0].Line:], documentEnd.MatchString); i >= 0 {

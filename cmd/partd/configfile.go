@@ -77,15 +77,19 @@ func parseFile(b []byte) (map[string]string, error) {
 
 // parseMapping quotes nothing of a file that is no mapping: it may be that of a secret.
 func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return nil, err
+	}
 	var file yaml.Node
-	if err := yaml.Unmarshal(b, &file); err != nil {
-		return nil, blameSpace(string(b), syntaxError(err))
+	if err := yaml.Unmarshal([]byte(text), &file); err != nil {
+		return nil, textfile.ExplainYAML(text, err)
 	}
 	if len(file.Content) == 0 {
 		return nil, nil
 	}
 	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
-		return nil, blameSpace(string(b), fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
+		return nil, textfile.ExplainYAML(text, fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
 	}
 	err = file.Decode(&doc)
 	if list := new(yaml.TypeError); errors.As(err, &list) {
@@ -95,26 +99,6 @@ func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
 		}
 	}
 	return doc, err
-}
-
-// blameSpace adds the likely cause to the error about a file that was pasted from a web page.
-func blameSpace(text string, err error) error {
-	before, _, found := strings.Cut(text, "\u00a0")
-	if !found {
-		return err
-	}
-	return fmt.Errorf("%w; line %d has a non-breaking space, which you must replace with a normal one", err, strings.Count(before, "\n")+1)
-}
-
-func syntaxError(err error) error {
-	reason := strings.TrimPrefix(err.Error(), "yaml: ")
-	switch {
-	case strings.Contains(reason, "UTF-") || strings.Contains(reason, "control characters"):
-		return fmt.Errorf("invalid YAML: %s (save the file as UTF-8 text)", reason)
-	case strings.HasPrefix(reason, "unknown anchor"): // the library quotes it, and it may be a secret
-		reason = "a value begins with *"
-	}
-	return fmt.Errorf("invalid YAML: %s (indent with spaces, and quote values that begin with a special character such as * or [)", reason)
 }
 
 // scalars returns the text of a scalar, or of a list joined by commas.

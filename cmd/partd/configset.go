@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/host/systemd"
 	"github.com/partstore/partstore/internal/secretarg"
+	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/textfile"
 	"github.com/partstore/partstore/internal/units"
 )
@@ -172,7 +173,7 @@ func (e edit) parseValue(text string, isPath bool, home string) (values []string
 			}
 			text = parsed[e.name]
 		}
-		values = items(text)
+		values = settingtype.Items(text)
 	}
 	if len(values) == 0 || strings.TrimSpace(text) == "" {
 		return nil, fmt.Errorf(`the value is empty; to use the default, run "partd config unset %s"`, e.name)

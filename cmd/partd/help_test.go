@@ -76,7 +76,7 @@ func TestSettingsReferenceIsCurrent(t *testing.T) {
 			fmt.Fprintf(&b, "## %s\n\n", topic)
 		}
 		help, byDefault, _ := strings.Cut(testcli.Cell(s.help), "; default: ")
-		if text := s.show(&defaults); text != "" && byDefault == "" {
+		if text := s.Get(&defaults); text != "" && byDefault == "" {
 			byDefault = "`" + text + "`"
 		}
 		fmt.Fprintf(&b, "### %s\n\n%s%s.\n\n- Value: %s\n", s.key, strings.ToUpper(help[:1]), help[1:], s.kind)

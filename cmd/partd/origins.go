@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/settingtype"
 )
 
 // recordOrigin notes what a backup of the node needs to reproduce a value, and whether it overrides the cluster's.
@@ -44,7 +46,7 @@ func (v value) assignment() (name, text string) {
 	case v.kind != "list of paths":
 		return v.key, fullPath(v.text)
 	}
-	paths := items(v.text)
+	paths := settingtype.Items(v.text)
 	for i, path := range paths {
 		paths[i] = fullPath(path)
 	}

@@ -129,7 +129,7 @@ func (s setting) resolve(sources []source, home string) (value, error) {
 			return value{setting: s, text: text, origin: src.name, suspicions: src.suspicions[s.key]}, nil
 		}
 	}
-	return value{setting: s, text: s.show(&defaults), origin: "default"}, nil
+	return value{setting: s, text: s.Get(&defaults), origin: "default"}, nil
 }
 
 // addSettingFlags gives a command a flag for every setting.
@@ -142,7 +142,7 @@ func addSettingFlags(flags *pflag.FlagSet) {
 			continue
 		}
 		help := fmt.Sprintf("%s (%s) (env: %s)", s.help, s.kind, envName(s.key))
-		if def := s.show(&defaults); def != "" {
+		if def := s.Get(&defaults); def != "" {
 			help += fmt.Sprintf(" (default %s)", def)
 		}
 		flags.String(flagName(s.key), "", help)
@@ -245,7 +245,7 @@ func assemble(values []value) (serveConfig, error) {
 		if v.key == provisionKey {
 			c.provision = provisionSource{isPath: v.fromFile, environ: v.environ}
 		}
-		if err := v.set(&c, v.text); err != nil {
+		if err := v.Set(&c, v.text); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", v.key, err))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node"
 	"github.com/partstore/partstore/node/cluster/clustersettings"
@@ -43,10 +44,7 @@ type setting struct {
 }
 
 // field is where a setting goes.
-type field struct {
-	set  func(c *serveConfig, text string) error
-	show func(c *serveConfig) string // as set takes it; "" for nothing
-}
+type field = settingtype.Field[serveConfig]
 
 // defaults is what counts where nothing is set.
 var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"}
@@ -55,62 +53,62 @@ var defaults = serveConfig{node: node.Config{}.WithDefaults(), logFormat: "text"
 // and docs/reference/configuration.md all come from here.
 var settings = []setting{
 	{key: "data_dir", kind: "path", help: "directory for the node's identity, its copy of the registry and, unless chunks_in_data_dir is false, its first drive; required",
-		field: text(func(c *serveConfig) *string { return &c.node.DataDir })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.DataDir })},
 	{key: "store_dirs", alias: "drive_dirs", kind: "list of paths", help: "up to 63 additional drives, one directory per drive; each directory must exist, and an empty one is initialized automatically; drives added with \"partctl drive add\" need not be listed",
-		field: list(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
+		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.StoreDirs })},
 	{key: "drive_type", kind: "auto, ssd or hdd", help: "how this node accesses its drives: ssd writes concurrently, which also suits arrays and network volumes; hdd makes long writes and reads, one at a time; auto decides for each drive by the time of its syncs",
-		field: text(func(c *serveConfig) *string { return &c.node.DriveType })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.DriveType })},
 	{key: "ignore_shared_hardware", kind: booleanKind, help: "count this node as its own host and each of its drives as its own disk, even if they seem to be shared; health can then promise more fault tolerance and space than there is, so set it only if drives_shared or host_shared is wrong",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.IgnoreSharedHardware })},
+		field: settingtype.Boolean(func(c *serveConfig) *bool { return &c.node.IgnoreSharedHardware })},
 	{key: "chunks_in_data_dir", kind: booleanKind, help: "store chunks in data_dir as well as in store_dirs; set it to false to keep only the registry there, for example on a small SSD; on an existing node, first move or drain the drive in data_dir",
 		field: negated(func(c *serveConfig) *bool { return &c.node.NoChunksInDataDir })},
 	{key: "name", kind: "text", help: "node name, which must be unique in the cluster and cannot be changed later; default: the host name if it is unique, otherwise a generated name",
-		field: text(func(c *serveConfig) *string { return &c.node.Name })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Name })},
 	{key: "zone", kind: "text", help: "failure domain of the node; chunks are spread across zones; write zone/rack to name a rack in a zone",
-		field: text(func(c *serveConfig) *string { return &c.node.Zone })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Zone })},
 	{key: "qingstor_listen", alias: "client_listen", kind: "host:port", help: "listen address of the QingStor API",
-		field: text(func(c *serveConfig) *string { return &c.node.ClientListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ClientListen })},
 	{key: "s3_listen", kind: "host:port, auto or off", help: "listen address of the S3 API; auto means :9000, or off if that port is in use",
-		field: text(func(c *serveConfig) *string { return &c.node.S3Listen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.S3Listen })},
 	{key: "s3_url", kind: "URL", help: "address at which browsers reach the S3 API, such as https://s3.example.com; the console uses it in shared links and client settings; default: the console's host name with the port of s3_listen",
-		field: text(func(c *serveConfig) *string { return &c.node.S3URL })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.S3URL })},
 	{key: "console_listen", kind: "host:port, auto or off", help: "listen address of the web console; auto means 127.0.0.1:9001 (:9001 in the container image), or off if that port is in use",
-		field: text(func(c *serveConfig) *string { return &c.node.ConsoleListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ConsoleListen })},
 	{key: "website_url", kind: "URL", help: "one of website_domains as browsers reach it through a proxy, such as https://sites.example.com; used to show the addresses of sites; default: none",
-		field: text(func(c *serveConfig) *string { return &c.node.WebsiteURL })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.WebsiteURL })},
 	{key: "console_url", kind: "URL", help: "address at which browsers reach the console, such as https://console.example.com or https://example.com/console; required for OIDC sign-in, and under a path that the proxy does not remove; its host name or port must differ from that of s3_url; default: none",
-		field: text(func(c *serveConfig) *string { return &c.node.ConsoleURL })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ConsoleURL })},
 	{key: "website_listen", kind: "host:port or off", help: "listen address for buckets that are published as websites",
-		field: text(func(c *serveConfig) *string { return &c.node.WebsiteListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.WebsiteListen })},
 	clusterSetting("website_domains"),
 	{key: "peer_listen", kind: "host:port", help: "listen address for traffic between nodes",
-		field: text(func(c *serveConfig) *string { return &c.node.PeerListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.PeerListen })},
 	{key: "gossip_listen", kind: "host:port", help: "listen address for membership gossip, on TCP and UDP",
-		field: text(func(c *serveConfig) *string { return &c.node.GossipListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.GossipListen })},
 	{key: "admin_listen", kind: "host:port", help: "listen address of the admin API, status page, health probes and metrics",
-		field: text(func(c *serveConfig) *string { return &c.node.AdminListen })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AdminListen })},
 	{key: "client_tls_cert", kind: "path", help: "PEM file with the TLS certificate and its chain, reloaded automatically when it changes; when set, clients and remote admin connections must use HTTPS; default: plain HTTP",
-		field: text(func(c *serveConfig) *string { return &c.node.ClientTLSCert })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ClientTLSCert })},
 	{key: "client_tls_key", kind: "path", help: "PEM file with the private key for client_tls_cert",
-		field: text(func(c *serveConfig) *string { return &c.node.ClientTLSKey })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ClientTLSKey })},
 	{key: "peer_tls", kind: "auto, on or off", help: "mutual TLS between nodes; must be the same on all nodes; auto means on, unless peer_listen is a loopback address",
-		field: text(func(c *serveConfig) *string { return &c.node.PeerTLS })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.PeerTLS })},
 	{key: "advertise", kind: "host", help: "host name or IP address at which other nodes reach this node; " +
 		"default: the host in peer_listen, the last address that worked, or that of the route to the first remote seed",
-		field: text(func(c *serveConfig) *string { return &c.node.Advertise })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Advertise })},
 	{key: "seeds", kind: "list of host:port", help: "gossip addresses of the nodes to join; a DNS name can resolve to several nodes, and the list can include this node; an existing member also tries the last known addresses of the other nodes",
-		field: list(func(c *serveConfig) *[]string { return &c.node.Seeds })},
+		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.Seeds })},
 	{key: "bootstrap_expect", kind: "count", help: "number of nodes that bootstrap a new cluster together; ignored once the node is in a cluster; default: a node with seeds waits to join their cluster, and a node without seeds bootstraps its own",
 		field: count(func(c *serveConfig) *int { return &c.node.BootstrapExpect })},
 	{key: "scheme", kind: "k+m or auto", help: "erasure coding scheme of a new cluster, as data+parity chunks, such as 4+2; auto chooses one for the nodes and drives, up to 12+4, and widens it up to 4+2 as you add drives; use partctl scheme set to change it later",
 		field: field{
-			set: func(c *serveConfig, s string) (err error) {
+			Set: func(c *serveConfig, s string) (err error) {
 				if c.node.Scheme = (layout.Scheme{}); s != "auto" {
 					c.node.Scheme, err = layout.ParseScheme(strings.TrimSpace(s))
 				}
 				return err
 			},
-			show: func(c *serveConfig) string {
+			Get: func(c *serveConfig) string {
 				if c.node.Scheme == (layout.Scheme{}) {
 					return "auto"
 				}
@@ -118,46 +116,46 @@ var settings = []setting{
 			},
 		}},
 	{key: "access_key_id", kind: "text", help: "root access key ID; default: the one in secrets.json in data_dir, which a single node generates when it bootstraps and partd join copies from the cluster",
-		field: text(func(c *serveConfig) *string { return &c.node.AccessKeyID })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AccessKeyID })},
 	{key: "secret_access_key", kind: "secret", secret: true, help: "secret of the root access key; at least 16 bytes in a new cluster; default: the one in secrets.json",
-		field: text(func(c *serveConfig) *string { return &c.node.SecretAccessKey })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.SecretAccessKey })},
 	{key: "allow_short_secrets", kind: booleanKind, help: "accept secrets shorter than 16 bytes, for secret_access_key in a new cluster and for imported or provisioned access keys; for development only; every start logs a warning about a short secret_access_key",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.AllowShortSecrets })},
+		field: settingtype.Boolean(func(c *serveConfig) *bool { return &c.node.AllowShortSecrets })},
 	{key: "sealing_keys", kind: "secret", secret: true, help: "key-encryption keys that protect the secrets of access keys, targets and local KMS keys, and the data keys of SSE-S3 objects, which all require one; comma-separated, each 32 bytes in base64, the same on every node; the first key encrypts, and all keys decrypt; default: the ones in secrets.json",
-		field: text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.SealingKeys })},
 	{key: "primary_sealing_key", kind: "secret", secret: true, help: "one key-encryption key that encrypts in place of the first of sealing_keys; those keys and the ones in secrets.json keep decrypting; 32 bytes in base64, the same on every node; default: none",
-		field: text(func(c *serveConfig) *string { return &c.node.PrimarySealingKey })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.PrimarySealingKey })},
 	clusterSetting("default_encryption"),
 	{key: "vault_address", kind: "URL", help: "address of the Vault or OpenBao server whose transit engine holds KMS keys, such as https://vault.example.com:8200; needs one of vault_token_file, vault_approle_id and vault_kubernetes_role; set it on every node",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.Address })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.Address })},
 	{key: "vault_namespace", kind: "text", help: "Vault namespace of the transit engine and the auth method",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.Namespace })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.Namespace })},
 	{key: "vault_ca_file", kind: "path", help: "PEM file with the CA certificates to trust for vault_address; default: the system's",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.CAFile })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.CAFile })},
 	{key: "vault_allow_http", kind: booleanKind, help: "allow an http:// vault_address that is not a loopback address; keys and tokens then cross the network unencrypted",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.Vault.AllowHTTP })},
+		field: settingtype.Boolean(func(c *serveConfig) *bool { return &c.node.Vault.AllowHTTP })},
 	{key: "vault_token_file", kind: "path", help: "file with a Vault token; a changed file takes effect without a restart",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.TokenFile })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.TokenFile })},
 	{key: "vault_approle_id", kind: "text", help: "role ID for signing in to Vault with AppRole; needs vault_approle_secret_file",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.AppRoleID })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.AppRoleID })},
 	{key: "vault_approle_secret_file", kind: "path", help: "file with the secret ID for vault_approle_id; it is read at each sign-in",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.AppRoleSecretFile })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.AppRoleSecretFile })},
 	{key: "vault_kubernetes_role", kind: "text", help: "Vault role for signing in with the pod's Kubernetes service account",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.KubernetesRole })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.KubernetesRole })},
 	{key: "vault_kubernetes_token_file", kind: "path", help: "file with the service account token for vault_kubernetes_role; default: the pod's own",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.KubernetesTokenFile })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.KubernetesTokenFile })},
 	{key: "vault_auth_mount", kind: "text", help: "path at which the AppRole or Kubernetes auth method is mounted; default: approle or kubernetes",
-		field: text(func(c *serveConfig) *string { return &c.node.Vault.AuthMount })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.Vault.AuthMount })},
 	{key: "cluster_secret", kind: "secret", secret: true, help: "secret that nodes use to authenticate each other; at least 16 bytes, the same on every node; default: the one in secrets.json",
-		field: text(func(c *serveConfig) *string { return &c.node.ClusterSecret })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.ClusterSecret })},
 	{key: "admin_token", kind: "secret", secret: true, help: "bearer token for the admin API; at least 16 bytes in a new cluster; required unless admin_listen is a loopback address or admin_tokens_file is set; default: a generated token, which partctl finds when it runs as root or as the account of partd; admin_local_access then applies",
-		field: text(func(c *serveConfig) *string { return &c.node.AdminToken })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AdminToken })},
 	{key: "admin_tokens_file", kind: "path", help: "file with more admin API tokens, one NAME ROLE TOKEN per line, where ROLE is metrics, read or admin; changes take effect within one second; when set, the admin API always requires a token",
-		field: text(func(c *serveConfig) *string { return &c.node.AdminTokensFile })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AdminTokensFile })},
 	{key: "admin_local_access", kind: "restricted or open",
 		help: "which local accounts can make changes and read secrets through the admin API without a token; " +
 			"restricted allows root and the account that runs partd, and open allows all",
-		field: text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
+		field: settingtype.Text(func(c *serveConfig) *node.LocalAccess { return &c.node.AdminLocalAccess })},
 	clusterSetting("base_domains"),
 	clusterSetting("s3_region"),
 	clusterSetting("qingstor_zone"),
@@ -168,21 +166,21 @@ var settings = []setting{
 	clusterSetting("s3_acl_headers"),
 	clusterSetting("s3_max_put_size"),
 	{key: "fetch_hosts", kind: "list of hosts", help: "hosts from which clients can ask the node to fetch objects, directly or as a bucket mirror, as host or host:port; addresses that are not public are always refused; default: fetching is disabled",
-		field: list(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
+		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.FetchHosts })},
 	{key: "trusted_proxies", kind: "list of networks", help: "networks of reverse proxies, such as 10.0.0.0/8, whose X-Forwarded-For, X-Forwarded-Proto and PROXY protocol headers are trusted; bucket policies then see the forwarded client address; default: none, so the address of the connection is used",
-		field: list(func(c *serveConfig) *[]string { return &c.node.TrustedProxies })},
+		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.TrustedProxies })},
 	{key: "buckets", kind: "list of names", help: "buckets to create for the root user at each start if they are missing, before clients are served; NAME:download also allows public downloads, and applies only when the bucket is created",
-		field: list(func(c *serveConfig) *[]string { return &c.node.Buckets })},
+		field: settingtype.List(func(c *serveConfig) *[]string { return &c.node.Buckets })},
 	{key: provisionKey, kind: "text", secret: true,
 		help: "provisioning document in YAML or JSON, which declares buckets, policies, users and access keys; " +
 			"changes are applied at the next start, before clients are served; default: none",
-		field: text(func(c *serveConfig) *string { return &c.provision.text })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.provision.text })},
 	clusterSetting("max_buckets"),
 	clusterSetting("max_open_uploads"),
 	clusterSetting("max_upload_age"),
 	clusterSetting("max_upload_idle"),
 	{key: "trust_clock", kind: booleanKind, help: "end compliance locks at their date by the system clock, instead of extending them by the cluster's downtime; anyone who can set the clock ahead can then end them early; set the same value on every node",
-		field: boolean(func(c *serveConfig) *bool { return &c.node.TrustClock })},
+		field: settingtype.Boolean(func(c *serveConfig) *bool { return &c.node.TrustClock })},
 	{key: "registry_timeout", kind: "duration", help: "how long a request waits for the registry before it fails with status 503; twice as long while a faulty leader may be replaced, and up to six times as long while a drive is slow or spinning up, or the node is busy with many transfers",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.RegistryTimeout })},
 	{key: "election_timeout", kind: "duration", help: "approximate time that followers wait for the registry leader before they start an election; when responses are slow, nodes automatically wait up to five times as long",
@@ -194,7 +192,7 @@ var settings = []setting{
 	{key: "registry_cache", kind: "size", help: "memory for caching the registry's database, such as 2GiB; at least 16MiB; default: 1/32 of the memory of the machine or container, from 64MiB to 4GiB, or 1/16 with less than 1GiB of memory",
 		field: size(func(c *serveConfig) *int { return &c.node.RegistryCache })},
 	{key: "backup_dir", kind: "path", help: "directory for automatic registry backups, ideally on another machine; created if missing; off disables backups; default: the backups directory in data_dir, where they take at most 5% of the drive",
-		field: text(func(c *serveConfig) *string { return &c.node.BackupDir })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.BackupDir })},
 	clusterSetting("backup_interval"),
 	clusterSetting("backup_keep"),
 	clusterSetting("gc_grace"),
@@ -216,24 +214,24 @@ var settings = []setting{
 	{key: "drain_timeout", kind: "duration", help: "how long a node that is shutting down waits for running requests",
 		field: duration(func(c *serveConfig) *time.Duration { return &c.node.DrainTimeout })},
 	{key: "access_log", kind: "off, errors, all or 1/N", help: "which client requests to write to the access log, as JSON lines; errors logs refused and failed requests; 1/N logs one in N requests and all errors",
-		field: text(func(c *serveConfig) *string { return &c.node.AccessLog })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AccessLog })},
 	{key: "access_log_path", kind: "path or -", help: "access log file, rotated at 100 MiB with ten files kept; - means standard output",
-		field: text(func(c *serveConfig) *string { return &c.node.AccessLogPath })},
+		field: settingtype.Text(func(c *serveConfig) *string { return &c.node.AccessLogPath })},
 	{key: "log_level", kind: "debug, info, warn or error", help: "minimum level of log messages",
 		field: field{
-			set:  func(c *serveConfig, s string) error { return c.logLevel.UnmarshalText([]byte(s)) },
-			show: func(c *serveConfig) string { return strings.ToLower(c.logLevel.String()) },
+			Set: func(c *serveConfig, s string) error { return c.logLevel.UnmarshalText([]byte(s)) },
+			Get: func(c *serveConfig) string { return strings.ToLower(c.logLevel.String()) },
 		}},
 	{key: "log_format", kind: "text or json", help: "format of the log on standard error",
 		field: field{
-			set: func(c *serveConfig, s string) error {
+			Set: func(c *serveConfig, s string) error {
 				c.logFormat = s
 				if s != "text" && s != "json" {
 					return fmt.Errorf("%q is neither text nor json", s)
 				}
 				return nil
 			},
-			show: func(c *serveConfig) string { return c.logFormat },
+			Get: func(c *serveConfig) string { return c.logFormat },
 		}},
 }
 
@@ -244,13 +242,13 @@ func clusterSetting(key string) setting {
 		panic(err)
 	}
 	return setting{key: key, kind: declared.Kind, help: declared.Help, cluster: true, field: field{
-		set: func(c *serveConfig, text string) error {
+		Set: func(c *serveConfig, text string) error {
 			values := c.node.ClusterValues()
 			err := declared.Parse(values, text)
 			c.node = c.node.WithClusterValues(values)
 			return err
 		},
-		show: func(c *serveConfig) string {
+		Get: func(c *serveConfig) string {
 			values := c.node.ClusterValues()
 			text := declared.Show(values)
 			if declared.IsZero(values) && !strings.HasSuffix(declared.Kind, " or "+text) {
@@ -276,78 +274,35 @@ func (s setting) names() []string {
 	return []string{s.key}
 }
 
-func text[T ~string](of func(*serveConfig) *T) field {
-	return field{
-		set: func(c *serveConfig, s string) error {
-			*of(c) = T(s)
-			return nil
-		},
-		show: func(c *serveConfig) string { return string(*of(c)) },
-	}
-}
-
-func list(of func(*serveConfig) *[]string) field {
-	return field{
-		set: func(c *serveConfig, s string) error {
-			*of(c) = append(*of(c), items(s)...)
-			return nil
-		},
-		show: func(c *serveConfig) string { return strings.Join(*of(c), ",") },
-	}
-}
-
 // booleanKind is the kind of a setting whose flag needs no value.
 const booleanKind = "true or false"
-
-func boolean(of func(*serveConfig) *bool) field {
-	return field{
-		set: func(c *serveConfig, s string) (err error) {
-			*of(c), err = units.ParseBool(s)
-			return err
-		},
-		show: func(c *serveConfig) string { return strconv.FormatBool(*of(c)) },
-	}
-}
 
 // negated is a boolean setting whose field holds the opposite, so that its default is true.
 func negated(of func(*serveConfig) *bool) field {
 	return field{
-		set: func(c *serveConfig, s string) error {
+		Set: func(c *serveConfig, s string) error {
 			on, err := units.ParseBool(s)
 			*of(c) = err == nil && !on
 			return err
 		},
-		show: func(c *serveConfig) string { return strconv.FormatBool(!*of(c)) },
+		Get: func(c *serveConfig) string { return strconv.FormatBool(!*of(c)) },
 	}
 }
 
-func count(of func(*serveConfig) *int) field {
-	return number(of, clustersettings.ParseCount, strconv.Itoa)
-}
-
-func size(of func(*serveConfig) *int) field {
-	return number(of, clustersettings.ParseSize, clustersettings.ShowSize)
-}
-
+func count(of func(*serveConfig) *int) field { return unsetIfZero(settingtype.Count(of)) }
+func size(of func(*serveConfig) *int) field  { return unsetIfZero(settingtype.Size(of)) }
 func duration(of func(*serveConfig) *time.Duration) field {
-	return number(of, clustersettings.ParseDuration, clustersettings.ShowDuration)
+	return unsetIfZero(settingtype.Duration(of))
 }
 
-// number is a field in which zero means that nothing is set.
-func number[T int | time.Duration](of func(*serveConfig) *T, parse func(string) (T, error), show func(T) string) field {
-	return field{
-		set: func(c *serveConfig, s string) error {
-			n, err := parse(s)
-			if err == nil {
-				*of(c) = n
-			}
-			return err
-		},
-		show: func(c *serveConfig) string {
-			if *of(c) == 0 {
-				return ""
-			}
-			return show(*of(c))
-		},
+// unsetIfZero makes a field show "" for zero, which means that nothing is set.
+func unsetIfZero(f field) field {
+	get := f.Get
+	f.Get = func(c *serveConfig) string {
+		if text := get(c); text != get(new(serveConfig)) {
+			return text
+		}
+		return ""
 	}
+	return f
 }

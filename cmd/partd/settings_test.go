@@ -155,19 +155,19 @@ func TestEverySettingReachesTheConfiguration(t *testing.T) {
 			continue
 		}
 		var c, zero serveConfig
-		if s.show(&zero) == "true" {
+		if s.Get(&zero) == "true" {
 			value = "false"
 		}
-		if err := s.set(&c, value); err != nil {
+		if err := s.Set(&c, value); err != nil {
 			t.Errorf("%s: set %q: %v", s.key, value, err)
 		}
 		if reflect.DeepEqual(c, zero) {
 			t.Errorf("%s: setting %q changes nothing", s.key, value)
 		}
-		if def := s.show(&defaults); def != "" {
+		if def := s.Get(&defaults); def != "" {
 			again := serveConfig{}
-			if err := s.set(&again, def); err != nil || s.show(&again) != def {
-				t.Errorf("%s: default %q is taken for %q, %v", s.key, def, s.show(&again), err)
+			if err := s.Set(&again, def); err != nil || s.Get(&again) != def {
+				t.Errorf("%s: default %q is taken for %q, %v", s.key, def, s.Get(&again), err)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/cliflag"
+	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
@@ -65,7 +66,7 @@ func (v *value) interpret(home string) (err error) {
 	case "path", "path or -":
 		v.text, err = v.expandHome(v.text, home)
 	case "list of paths":
-		paths := items(v.text)
+		paths := settingtype.Items(v.text)
 		for i := 0; i < len(paths) && err == nil; i++ {
 			paths[i], err = v.expandHome(paths[i], home)
 		}
@@ -88,7 +89,7 @@ func (v *value) expandHome(path, home string) (string, error) {
 // canonicalWord returns the choice of the setting's kind, such as "auto, on or off", that the
 // text stands for: the same word in another letter case, or a boolean.
 func (v value) canonicalWord() string {
-	choices := items(strings.Replace(v.kind, " or ", ",", 1))
+	choices := settingtype.Items(strings.Replace(v.kind, " or ", ",", 1))
 	if len(choices) < 2 || choices[0] == "path" {
 		return v.text
 	}
@@ -160,13 +161,13 @@ func (v *value) checkMeaning() {
 	case v.key == "advertise" && hasPort(v.text):
 		v.suspect(refuseNever, "%q is not a host name or IP address; leave out the scheme and the port", v.text)
 	case v.key == "seeds":
-		for _, seed := range items(v.text) {
+		for _, seed := range settingtype.Items(v.text) {
 			if !hasPort(seed) || strings.ContainsAny(seed, " ;/") {
 				v.suspect(refuseNever, "%q cannot be joined; write host:port, such as node1:7072, with commas between seeds", seed)
 			}
 		}
 	case v.kind == "list of domains" || v.kind == "list of hosts":
-		for _, name := range items(v.text) {
+		for _, name := range settingtype.Items(v.text) {
 			if strings.ContainsAny(name, " \n;/\"'") {
 				v.suspect(refuseNever, "%q matches no host; write names without a scheme, path or quotes, with commas between them", name)
 			}
@@ -184,21 +185,11 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// items splits a comma-separated list.
-func items(text string) (all []string) {
-	for item := range strings.SplitSeq(text, ",") {
-		if item = strings.TrimSpace(item); item != "" {
-			all = append(all, item)
-		}
-	}
-	return all
-}
-
 // mebibytes is a size that is stored in MiB. A number without a unit is MiB too.
 func mebibytes(of func(*serveConfig) *int) field {
 	f := count(of)
-	plain := f.set
-	f.set = func(c *serveConfig, s string) error {
+	plain := f.Set
+	f.Set = func(c *serveConfig, s string) error {
 		if plain(c, s) == nil {
 			return nil
 		}

@@ -20,7 +20,7 @@ func (g Growth) Supports(days float64) bool {
 
 // Forecast says in one sentence when the drives will be full, or why that is not known.
 func (s Space) Forecast() string {
-	history := roughly(s.Seconds)
+	history := units.Roughly(s.Seconds)
 	switch {
 	case !s.Supports(0):
 		return "No forecast yet: it needs an hour of history."
@@ -29,19 +29,7 @@ func (s Space) Forecast() string {
 	}
 	rate := fmt.Sprintf("at %s a day, measured over the last %s.", units.FormatBytes(s.BytesPerDay), history)
 	if s.DaysToFull == nil {
-		return fmt.Sprintf("Not full within %s %s", roughly(forecastReach*s.Seconds), rate)
+		return fmt.Sprintf("Not full within %s %s", units.Roughly(forecastReach*s.Seconds), rate)
 	}
-	return fmt.Sprintf("Full in %s %s", roughly(*s.DaysToFull*daySeconds), rate)
-}
-
-// roughly rounds a time down to days, hours or minutes.
-func roughly(seconds float64) string {
-	switch minutes := int(seconds+0.5) / 60; {
-	case minutes >= 2*24*60:
-		return count(minutes/(24*60), "day")
-	case minutes >= 2*60:
-		return count(minutes/60, "hour")
-	default:
-		return count(minutes, "minute")
-	}
+	return fmt.Sprintf("Full in %s %s", units.Roughly(*s.DaysToFull*daySeconds), rate)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Freeing is the space that deleted data still takes on the drives. It is zero if there is none.
@@ -26,12 +27,12 @@ func (f Freeing) String() string {
 	if f.Hold != "" {
 		return what + " (size includes parity) is on hold: " + f.Hold
 	}
-	within := count(int(math.Ceil(f.LastSeconds)), "second")
+	within := words.Count(int(math.Ceil(f.LastSeconds)), "second")
 	switch {
 	case f.LastSeconds > 3*3600:
-		within = count(int(math.Ceil(f.LastSeconds/3600)), "hour")
+		within = words.Count(int(math.Ceil(f.LastSeconds/3600)), "hour")
 	case f.LastSeconds > 2*60:
-		within = count(int(math.Ceil(f.LastSeconds/60)), "minute")
+		within = words.Count(int(math.Ceil(f.LastSeconds/60)), "minute")
 	}
 	return what + " will be freed within " + within + " unless it is being downloaded (size includes parity)"
 }

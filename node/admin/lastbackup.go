@@ -3,6 +3,8 @@ package admin
 import (
 	"fmt"
 	"time"
+
+	"github.com/partstore/partstore/internal/words"
 )
 
 // LastBackup is the newest complete backup that "partctl backup create" has reported. Number is 0 if there is none.
@@ -34,10 +36,10 @@ func (b *LastBackup) age() string {
 	case age < time.Minute:
 		return "less than a minute ago"
 	case age < 2*time.Hour:
-		return count(int(age/time.Minute), "minute") + " ago"
+		return words.Count(int(age/time.Minute), "minute") + " ago"
 	case age < 2*day:
-		return count(int(age/time.Hour), "hour") + " ago"
+		return words.Count(int(age/time.Hour), "hour") + " ago"
 	default:
-		return count(int(age/day), "day") + " ago"
+		return words.Count(int(age/day), "day") + " ago"
 	}
 }

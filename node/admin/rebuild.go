@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Rebuild is the progress of a drive that is receiving data, or is about to.
@@ -41,7 +42,7 @@ func (r Rebuild) Progress() string {
 func (w Work) Progress() string {
 	left := units.FormatBytes(w.Left)
 	if w.Unit == "chunks" {
-		left = count(int(w.Left), "chunk")
+		left = words.Count(int(w.Left), "chunk")
 	}
 	text := fmt.Sprintf("%d %%, %s", 100*w.Done/max(w.Done+w.Left, 1), left)
 	switch {
@@ -58,7 +59,7 @@ func (w Work) Progress() string {
 	case w.SecondsLeft == nil:
 		return text + " left"
 	case *w.SecondsLeft < 2*60:
-		return text + " and " + count(int(math.Ceil(*w.SecondsLeft)), "second") + " left"
+		return text + " and " + words.Count(int(math.Ceil(*w.SecondsLeft)), "second") + " left"
 	}
-	return text + " and " + roughly(*w.SecondsLeft) + " left"
+	return text + " and " + units.Roughly(*w.SecondsLeft) + " left"
 }

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/partstore/partstore/internal/words"
 )
 
 // DriveVolume names what a directory is stored on. Compare the names with those of other drives, on any
@@ -84,20 +85,13 @@ func WithSameKey[T any](items []T, key func(T) string) (sets [][]T) {
 // maxListed bounds how many drives, and how many disks or hosts, a message names.
 const maxListed = 8
 
-func abridge(items []string, separator string) string {
-	if more := len(items) - maxListed; more > 0 {
-		items = append(items[:maxListed:maxListed], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(items, separator)
-}
-
 // String names the drives, as NODE:DIRECTORY.
 func (d SharedDisk) String() string {
 	var drives []string
 	for _, s := range d.Drives {
 		drives = append(drives, s.Node.Name+":"+cmp.Or(s.Dir, s.ID.String()))
 	}
-	return fmt.Sprintf("%d drives are on one %s: %s", len(drives), cmp.Or(when(d.OneFileSystem, "file system"), "disk"), abridge(drives, ", "))
+	return fmt.Sprintf("%d drives are on one %s: %s", len(drives), cmp.Or(when(d.OneFileSystem, "file system"), "disk"), words.First(drives, maxListed, ", "))
 }
 
 // DescribeDisks names the drives that share a disk. It returns "" if there are none, or s is nil.
@@ -109,7 +103,7 @@ func (s *Sharing) DescribeDisks() string {
 	for _, d := range s.Disks {
 		all = append(all, d.String())
 	}
-	return abridge(all, "; ")
+	return words.First(all, maxListed, "; ")
 }
 
 // DescribeHosts names the nodes that share a host. It returns "" if there are none, or s is nil.
@@ -121,7 +115,7 @@ func (s *Sharing) DescribeHosts() string {
 	for _, nodes := range s.Hosts {
 		all = append(all, fmt.Sprintf("%d nodes run on one host: %s", len(nodes), names(nodes)))
 	}
-	return abridge(all, "; ")
+	return words.First(all, maxListed, "; ")
 }
 
 // CountSpaceOnce corrects the sums of Add for the drives that share their space.

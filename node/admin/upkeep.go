@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/front"
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Upkeep lists the nodes that need an operator's attention for a reason of their own.
@@ -88,11 +89,11 @@ func (u *Upkeep) Add(n Node) {
 			missing += s.MissingChunks
 		}
 	}
-	u.DrivesUnchecked.addIf(unchecked > 0, n, count(unchecked, "drive")+when(n.AppliedIndex == nil, "; the node is not responding"))
-	u.DrivesIncomplete.addIf(missing > 0, n, "at least "+count(missing, "chunk"))
+	u.DrivesUnchecked.addIf(unchecked > 0, n, words.Count(unchecked, "drive")+when(n.AppliedIndex == nil, "; the node is not responding"))
+	u.DrivesIncomplete.addIf(missing > 0, n, "at least "+words.Count(missing, "chunk"))
 	u.addImpairedDrives(n)
 	if h := n.Heal; h != nil {
-		u.PartsLost.addIf(h.LostParts > 0, n, count(h.LostParts, "part"))
+		u.PartsLost.addIf(h.LostParts > 0, n, words.Count(h.LostParts, "part"))
 	}
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())

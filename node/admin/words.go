@@ -1,9 +1,6 @@
 package admin
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 func when(is bool, text string) string {
 	if !is {
@@ -18,13 +15,6 @@ func names(nodes []NodeRef) string {
 		all = append(all, n.Name)
 	}
 	return strings.Join(all, " ")
-}
-
-func count(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }
 
 // list makes an absent list an empty one: [] in JSON, not null.

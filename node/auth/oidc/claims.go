@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
@@ -65,7 +66,7 @@ func (c claims) describe(names []string) string {
 	var parts []string
 	for i, name := range names {
 		if i == maxLoggedClaims {
-			parts = append(parts, fmt.Sprintf("and %d more", len(names)-i))
+			parts = append(parts, words.More(len(names)-i))
 			break
 		}
 		parts = append(parts, name+"="+describeValue(c.candidates(name)))

@@ -58,7 +58,7 @@ func (s Setting) Parse(v *Values, text string) error {
 		s.Copy(v, &Values{})
 		return nil
 	}
-	return s.parse(v, text)
+	return s.Set(v, text)
 }
 
 // Show returns the text of the setting's value in v.
@@ -66,14 +66,14 @@ func (s Setting) Show(v *Values) string {
 	if s.zero != "" && s.IsZero(v) {
 		return s.zero
 	}
-	return s.show(v)
+	return s.Get(v)
 }
 
 // IsZero reports whether the setting's field in v is empty.
-func (s Setting) IsZero(v *Values) bool { return s.show(v) == s.show(&Values{}) }
+func (s Setting) IsZero(v *Values) bool { return s.Get(v) == s.Get(&Values{}) }
 
 // Copy copies the setting's value.
-func (s Setting) Copy(to, from *Values) { s.assign(to, from) }
+func (s Setting) Copy(to, from *Values) { s.Assign(to, from) }
 
 // Normalize validates a new cluster value by itself, and returns the text to store. Live.Check tells whether it suits
 // the other settings.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/object"
@@ -307,9 +307,5 @@ func (s *partSearch) describeLost() string {
 const maxListedDrives = 6
 
 func listDrives(set map[string]bool) string {
-	names := slices.Sorted(maps.Keys(set))
-	if more := len(names) - maxListedDrives; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListedDrives], ", "), more)
-	}
-	return strings.Join(names, ", ")
+	return words.First(slices.Sorted(maps.Keys(set)), maxListedDrives, ", ")
 }

@@ -7,9 +7,9 @@ package bottleneck
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/peer/links"
 )
@@ -99,12 +99,5 @@ func (s *subjects) limit(kind admin.LimitKind, format string) []admin.UploadLimi
 	if len(s.texts) == 0 {
 		return nil
 	}
-	return []admin.UploadLimit{{Kind: kind, Slow: s.slow, Nodes: s.nodes, Message: fmt.Sprintf(format, shortList(s.texts))}}
-}
-
-func shortList(texts []string) string {
-	if len(texts) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(texts[:maxNamed], ", "), len(texts)-maxNamed)
-	}
-	return strings.Join(texts, ", ")
+	return []admin.UploadLimit{{Kind: kind, Slow: s.slow, Nodes: s.nodes, Message: fmt.Sprintf(format, words.First(s.texts, maxNamed, ", "))}}
 }

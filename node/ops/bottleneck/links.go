@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/peer/links"
 )
@@ -97,7 +98,7 @@ func (all routes) senders() string {
 	for _, r := range all {
 		names = append(names, r.from.Name)
 	}
-	return shortList(names)
+	return words.First(names, maxNamed, ", ")
 }
 
 // isSlow reports whether r is much slower than the other routes of its sender. An upload that needs all its chunks

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/ops/provision"
 	"github.com/partstore/partstore/node/peer/calls"
@@ -76,7 +77,7 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	}
 	finding := summarizeProblems(plan.Revision, problems)
 	if old := ap.finding.Swap(&finding); finding != "" && (old == nil || *old != finding) {
-		ap.cfg.Logger.Warn("the provisioning document differs from the registry", "revision", plan.Revision, "problems", strings.Join(problems, "; "))
+		ap.cfg.Logger.Warn("the provisioning document differs from the registry", "revision", plan.Revision, "problems", words.First(problems, maxListedProblems, "; "))
 	}
 	return err
 }
@@ -93,9 +94,6 @@ func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool 
 
 // summarizeProblems returns one line that lists the first problems, or "" if there are none.
 func summarizeProblems(revision uint64, problems []string) string {
-	if more := len(problems) - maxListedProblems; more > 0 {
-		problems = append(problems[:maxListedProblems:maxListedProblems], fmt.Sprintf("and %d more", more))
-	}
 	if len(problems) == 0 {
 		return ""
 	}

@@ -4,11 +4,11 @@ package deletepreview
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/clustersettings"
@@ -98,9 +98,5 @@ func (e *examples) after(introduction string) string {
 	if e.count == 0 {
 		return ""
 	}
-	text := introduction + ": " + strings.Join(e.first, "; ")
-	if more := e.count - len(e.first); more > 0 {
-		text += fmt.Sprintf("; and %d more", more)
-	}
-	return text
+	return introduction + ": " + words.Some(e.first, e.count, "; ")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -17,7 +18,7 @@ func unfinishedRestore(s *admin.Status) string {
 	if left == nil {
 		return ""
 	}
-	parts := count(int(left.Parts), "part")
+	parts := words.Count(int(left.Parts), "part")
 	return fmt.Sprintf("the restore is not finished: %s (%s) must still be copied from a backup",
 		parts, units.FormatBytes(left.Bytes)) +
 		when(s.Groups.Total == 0, ". Uploads are refused until that begins")

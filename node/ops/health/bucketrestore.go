@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -15,7 +16,7 @@ func restoringBuckets(s *admin.Status, stalled bool) string {
 		case stalled && r.Problem != "":
 			all = append(all, fmt.Sprintf("the restore of bucket %q is stalled: %s", r.Bucket, r.Problem))
 		case !stalled && r.Problem == "":
-			all = append(all, fmt.Sprintf("bucket %q is being restored (%s checked)", r.Bucket, count(int(r.Checked), "key")))
+			all = append(all, fmt.Sprintf("bucket %q is being restored (%s checked)", r.Bucket, words.Count(int(r.Checked), "key")))
 		}
 	}
 	return strings.Join(all, "; ")

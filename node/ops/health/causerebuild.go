@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -65,7 +66,7 @@ func (s causeSearch) describeRebuild() string {
 	}
 	restores := slices.ContainsFunc(s.Rebuilds, func(r admin.Rebuild) bool { return r.Restores })
 	if len(s.Rebuilds) > 1 && len(s.Work) > 0 {
-		return cmp.Or(when(restores, "Rebuilding onto "), "Moving data to ") + count(len(s.Rebuilds), "drive") + ": " + s.Work[0].Progress()
+		return cmp.Or(when(restores, "Rebuilding onto "), "Moving data to ") + words.Count(len(s.Rebuilds), "drive") + ": " + s.Work[0].Progress()
 	}
 	only := s.Rebuilds[0]
 	drive := only.Node.Name + ":" + cmp.Or(only.Dir, only.Store.String())

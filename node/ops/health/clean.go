@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -37,7 +38,7 @@ func UntilClean(ctx context.Context, c *admin.Client) ([]string, error) {
 	}
 	waits = untilAssigned(&s, list.Nodes)
 	if len(waits) == 0 && len(s.Rebuilds) > 0 {
-		waits = append(waits, "data to move to "+count(len(s.Rebuilds), "drive"))
+		waits = append(waits, "data to move to "+words.Count(len(s.Rebuilds), "drive"))
 	}
 	left, narrow := 0, 0
 	for _, n := range list.Nodes {
@@ -78,10 +79,10 @@ func untilAssigned(s *admin.Status, nodes []admin.Node) (waits []string) {
 		}
 	}
 	if draining > 0 {
-		waits = append(waits, count(draining, "slot")+" to move off draining drives")
+		waits = append(waits, words.Count(draining, "slot")+" to move off draining drives")
 	}
 	if s.Groups.Empty > 0 && s.Scheme != layout.SingleCopy && takers >= s.Scheme.Total() {
-		waits = append(waits, count(s.Groups.Empty, "empty slot")+" to assign to a drive")
+		waits = append(waits, words.Count(s.Groups.Empty, "empty slot")+" to assign to a drive")
 	}
 	return waits
 }

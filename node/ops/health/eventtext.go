@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -108,7 +109,7 @@ func (n eventNames) moveSentence(reason string) string {
 	}
 	why, slots := match[1], match[3]
 	if drives, err := strconv.Atoi(match[2]); err == nil {
-		why += ", " + count(drives, "new drive")
+		why += ", " + words.Count(drives, "new drive")
 	}
 	return "Started to move " + n.readable(slots) + "; reason: " + why
 }

@@ -2,9 +2,9 @@ package health
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -13,6 +13,5 @@ func expiringKeysMessage(e admin.ExpiringKeys) string {
 	for _, k := range e.First {
 		named = append(named, fmt.Sprintf("%q (%s)", k.ID, k.Expires.UTC().Format(time.RFC3339)))
 	}
-	more := e.Count - len(named)
-	return when(e.Count > 0, "access keys expire within a week: "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other key")))
+	return when(e.Count > 0, "access keys expire within a week: "+words.Some(named, e.Count, ", "))
 }

@@ -2,8 +2,8 @@ package health
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -25,8 +25,7 @@ func feedConsumersMessage(l admin.FeedConsumers, what string) string {
 	for _, c := range l.First {
 		named = append(named, fmt.Sprintf("bucket %q to target %q", c.Bucket, c.Target))
 	}
-	more := l.Count - len(named)
-	return when(l.Count > 0, what+": "+strings.Join(named, ", ")+when(more > 0, fmt.Sprintf(" and %d more", more)))
+	return when(l.Count > 0, what+": "+words.Some(named, l.Count, ", "))
 }
 
 // OfFeeds returns the consumers that need attention.

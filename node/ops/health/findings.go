@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -85,7 +86,7 @@ var findings = []finding{
 		risk:  "objects in these groups cannot be read",
 		do:    startOrWait + ". Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.Unreadable > 0, count(s.Groups.Unreadable, "group")+" with too few drives online to be read"+
+			return when(s.Groups.Unreadable > 0, words.Count(s.Groups.Unreadable, "group")+" with too few drives online to be read"+
 				when(s.Groups.Refusing, ", and uploads are refused")+whoIsDown(s))
 		},
 		nodes: downNodes,
@@ -117,7 +118,7 @@ var findings = []finding{
 		risk:  "all uploads are refused, and further drive failures can lose data",
 		do:    "check the drives and the kernel log (`dmesg`). If you have fixed the cause, run `partctl drive in DRIVE`. Otherwise [replace the fenced drives](../guides/drives.md#replace-a-drive)",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "drive")+" fenced, and uploads are refused; reads and deletes continue")
+			return when(s.Groups.Refusing && s.Stores.Fenced > 0, words.Count(s.Stores.Fenced, "drive")+" fenced, and uploads are refused; reads and deletes continue")
 		},
 		nodes: fencedNodes, cure: resumeUploads,
 	},
@@ -253,7 +254,7 @@ var findings = []finding{
 		risk:  "applications never learn of these changes. The objects are not affected",
 		do:    "repair the receiver, and have its owner catch up from a listing of the bucket. Then clear this finding with `partctl feed acknowledge`",
 		found: func(s *admin.Status) string {
-			return feedConsumersMessage(s.Feeds.Lost, count(int(s.Feeds.LostNotifications), "notification")+" lost")
+			return feedConsumersMessage(s.Feeds.Lost, words.Count(int(s.Feeds.LostNotifications), "notification")+" lost")
 		},
 		cure: func(*admin.Status) [][]string {
 			return append(showFeeds(nil), []string{"partctl", "feed", "acknowledge"})
@@ -369,7 +370,7 @@ var findings = []finding{
 		risk:  "one more drive failure will lose data",
 		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.WithoutMargin > 0, count(s.Groups.WithoutMargin, "group")+" with no redundancy left"+whoIsDown(s))
+			return when(s.Groups.WithoutMargin > 0, words.Count(s.Groups.WithoutMargin, "group")+" with no redundancy left"+whoIsDown(s))
 		},
 		nodes: downNodes,
 		cure:  restoreRedundancy,
@@ -380,7 +381,7 @@ var findings = []finding{
 		risk:  "fault tolerance is reduced",
 		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.Degraded > 0, count(s.Groups.Degraded, "group")+" with reduced redundancy"+whoIsDown(s))
+			return when(s.Groups.Degraded > 0, words.Count(s.Groups.Degraded, "group")+" with reduced redundancy"+whoIsDown(s))
 		},
 		nodes: downNodes,
 		cure:  restoreRedundancy,
@@ -391,7 +392,7 @@ var findings = []finding{
 		risk:  "redundancy stays reduced, because the data of these drives is not rebuilt",
 		do:    "add a node or a drive, or delete objects. The rebuild then starts automatically",
 		found: func(s *admin.Status) string {
-			return when(s.Stores.Waiting > 0, count(s.Stores.Waiting, "slot")+" of drives marked out or dead "+whyWaiting(s))
+			return when(s.Stores.Waiting > 0, words.Count(s.Stores.Waiting, "slot")+" of drives marked out or dead "+whyWaiting(s))
 		},
 		cure: inviteNode,
 	},
@@ -401,7 +402,7 @@ var findings = []finding{
 		risk:  "none while the move makes progress. If it stalls, some chunks may be unavailable",
 		do:    "wait. `partctl repair status` shows the progress",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.Moving > 0, count(s.Groups.Moving, "slot")+" being moved to other drives")
+			return when(s.Groups.Moving > 0, words.Count(s.Groups.Moving, "slot")+" being moved to other drives")
 		},
 		cure: func(*admin.Status) [][]string { return commands("partctl", "repair", "status") },
 	},
@@ -411,7 +412,7 @@ var findings = []finding{
 		risk:  "another node failure can lose data",
 		do:    "add a node. The data is then rebalanced automatically",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.NarrowNode > 0, count(s.Groups.NarrowNode, "group")+" can no longer tolerate a node failure")
+			return when(s.Groups.NarrowNode > 0, words.Count(s.Groups.NarrowNode, "group")+" can no longer tolerate a node failure")
 		},
 		cure: inviteNode,
 	},
@@ -421,7 +422,7 @@ var findings = []finding{
 		risk:  "its capacity and its copy of the registry are unavailable",
 		do:    "start the node, or wait if it is restarting. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node)",
 		found: func(s *admin.Status) string {
-			return when(s.Nodes.Idle > 0, count(s.Nodes.Idle, "node")+" without slots offline"+whoIsDown(s))
+			return when(s.Nodes.Idle > 0, words.Count(s.Nodes.Idle, "node")+" without slots offline"+whoIsDown(s))
 		},
 		nodes: downNodes,
 		cure:  removeIdle,
@@ -432,7 +433,7 @@ var findings = []finding{
 		risk:  "redundancy and capacity are reduced",
 		do:    "mount the drive; the node then uses it automatically. `partctl node list` shows why the drive is not open. If it is lost permanently, [replace it](../guides/drives.md#replace-a-drive)",
 		found: func(s *admin.Status) string {
-			return when(s.Stores.Missing+s.Stores.NoDrives > 0, count(s.Stores.Missing+s.Stores.NoDrives, "drive")+howMissing(s))
+			return when(s.Stores.Missing+s.Stores.NoDrives > 0, words.Count(s.Stores.Missing+s.Stores.NoDrives, "drive")+howMissing(s))
 		},
 		cure: forgetMissing,
 	},
@@ -442,7 +443,7 @@ var findings = []finding{
 		risk:  "redundancy and capacity are reduced",
 		do:    "check the drive and the kernel log (`dmesg`). If you have fixed the cause, run `partctl drive in DRIVE`. Otherwise [replace the drive](../guides/drives.md#replace-a-drive)",
 		found: func(s *admin.Status) string {
-			return when(!s.Groups.Refusing && s.Stores.Fenced > 0, count(s.Stores.Fenced, "drive")+" fenced (read-only after a failed sync)")
+			return when(!s.Groups.Refusing && s.Stores.Fenced > 0, words.Count(s.Stores.Fenced, "drive")+" fenced (read-only after a failed sync)")
 		},
 		nodes: fencedNodes,
 	},
@@ -715,7 +716,7 @@ var findings = []finding{
 		risk:  "a rack or zone failure can lose data",
 		do:    "to restore that tolerance, add nodes to the racks or zones that have the fewest",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.NarrowNode == 0 && s.Groups.Narrow > 0, count(s.Groups.Narrow, "group")+" can no longer tolerate a rack or zone failure")
+			return when(s.Groups.NarrowNode == 0 && s.Groups.Narrow > 0, words.Count(s.Groups.Narrow, "group")+" can no longer tolerate a rack or zone failure")
 		},
 	},
 	{
@@ -933,7 +934,7 @@ var findings = []finding{
 		risk:  "the node starts slowly and may run out of memory",
 		do:    "add nodes or drives, or delete objects. Allow 24 MB of memory per million chunks on a node. `partctl node list -o json` shows the `chunks` of each drive",
 		found: func(s *admin.Status) string {
-			return when(s.Stores.TooManyChunks > 0, fmt.Sprintf("%s with more than %d million chunks", count(s.Stores.TooManyChunks, "drive"), admin.MaxDriveChunks/1_000_000))
+			return when(s.Stores.TooManyChunks > 0, fmt.Sprintf("%s with more than %d million chunks", words.Count(s.Stores.TooManyChunks, "drive"), admin.MaxDriveChunks/1_000_000))
 		},
 		cure: inviteNode,
 	},
@@ -945,10 +946,10 @@ var findings = []finding{
 		found: func(s *admin.Status) string {
 			var all []string
 			if s.Stores.Over90 > 0 {
-				all = append(all, count(s.Stores.Over90, "drive")+" more than 90% full")
+				all = append(all, words.Count(s.Stores.Over90, "drive")+" more than 90% full")
 			}
 			if s.Stores.Over80 > 0 {
-				all = append(all, count(s.Stores.Over80, "drive")+" more than 80% full")
+				all = append(all, words.Count(s.Stores.Over80, "drive")+" more than 80% full")
 			}
 			return strings.Join(all, ", ")
 		},

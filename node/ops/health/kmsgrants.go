@@ -2,8 +2,8 @@ package health
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -12,8 +12,7 @@ func missingGrantsMessage(m admin.MissingGrants) string {
 	for _, g := range m.First {
 		named = append(named, g.Message)
 	}
-	more := m.Count - len(named)
-	return strings.Join(named, "; ") + when(more > 0, "; and "+count(more, "other missing grant"))
+	return words.Some(named, m.Count, "; ")
 }
 
 func missingGrantsCommands(m admin.MissingGrants) (all [][]string) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -27,7 +28,7 @@ func migrating(s *admin.Status, failing bool) string {
 		if openMigrationFailing(m) != failing || waitsForSpace(s, m) {
 			continue
 		}
-		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, count(int(m.Left), "version"))
+		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, words.Count(int(m.Left), "version"))
 		if m.Failed > 0 {
 			text += fmt.Sprintf(" (%d failed)", m.Failed)
 		}
@@ -37,7 +38,7 @@ func migrating(s *admin.Status, failing bool) string {
 		all = append(all, text)
 	}
 	if more := len(all) - maxNamedMigrations; more > 0 {
-		all = append(all[:maxNamedMigrations], "and "+count(more, "more migration"))
+		all = append(all[:maxNamedMigrations], words.More(more))
 	}
 	if s.Takeover.State != "" && s.Takeover.NeedsAttention == failing && !awaitsFree(s.Takeover) {
 		text := cmp.Or(s.Takeover.Advice, admin.DescribeTakeover(s.Takeover.State))

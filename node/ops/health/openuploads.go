@@ -2,19 +2,18 @@ package health
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func openUploadsMessage(u admin.OpenUploads) string {
 	var named []string
 	for _, b := range u.First {
-		named = append(named, fmt.Sprintf("%q (%s)", b.Bucket, count(int(b.Uploads), "open upload")))
+		named = append(named, fmt.Sprintf("%q (%s)", b.Bucket, words.Count(int(b.Uploads), "open upload")))
 	}
-	more := u.Count - len(named)
-	return when(u.Count > 0, fmt.Sprintf("new multipart uploads are refused, because max_open_uploads (%d) is reached in: %s%s",
-		u.Limit, strings.Join(named, ", "), when(more > 0, " and "+count(more, "other bucket"))))
+	return when(u.Count > 0, fmt.Sprintf("new multipart uploads are refused, because max_open_uploads (%d) is reached in: %s",
+		u.Limit, words.Some(named, u.Count, ", ")))
 }
 
 func openUploadsCommands(u admin.OpenUploads) (all [][]string) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -27,7 +28,7 @@ func settingDifferenceDescribe(d admin.SettingDifference) string {
 	for _, value := range values {
 		named := users[value][:min(len(users[value]), namedLapses)]
 		more := len(users[value]) - len(named)
-		texts = append(texts, fmt.Sprintf("%.200q on %s", value, names(named))+when(more > 0, " and "+count(more, "other node")))
+		texts = append(texts, fmt.Sprintf("%.200q on %s", value, names(named))+when(more > 0, " "+words.More(more)))
 	}
 	return d.Key + " is " + strings.Join(texts, ", but ")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -160,15 +161,15 @@ func describeTolerance(s *admin.Status) string {
 	text := []string{toleranceDescribe(*t, s.Survives)}
 	switch {
 	case onlySharedDiskIsFatal(s):
-		text[0] = count(t.Nodes, "node") + ", but not " + sharedDisk(s) + "."
+		text[0] = words.Count(t.Nodes, "node") + ", but not " + sharedDisk(s) + "."
 	case t.Hosts == nil:
 	case *t.Hosts == 0:
 		text = append(text, "Some nodes share a host, and the loss of that host can lose data.")
 	default:
-		text = append(text, fmt.Sprintf("Some nodes share a host, so only %s can fail.", count(*t.Hosts, "host")))
+		text = append(text, fmt.Sprintf("Some nodes share a host, so only %s can fail.", words.Count(*t.Hosts, "host")))
 	}
 	if t.DataDrives > t.Drives {
-		text = append(text, fmt.Sprintf("The registry is the limit; the chunks alone tolerate %s.", count(t.DataDrives, "drive failure")))
+		text = append(text, fmt.Sprintf("The registry is the limit; the chunks alone tolerate %s.", words.Count(t.DataDrives, "drive failure")))
 	}
 	if len(s.Voters) == 2 || len(s.Voters) == 1 && t.Nodes > 0 {
 		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", cmp.Or(when(len(s.Voters) == 2, "a voter"), names(s.Voters))))
@@ -177,7 +178,7 @@ func describeTolerance(s *admin.Status) string {
 		text = append(text, "That excludes the objects that were not restored.")
 	}
 	if len(s.Fenced) > 0 {
-		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", count(len(s.Fenced), "fenced drive")))
+		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", words.Count(len(s.Fenced), "fenced drive")))
 	}
 	if len(s.Upkeep.DrivesUnchecked) > 0 {
 		text = append(text, "It may be less, because some drives are not checked yet.")
@@ -190,7 +191,7 @@ func describeTolerance(s *admin.Status) string {
 
 // toleranceDescribe also names a rack or zone, if that is the widest failure that the cluster survives.
 func toleranceDescribe(t admin.Tolerance, widest string) string {
-	drives, nodes := count(t.Drives, "drive"), count(t.Nodes, "node")
+	drives, nodes := words.Count(t.Drives, "drive"), words.Count(t.Nodes, "node")
 	switch {
 	case t.Nodes == 0:
 		return drives + ", but not a whole node."

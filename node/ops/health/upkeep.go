@@ -2,8 +2,8 @@ package health
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -16,8 +16,7 @@ func lapsesMessage(l admin.Lapses, what string) string {
 	for _, one := range l[:min(len(l), namedLapses)] {
 		named = append(named, fmt.Sprintf("%s (%s)", one.Name, one.Detail))
 	}
-	more := len(l) - len(named)
-	return when(len(l) > 0, what+": "+strings.Join(named, ", ")+when(more > 0, " and "+count(more, "other node")))
+	return when(len(l) > 0, what+": "+words.Some(named, len(l), ", "))
 }
 
 func lapsesNodes(l admin.Lapses) (all []admin.NodeRef) {

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/partstore/partstore/node/admin"
@@ -28,11 +27,4 @@ func names(nodes []admin.NodeRef) string {
 		all = append(all, n.Name)
 	}
 	return strings.Join(all, " ")
-}
-
-func count(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -91,10 +91,7 @@ func (d kmsDeleter) check(ctx context.Context, q admin.KMSKeyDeletion) error {
 	if err != nil || len(buckets) == 0 {
 		return err
 	}
-	list := strings.Join(buckets[:min(len(buckets), 10)], ", ")
-	if len(buckets) > 10 {
-		list += fmt.Sprintf(" and %d more", len(buckets)-10)
-	}
+	list := words.First(buckets, 10, ", ")
 	return fmt.Errorf("%w: %q is the default encryption of these buckets: %s. Change their default encryption first. "+
 		"To delete the key anyway, add --override allow-data-loss", admin.ErrKMSKeyInUse, q.Name, list)
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/sealing"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/transfer/target"
@@ -126,11 +126,8 @@ func (o *Operator) RemoveTarget(ctx context.Context, name string, force bool) (a
 	if err != nil {
 		return t, err
 	}
-	if n := len(t.UsedBy); n > 0 && !force {
-		buckets := strings.Join(t.UsedBy[:min(n, 10)], ", ")
-		if n > 10 {
-			buckets += fmt.Sprintf(" and %d more", n-10)
-		}
+	if len(t.UsedBy) > 0 && !force {
+		buckets := words.First(t.UsedBy, 10, ", ")
 		return t, fmt.Errorf("%w: target %s is in use by these buckets: %s; remove their rules or finish their migration first, or use --force. "+
 			"A deleted bucket counts until its backlog is delivered or 24 hours have passed", admin.ErrRefused, name, buckets)
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/cluster/clustersettings"
 	"github.com/partstore/partstore/node/cluster/plan"
 	"github.com/partstore/partstore/node/ops/health"
 )
@@ -153,7 +153,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	cl.open.Manager.AddToStatus(&s)
 	s.Evidence = admin.Evidence{
 		Nodes: admin.Present(nodes), Installation: cl.cfg.Installation, Stuck: stuck, Received: cl.recentReceivers(topology),
-		GCGrace:       clustersettings.ShowDuration(cl.open.GCGrace.Get()),
+		GCGrace:       units.FormatDuration(cl.open.GCGrace.Get()),
 		FormerAddress: cl.cfg.Agent.FormerAddress(),
 	}
 	s.ClocksDiffer = cl.open.Clock.Undecided()

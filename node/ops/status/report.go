@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/auth/kms"
@@ -157,10 +157,7 @@ func summarizeKMS(problems []kms.Problem) string {
 	for _, p := range problems[:min(len(problems), listed)] {
 		lines = append(lines, fmt.Sprintf("key %q: %v", p.Key, p.Err))
 	}
-	if more := len(problems) - listed; more > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(lines, "; ")
+	return words.Some(lines, len(problems), "; ")
 }
 
 // Spaces returns, for each drive, the name of the file system or storage pool that provides its free space. Drives

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/s3header"
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
@@ -83,7 +84,7 @@ func differentNames(what string, ours, theirs map[string]string) (found []string
 		}
 	}
 	if more := len(found) - maxNamed; more > 0 {
-		found = append(found[:maxNamed], fmt.Sprintf("%d more", more))
+		found = append(found[:maxNamed], words.More(more))
 	}
 	return found
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Figure is one labelled line of a summary.
@@ -25,7 +26,7 @@ func (t *totals) addIf(so bool, label, format string, args ...any) {
 
 // Setup returns the line that says what was run.
 func (r *Report) Setup() Figure {
-	clients, endpoints := counted(int64(r.Clients), "client"), counted(int64(len(r.Endpoints)), "endpoint")
+	clients, endpoints := words.Count(int64(r.Clients), "client"), words.Count(int64(len(r.Endpoints)), "endpoint")
 	return Figure{"Workload", fmt.Sprintf("%s, %s, %s, %.1f s, seed %d", r.Workload, clients, endpoints, r.Seconds, r.Seed)}
 }
 
@@ -34,10 +35,10 @@ func (r *Report) Totals() []Figure {
 	parts, objects := r.Operations["put_part"], r.Operations["put_object"]
 	var uploaded []string
 	if parts.Count > 0 {
-		uploaded = append(uploaded, counted(parts.Count, "part"))
+		uploaded = append(uploaded, words.Count(parts.Count, "part"))
 	}
 	if objects.Count > 0 {
-		uploaded = append(uploaded, counted(objects.Count, "whole object"))
+		uploaded = append(uploaded, words.Count(objects.Count, "whole object"))
 	}
 	var t totals
 	t.addIf(uploaded != nil, "Uploaded", "%s in %s", units.FormatBytes(parts.Bytes+objects.Bytes), strings.Join(uploaded, " and "))
@@ -62,16 +63,16 @@ func (v *Verification) Totals() []Figure {
 }
 
 func (t *totals) addLedger(v *Verification) {
-	through := counted(int64(v.Nodes), "endpoint")
+	through := words.Count(int64(v.Nodes), "endpoint")
 	t.addIf(v.Acknowledged > 0, "Verified", "%d of %d writes and deletes, through %s", v.Verified, v.Acknowledged-v.Superseded, through)
-	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", counted(v.Superseded, "earlier write"))
-	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", counted(v.Ambiguous, "unacknowledged write"))
-	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", counted(v.Listed, "part"))
+	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", words.Count(v.Superseded, "earlier write"))
+	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", words.Count(v.Ambiguous, "unacknowledged write"))
+	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", words.Count(v.Listed, "part"))
 	t.addIf(v.Bytes > 0, "Read back", "%s", units.FormatBytes(v.Bytes))
 }
 
 func (t *totals) addRequests(all Operation) {
-	t.addIf(all.ErrorCount() > 0, "Errors", "%s: %s", counted(all.ErrorCount(), "failed request"), strings.Join(all.errorsByCode(), ", "))
+	t.addIf(all.ErrorCount() > 0, "Errors", "%s: %s", words.Count(all.ErrorCount(), "failed request"), strings.Join(all.errorsByCode(), ", "))
 	t.addIf(all.Count > 0, "Throughput", "%.1f MiB/s, %.1f operations/s", all.BytesPerSec/(1<<20), all.PerSecond)
 }
 

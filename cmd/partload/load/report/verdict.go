@@ -3,6 +3,8 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"github.com/partstore/partstore/internal/words"
 )
 
 // Grade is the first word of a verdict.
@@ -61,15 +63,15 @@ func (r *Report) Verdict() Verdict {
 		v.Sentences = append(v.Sentences, "Objective missed: "+term+".")
 	}
 	v.sayIf(succeeded == 0, "No operation succeeded.")
-	v.sayIf(r.Failed > 0, "%s failed permanently.", counted(r.Failed, "operation"))
-	v.sayIf(r.Arrivals.Dropped > 0, "%s never started, because all clients were busy.", counted(r.Arrivals.Dropped, "operation"))
+	v.sayIf(r.Failed > 0, "%s failed permanently.", words.Count(r.Failed, "operation"))
+	v.sayIf(r.Arrivals.Dropped > 0, "%s never started, because all clients were busy.", words.Count(r.Arrivals.Dropped, "operation"))
 	v.sayIf(r.failsStrictly(), "--strict allows no failed or dropped request, and the run had %d.", r.Errors+r.Arrivals.Dropped)
 	if v.Grade == Failed {
 		return v
 	}
 
 	v.sayIf(v.Grade == OK && r.Errors == 0, "Every operation succeeded.")
-	v.sayIf(r.Errors > 0 && r.Failed == 0, "%s failed, but no operation ran out of retries.", counted(r.Errors, "request"))
+	v.sayIf(r.Errors > 0 && r.Failed == 0, "%s failed, but no operation ran out of retries.", words.Count(r.Errors, "request"))
 	v.explainReads(read)
 	v.sayIf(v.Grade == Warning && incomplete, "To make such a run exit with status 1 instead of 0, add --strict.")
 	return v
@@ -107,15 +109,7 @@ func (v *Verdict) explainUnreadable(of *Verification) {
 		return
 	}
 	v.Sentences = append(v.Sentences,
-		counted(of.Unreadable, "item")+" could not be read through every endpoint.",
+		words.Count(of.Unreadable, "item")+" could not be read through every endpoint.",
 		"The first error was: "+of.Why,
 		"If a node is offline, repeat the command with only the other nodes in --endpoint.")
-}
-
-// counted returns a number with its noun, such as "1 part" or "2 parts".
-func counted(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/internal/units"
+	"github.com/partstore/partstore/internal/words"
 )
 
 type parser struct {
@@ -49,7 +49,7 @@ func Parse(text string, src Source) (*Document, error) {
 // Join is errors.Join for the first mistakes of a document.
 func Join(errs []error) error {
 	if more := len(errs) - maxErrors; more > 0 {
-		errs = append(errs[:maxErrors:maxErrors], fmt.Errorf("and %d more", more))
+		errs = append(errs[:maxErrors:maxErrors], errors.New(words.More(more)))
 	}
 	return errors.Join(errs...)
 }

@@ -26,9 +26,6 @@ func parseYAML(text string, left *budget) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if strings.ContainsRune(text, 0) {
-		return nil, errors.New("the document contains NUL bytes; save it as UTF-8")
-	}
 	if at := pastedIndent.FindStringIndex(text); at != nil {
 		return nil, fmt.Errorf("line %d is indented with a non-breaking space; use plain spaces", strings.Count(text[:at[0]], "\n")+1)
 	}
@@ -44,7 +41,7 @@ func parseYAML(text string, left *budget) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return root, left.resolve(root, 0)
 		case err != nil:
-			return nil, syntaxError(text, err)
+			return nil, textfile.ExplainYAML(text, err)
 		case len(doc.Content) == 0 || isNull(doc.Content[0]):
 		case root != nil:
 			return nil, fmt.Errorf("line %d: a second YAML document starts here; remove the --- line and merge the two", doc.Line)
@@ -68,32 +65,6 @@ func jsonToYAML(token string) string {
 		return decoded
 	}
 	return token
-}
-
-// syntaxError adds the likely cause to an error of the YAML library.
-func syntaxError(text string, err error) error {
-	reason := strings.TrimPrefix(err.Error(), "yaml: ")
-	if strings.HasPrefix(reason, "unknown anchor") { // the library quotes it
-		return errors.New("invalid YAML: a value begins with *, but is not an alias; put it in quotes")
-	}
-	isJSON := strings.HasPrefix(strings.TrimSpace(text), "{")
-	for i, line := range strings.Split(text, "\n") {
-		var cause string
-		switch start := strings.TrimLeft(line, " \t"); {
-		case strings.HasPrefix(start, "```"):
-			cause = "is a Markdown code fence; remove it"
-		case strings.HasPrefix(start, "//"), strings.HasPrefix(start, "/*"):
-			cause = "has a comment that does not start with #"
-		case strings.Contains(line, ":\u00a0"):
-			cause = "has a non-breaking space; use a plain space"
-		case strings.HasPrefix(strings.TrimLeft(line, " "), "\t") && !isJSON:
-			cause = "is indented with a tab; use spaces"
-		default:
-			continue
-		}
-		return fmt.Errorf("invalid YAML: %s (line %d %s)", reason, i+1, cause)
-	}
-	return fmt.Errorf("invalid YAML: %s (check the indentation, and quote values that contain special characters such as * : [ or {)", reason)
 }
 
 // budget is what is left of the limits. An alias counts each time it is used.
