@@ -115,7 +115,7 @@ func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
 	testrace.Skip(t, "shares no memory")
 	t.Parallel()
 	base := vfs.NewMem()
-	d := openDisk(t, crashConfig(base, layout.StoreID{}))
+	d := openDisk(t, crashConfig(base, layout.DriveID{}))
 	kept := thinOut(t, d, writeChunks(t, d, 0, 30, 30_000), oneIn(10))
 	kept = append(kept, thinOut(t, d, writeChunks(t, d, 30, 60, 30_000), func(n int) bool { return n != 20 })...)
 	d.Close()
@@ -125,13 +125,13 @@ func TestPowerLossWhileTombstonesAreRewritten(t *testing.T) {
 	overwrite(t, base, name, append(bytes.Repeat(file[:40], 5000), file...))
 	var last *vfs.Mem
 	cutAnywhere(t, base, plainDrive, func(fsys vfs.FS) {
-		if d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{})); err == nil {
+		if d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.DriveID{})); err == nil {
 			d.Settle()
 			d.Close()
 		}
 	}, func(cut string, left *vfs.Mem) {
 		last = left.Crash()
-		d := openDisk(t, crashConfig(left, layout.StoreID{}))
+		d := openDisk(t, crashConfig(left, layout.DriveID{}))
 		defer d.Close()
 		if got := d.Usage().Chunks; got != len(kept) {
 			t.Errorf("%s: %d chunks, want %d", cut, got, len(kept))
@@ -271,7 +271,7 @@ func TestPowerLossWhileADamagedChunkIsMoved(t *testing.T) {
 func TestAnUnreadableChunkStaysInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := newFaulty()
-		d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+		d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 		kept := thinOut(t, d, writeChunks(t, d, 0, 70, 30_000), oneIn(10))
 		before := segmentFiles(t, fsys)
 		fsys.fail.Store(&failure{vfs.OpRead, before[0], syscall.EIO})
@@ -290,7 +290,7 @@ func TestAnUnreadableChunkStaysInPlace(t *testing.T) {
 
 func TestASegmentWithADamagedFooterIsCompacted(t *testing.T) {
 	mem := vfs.NewMem()
-	d := openDisk(t, crashConfig(mem, layout.StoreID{}))
+	d := openDisk(t, crashConfig(mem, layout.DriveID{}))
 	ids := writeChunks(t, d, 0, 40, 30_000)
 	d.Settle()
 	name := segmentFiles(t, mem)[0]
@@ -316,7 +316,7 @@ func TestAMoveLosesToADeleteAndAReplacement(t *testing.T) {
 		}
 		return nil
 	}}
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	kept := thinOut(t, d, writeChunks(t, d, 0, 40, 30_000), oneIn(10))
 	during.Store(new(func() {
 		if err := errors.Join(d.Delete(t.Context(), kept[0]), replaceChunk(t, d, kept[1], []byte("new"))); err != nil {
@@ -324,7 +324,7 @@ func TestAMoveLosesToADeleteAndAReplacement(t *testing.T) {
 		}
 	}))
 	d.Settle()
-	for _, d := range []*chunkstore.Disk{d, openDisk(t, crashConfig(mem.Crash(), layout.StoreID{}))} {
+	for _, d := range []*chunkstore.Disk{d, openDisk(t, crashConfig(mem.Crash(), layout.DriveID{}))} {
 		checkAbsent(t, d, kept[0])
 		checkContent(t, d, kept[1], "new")
 		checkChunks(t, d, kept[2:], 30_000)
@@ -342,13 +342,13 @@ func TestAMoveThatFailsLeavesNoCopy(t *testing.T) {
 				return syscall.ENOSPC
 			}
 			return nil
-		}}, layout.StoreID{}))
+		}}, layout.DriveID{}))
 		kept := thinOut(t, d, writeChunks(t, d, 0, 40, 30_000), oneIn(10))
 		d.Settle()
 		if err := d.Delete(t.Context(), kept[0]); err != nil || writes.Load() != failing {
 			t.Fatalf("delete after %d writes: %v", writes.Load(), err)
 		}
-		d = openDisk(t, crashConfig(mem.Crash(), layout.StoreID{}))
+		d = openDisk(t, crashConfig(mem.Crash(), layout.DriveID{}))
 		checkAbsent(t, d, kept[0])
 		checkChunks(t, d, kept[1:], 30_000)
 	}

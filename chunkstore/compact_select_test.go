@@ -154,7 +154,7 @@ func TestCompactionDoesNotFillADriveWithSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 100_000
 		drive := newCowDrive(vfs.NewMem(), 1<<30)
-		d := openDisk(t, crashConfig(drive, layout.StoreID{}))
+		d := openDisk(t, crashConfig(drive, layout.DriveID{}))
 		ids := writeChunks(t, d, 0, 200, size)
 		d.Settle()
 		drive.snapshot.Store(true)
@@ -184,7 +184,7 @@ func TestAFullFileSystemMayFailASync(t *testing.T) {
 	}{{"copy-on-write", newCowDrive(vfs.NewMem(), 1<<30), false}, {"thin device", vfs.NewMem(), true}} {
 		fsys := newFaulty()
 		fsys.FS = tc.drive
-		cfg := crashConfig(fsys, layout.StoreID{})
+		cfg := crashConfig(fsys, layout.DriveID{})
 		d := openDisk(t, cfg)
 		ids := writeChunks(t, d, 0, 3, 100)
 		fsys.fail.Store(&failure{vfs.OpSync, "", syscall.ENOSPC})
@@ -209,7 +209,7 @@ func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
 	testtier.Gate(t)
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
-		cfg := crashConfig(mem, layout.StoreID{})
+		cfg := crashConfig(mem, layout.DriveID{})
 		d := openDisk(t, cfg)
 		ids := writeChunks(t, d, 0, 5000, 10)
 		kept := thinOut(t, d, ids, func(n int) bool { return n%100 == 0 || n >= 4900 && n%2 == 0 })
@@ -217,7 +217,7 @@ func TestSurvivorsDoNotKeepSegmentsAndTombstones(t *testing.T) {
 		if segments, tombstones := len(segmentFiles(t, mem)), lengths(mem, storeDir+"/tombstones"); segments > 3 || tombstones > 100_000 {
 			t.Errorf("%d segments and %d bytes of tombstones are left", segments, tombstones)
 		}
-		d = openDisk(t, crashConfig(mem.Crash(), layout.StoreID{}))
+		d = openDisk(t, crashConfig(mem.Crash(), layout.DriveID{}))
 		if got := d.Usage().Chunks; got != len(kept) {
 			t.Errorf("%d chunks after a power loss, want %d", got, len(kept))
 		}
@@ -269,7 +269,7 @@ func TestSegmentsThatSaveLittleAreNotCopied(t *testing.T) {
 		"holes":    {vfs.NewMem(), oneIn(3)},
 		"no holes": {noHoles{vfs.NewMem()}, func(n int) bool { return n%3 != 0 }},
 	} {
-		d := openDisk(t, crashConfig(tc.drive, layout.StoreID{}))
+		d := openDisk(t, crashConfig(tc.drive, layout.DriveID{}))
 		ids := writeChunks(t, d, 0, 100, 30_000)
 		before := strings.Join(segmentFiles(t, tc.drive), " ")
 		thinOut(t, d, ids, tc.keep)

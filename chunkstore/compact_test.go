@@ -16,7 +16,7 @@ import (
 // moving the remaining chunks, without disturbing their open readers.
 func TestCompaction(t *testing.T) {
 	fsys := noHoles{vfs.NewMem()}
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	const chunks = 60
 	size := func(n int) int { return n * 17_000 }
 	for n := range chunks {
@@ -73,7 +73,7 @@ func TestCompaction(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	check(openDisk(t, crashConfig(fsys, layout.StoreID{})))
+	check(openDisk(t, crashConfig(fsys, layout.DriveID{})))
 }
 
 // TestShortSegmentsAreMerged restarts a store many times. Each restart begins a new segment file, and compaction
@@ -109,7 +109,7 @@ func TestShortSegmentsAreMerged(t *testing.T) {
 func TestConcurrentOperations(t *testing.T) {
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {
-			d := openDisk(t, crashConfig(drive(vfs.NewMem()), layout.StoreID{}))
+			d := openDisk(t, crashConfig(drive(vfs.NewMem()), layout.DriveID{}))
 			const workers, each = 6, 10
 			var wg sync.WaitGroup
 			for worker := range workers {

@@ -35,7 +35,7 @@ func cutAfter(fsys vfs.FS, n int) vfs.FS {
 
 // history records which operations of a workload were acknowledged before the power was cut.
 type history struct {
-	store     layout.StoreID // zero if the store never opened
+	store     layout.DriveID // zero if the store never opened
 	content   map[layout.ChunkID][]byte
 	committed map[layout.ChunkID]bool // chunks that must exist: the commit was acknowledged, and no delete began
 	gone      map[layout.ChunkID]bool // chunks that must not exist: never committed, or the delete was acknowledged
@@ -47,14 +47,14 @@ var crashSizes = []int{1, 5000, layout.BlockSize, 17*layout.BlockSize + 1, 0, 8 
 
 const crashSegment = 1 << 20
 
-func crashConfig(fsys vfs.FS, id layout.StoreID) chunkstore.DiskConfig {
+func crashConfig(fsys vfs.FS, id layout.DriveID) chunkstore.DiskConfig {
 	return chunkstore.DiskConfig{FS: fsys, Dir: storeDir, ID: id, Cluster: testCluster, SegmentBytes: crashSegment}
 }
 
 // workload writes, aborts and deletes chunks until an operation fails. It reports whether it ran to completion.
 func workload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 	h = history{content: map[layout.ChunkID][]byte{}, committed: map[layout.ChunkID]bool{}, gone: map[layout.ChunkID]bool{}}
-	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
+	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.DriveID{}))
 	if err != nil {
 		return h, false
 	}
@@ -200,7 +200,7 @@ func checkVisibleIsDurable(t *testing.T, afterRestart *failure) {
 		restarted := newFaulty()
 		restarted.FS = mem
 		restarted.fail.Store(afterRestart)
-		d, err := chunkstore.OpenDisk(crashConfig(restarted, layout.StoreID{}))
+		d, err := chunkstore.OpenDisk(crashConfig(restarted, layout.DriveID{}))
 		if err != nil {
 			t.Fatalf("open after %d changes: %v", n, err)
 		}

@@ -78,7 +78,7 @@ var damageSizes = []int{0, 1, 5000, layout.BlockSize, 3*layout.BlockSize + 7, 9 
 // deleted chunk.
 func damagedStore(t *testing.T) (fsys *vfs.Mem, contents map[layout.ChunkID][]byte, deleted layout.ChunkID) {
 	fsys = vfs.NewMem()
-	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
+	d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.DriveID{}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,14 +147,14 @@ func TestDamageIsNeverServed(t *testing.T) {
 			spoiled := damage.spoil(bytes.Clone(file))
 			label := name + ": " + damage.name
 			after := fsys.Crash()
-			d := openDisk(t, crashConfig(after, layout.StoreID{}))
+			d := openDisk(t, crashConfig(after, layout.DriveID{}))
 			overwrite(t, after, name, spoiled)
 			checkNeverWrong(t, d, contents, label+", while open", chunkstore.ErrCorrupt)
 			d.Close()
 
 			after = fsys.Crash()
 			overwrite(t, after, name, spoiled)
-			d, err := chunkstore.OpenDisk(crashConfig(after, layout.StoreID{}))
+			d, err := chunkstore.OpenDisk(crashConfig(after, layout.DriveID{}))
 			if err != nil {
 				t.Errorf("%s: open: %v", label, err)
 				continue
@@ -316,7 +316,7 @@ func TestForeignSegmentIsNotUsed(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			after := fsys.Crash()
 			overwrite(t, after, names[0], tc.content)
-			d := openDisk(t, crashConfig(after, layout.StoreID{}))
+			d := openDisk(t, crashConfig(after, layout.DriveID{}))
 			checkNeverWrong(t, d, contents, tc.name, chunkstore.ErrCorrupt, chunkstore.ErrNotFound)
 			if _, err := d.Stat(t.Context(), deleted); !errors.Is(err, chunkstore.ErrNotFound) {
 				t.Errorf("deleted chunk = %v", err)

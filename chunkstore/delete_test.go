@@ -34,7 +34,7 @@ func TestDeleteAll(t *testing.T) {
 	for name, drive := range drives {
 		t.Run(name, func(t *testing.T) {
 			fsys := drive(vfs.NewMem())
-			d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+			d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 			const size = 6000
 			var doomed, kept []layout.ChunkID
 			for n, id := range writeChunks(t, d, 0, 700, size) {
@@ -68,7 +68,7 @@ func TestDeleteAll(t *testing.T) {
 			if err := d.Close(); err != nil {
 				t.Fatal(err)
 			}
-			d = openDisk(t, crashConfig(fsys, layout.StoreID{}))
+			d = openDisk(t, crashConfig(fsys, layout.DriveID{}))
 			for _, id := range doomed {
 				checkAbsent(t, d, id)
 			}
@@ -83,7 +83,7 @@ func TestDeleteAll(t *testing.T) {
 // segment must be compacted once it is full (sealed), even though no later delete affects it.
 func TestASegmentThatIsSparseWhenSealedIsCompacted(t *testing.T) {
 	fsys := noHoles{vfs.NewMem()}
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	for n := range 200 {
 		id := writeChunks(t, d, n, n+1, 60_000)[0]
 		if n%10 != 0 {

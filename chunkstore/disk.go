@@ -66,7 +66,7 @@ type DiskConfig struct {
 	//
 	// If ID is zero, OpenDisk accepts any store that belongs to Cluster, and creates a store with a new ID if Dir
 	// is empty.
-	ID layout.StoreID
+	ID layout.DriveID
 
 	// Make tells OpenDisk to create a store with the given ID if Dir is empty.
 	Make bool
@@ -156,7 +156,7 @@ type Disk struct {
 	fs       vfs.FS
 	access   *vfs.Revocable // the same object as fs; Detach revokes it
 	log      *slog.Logger
-	id       layout.StoreID
+	id       layout.DriveID
 	lock     io.Closer
 	can      capabilities
 	medium   medium
@@ -280,7 +280,7 @@ func (d *Disk) syncDir(dir string) error {
 }
 
 // ID returns the ID of the store.
-func (d *Disk) ID() layout.StoreID { return d.id }
+func (d *Disk) ID() layout.DriveID { return d.id }
 
 // Fenced returns nil if the store accepts writes. Otherwise the store is fenced: it refuses writes,
 // usually because a sync has failed, and Fenced returns the reason.

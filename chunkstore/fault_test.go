@@ -377,7 +377,7 @@ func TestAFailedCompactionKeepsTheChunks(t *testing.T) {
 	const chunks, size = 100, 60_000
 	fsys := newFaulty()
 	fsys.FS = noHoles{vfs.NewMem()}
-	cfg := crashConfig(fsys, layout.StoreID{})
+	cfg := crashConfig(fsys, layout.DriveID{})
 	d := openDisk(t, cfg)
 	ids := writeChunks(t, d, 0, chunks, size)
 	d.Settle()

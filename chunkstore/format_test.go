@@ -73,7 +73,7 @@ func FuzzTail(f *testing.F) {
 }
 
 func FuzzSegmentHeader(f *testing.F) {
-	f.Add(segmentHeader{number: 7, salt: fuzzSalt, store: layout.StoreID{1}}.encode())
+	f.Add(segmentHeader{number: 7, salt: fuzzSalt, store: layout.DriveID{1}}.encode())
 	f.Add([]byte(segmentMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := parseSegmentHeader(b)
@@ -156,7 +156,7 @@ func FuzzTombstone(f *testing.F) {
 }
 
 func FuzzIdentity(f *testing.F) {
-	f.Add(identity{store: layout.StoreID{1}, cluster: layout.ClusterID{2}}.encode())
+	f.Add(identity{store: layout.DriveID{1}, cluster: layout.ClusterID{2}}.encode())
 	f.Add([]byte(identityMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		id, err := parseIdentity(b)

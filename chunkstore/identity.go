@@ -23,7 +23,7 @@ const (
 
 // identity is the content of the identity file.
 type identity struct {
-	store   layout.StoreID
+	store   layout.DriveID
 	cluster layout.ClusterID
 }
 
@@ -46,7 +46,7 @@ func parseIdentity(b []byte) (identity, error) {
 	case b[4] != identityVersion:
 		return identity{}, fmt.Errorf("%w: format %d, but this release reads format %d", ErrBadStore, b[4], identityVersion)
 	}
-	i := identity{store: layout.StoreID(b[8:24]), cluster: layout.ClusterID(b[24:40])}
+	i := identity{store: layout.DriveID(b[8:24]), cluster: layout.ClusterID(b[24:40])}
 	if [identitySize]byte(i.encode()) != [identitySize]byte(b) || i.store.IsZero() || i.cluster.IsZero() {
 		return identity{}, fmt.Errorf("%w: the identity file has an unknown layout", ErrBadStore)
 	}
@@ -82,10 +82,10 @@ func loadIdentity(cfg DiskConfig) (identity, error) {
 
 // Identify returns the ID of the store in dir and the ID of its cluster. If dir has no identity file, the error is
 // fs.ErrNotExist.
-func Identify(fsys vfs.FS, dir string) (layout.StoreID, layout.ClusterID, error) {
+func Identify(fsys vfs.FS, dir string) (layout.DriveID, layout.ClusterID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
 	if err != nil {
-		return layout.StoreID{}, layout.ClusterID{}, err
+		return layout.DriveID{}, layout.ClusterID{}, err
 	}
 	id, err := parseIdentity(b)
 	return id.store, id.cluster, err
@@ -134,7 +134,7 @@ func newStore(cfg DiskConfig) (identity, error) {
 	}
 	id := identity{store: cfg.ID, cluster: cfg.Cluster}
 	if !cfg.Make {
-		id.store = layout.NewStoreID()
+		id.store = layout.NewDriveID()
 	}
 	return id, writeSmall(cfg.FS, cfg.Dir, identityName, id.encode())
 }

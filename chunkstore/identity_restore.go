@@ -18,36 +18,36 @@ import (
 // LostIdentity returns the ID of the store in dir if the store's identity file is missing, damaged or on a bad
 // sector. It reads the ID from the segment headers. It returns zero if the identity file is intact, if no segment
 // header is intact, or if the headers disagree.
-func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
+func LostIdentity(fsys vfs.FS, dir string) (layout.DriveID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
 	if errors.Is(err, syscall.EIO) {
 		return identityOnBadSector(fsys, dir)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return layout.StoreID{}, err
+		return layout.DriveID{}, err
 	}
 	if len(b) >= identitySize && checksum(b[:60]) == binary.LittleEndian.Uint32(b[60:]) {
-		return layout.StoreID{}, nil // the file is intact, although it may have another format version
+		return layout.DriveID{}, nil // the file is intact, although it may have another format version
 	}
 	return storeOfSegments(fsys, path.Join(dir, segmentsName))
 }
 
 // identityOnBadSector is LostIdentity for a file that could not be read. The file counts as lost only if it fails
 // again after the drive has read the segment headers.
-func identityOnBadSector(fsys vfs.FS, dir string) (layout.StoreID, error) {
+func identityOnBadSector(fsys vfs.FS, dir string) (layout.DriveID, error) {
 	store, err := storeOfSegments(fsys, path.Join(dir, segmentsName))
 	if err != nil {
-		return layout.StoreID{}, err
+		return layout.DriveID{}, err
 	}
 	if _, _, err := Identify(fsys, dir); store.IsZero() || !errors.Is(err, syscall.EIO) {
-		return layout.StoreID{}, err
+		return layout.DriveID{}, err
 	}
 	return store, nil
 }
 
 // RestoreIdentity durably writes a new identity file for a store whose ID was recovered by LostIdentity, and
 // returns the file's path. The store must not be open.
-func RestoreIdentity(fsys vfs.FS, dir string, store layout.StoreID, cluster layout.ClusterID) (file string, err error) {
+func RestoreIdentity(fsys vfs.FS, dir string, store layout.DriveID, cluster layout.ClusterID) (file string, err error) {
 	lock, err := fsys.Lock(path.Join(dir, lockName))
 	if err != nil {
 		return "", err
@@ -74,7 +74,7 @@ func RestoreSegments(fsys vfs.FS, dir string) (segments string, err error) {
 
 // storeOfSegments returns the store that the segments in dir belong to. It returns zero if
 // no header is intact or the headers disagree. An I/O error is returned only if no other header is intact.
-func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) {
+func storeOfSegments(fsys vfs.FS, dir string) (store layout.DriveID, err error) {
 	entries, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return store, nil
@@ -93,14 +93,14 @@ func storeOfSegments(fsys vfs.FS, dir string) (store layout.StoreID, err error) 
 			continue
 		}
 		if err != nil {
-			return layout.StoreID{}, err
+			return layout.DriveID{}, err
 		}
 		h, err := parseSegmentHeader(b[:min(len(b), headerSize)])
 		if err != nil {
 			continue
 		}
 		if !store.IsZero() && h.store != store {
-			return layout.StoreID{}, nil
+			return layout.DriveID{}, nil
 		}
 		store = h.store
 	}

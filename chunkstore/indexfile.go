@@ -35,10 +35,10 @@ const (
 type indexHeader struct {
 	Magic   [4]byte
 	Version uint32
-	Store   layout.StoreID
+	Store   layout.DriveID
 }
 
-func indexHeaderOf(store layout.StoreID) indexHeader {
+func indexHeaderOf(store layout.DriveID) indexHeader {
 	return indexHeader{[4]byte([]byte(indexMagic)), indexVersion, store}
 }
 
@@ -67,7 +67,7 @@ type indexEncoder struct {
 	sum hash.Hash32
 }
 
-func newIndexEncoder(w io.Writer, store layout.StoreID) (*indexEncoder, error) {
+func newIndexEncoder(w io.Writer, store layout.DriveID) (*indexEncoder, error) {
 	e := &indexEncoder{sum: crc32.New(castagnoli)}
 	e.out = bufio.NewWriterSize(io.MultiWriter(w, e.sum), indexBuffer)
 	return e, e.write(indexHeaderOf(store))
@@ -112,7 +112,7 @@ type indexDecoder struct {
 
 // readIndexFile returns the content of a store's index file. It returns an error if any part of the file is
 // damaged.
-func readIndexFile(f vfs.File, store layout.StoreID) (pages []*page, segments []savedSegment, err error) {
+func readIndexFile(f vfs.File, store layout.DriveID) (pages []*page, segments []savedSegment, err error) {
 	size, err := f.Size()
 	if err != nil {
 		return nil, nil, err

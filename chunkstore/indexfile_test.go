@@ -46,7 +46,7 @@ func view(t *testing.T, mem *vfs.Mem, withIndex bool) (chunks []string, segments
 			read[op.Name] = true
 		}
 		return nil
-	}}, layout.StoreID{}))
+	}}, layout.DriveID{}))
 	must(t, err)
 	defer d.Close()
 	mu.Lock()
@@ -86,7 +86,7 @@ func writeMixed(t *testing.T, d *chunkstore.Disk, first, end int) {
 // change opens a drive, calls f, and closes the drive.
 func change(t *testing.T, fsys vfs.FS, f func(*chunkstore.Disk)) {
 	t.Helper()
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	f(d)
 	must(t, d.Close())
 }
@@ -126,7 +126,7 @@ func TestAStartReadsOnlySegmentsThatTheIndexFileLacks(t *testing.T) {
 	if chunks, read := checkLikeFooters(t, mem); chunks != indexedChunks || read != 1 || before < 6 {
 		t.Errorf("%d chunks after reading %d of %d segments; want only the last one read", chunks, read, before)
 	}
-	d := openDisk(t, crashConfig(mem, layout.StoreID{}))
+	d := openDisk(t, crashConfig(mem, layout.DriveID{}))
 	deleteRange(t, d, 0, indexedChunks, 3)
 	writeMixed(t, d, 100, 102) // these go into one new segment, which has no footer after a crash
 	d.AwaitBackground()
@@ -292,7 +292,7 @@ func TestTheIndexFileHidesNoRecordThatLacksItsTombstone(t *testing.T) {
 					return syscall.ENOSPC
 				}
 				return nil
-			}}, layout.StoreID{}))
+			}}, layout.DriveID{}))
 			failing.Store(true)
 			id := chunkstoretest.ID(1)
 			w, err := d.Replace(t.Context(), id, nil)
@@ -321,7 +321,7 @@ func TestTheIndexFileHidesNoRecordThatLacksItsTombstone(t *testing.T) {
 
 func TestTheIndexFileOfABusyDrive(t *testing.T) {
 	mem := vfs.NewMem()
-	d := openDisk(t, crashConfig(mem, layout.StoreID{}))
+	d := openDisk(t, crashConfig(mem, layout.DriveID{}))
 	var writers sync.WaitGroup
 	for w := range 4 {
 		writers.Go(func() {
@@ -375,7 +375,7 @@ func TestAFailureToWriteTheIndexFile(t *testing.T) {
 			t.Errorf("%v: %d chunks after reading %d segments", tc.failure, chunks, read)
 		}
 	}
-	cfg := crashConfig(indexedStore(t), layout.StoreID{})
+	cfg := crashConfig(indexedStore(t), layout.DriveID{})
 	cfg.ReserveBytes = 1 << 40
 	if err := openDisk(t, cfg).SaveIndex(); !errors.Is(err, chunkstore.ErrFull) {
 		t.Errorf("with only the reserve free: %v", err)
@@ -386,7 +386,7 @@ func TestAnUnreadableIndexFileIsIgnored(t *testing.T) {
 	fsys := newFaulty()
 	fsys.FS = indexedStore(t)
 	fsys.fail.Store(&failure{vfs.OpRead, "/index", syscall.EIO})
-	if got := openDisk(t, crashConfig(fsys, layout.StoreID{})).Usage().Chunks; got != indexedChunks {
+	if got := openDisk(t, crashConfig(fsys, layout.DriveID{})).Usage().Chunks; got != indexedChunks {
 		t.Errorf("%d chunks, want %d", got, indexedChunks)
 	}
 }

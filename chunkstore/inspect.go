@@ -13,7 +13,7 @@ import (
 // InspectedStore is the summary of a store's directory that Inspect returns. A tombstone is the marker of a
 // deleted chunk. The chunks themselves are in files called segments.
 type InspectedStore struct {
-	ID                layout.StoreID
+	ID                layout.DriveID
 	Cluster           layout.ClusterID
 	Tombstones        int
 	DamagedTombstones int

@@ -16,7 +16,7 @@ func TestInspect(t *testing.T) {
 	fsys, contents, _ := damagedStore(t)
 	deleted := chunkstoretest.ID(2) // the footer of its segment is already written, and so still lists it
 	delete(contents, deleted)
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	if err := errors.Join(d.Delete(t.Context(), deleted), d.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestASealedSegmentSurvivesTheLossOfItsFirstSector(t *testing.T) {
 		overwrite(t, fsys, name, file)
 	}
 	for range 2 { // twice, because the first open may compact the segments
-		d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.StoreID{}))
+		d, err := chunkstore.OpenDisk(crashConfig(fsys, layout.DriveID{}))
 		if err != nil {
 			t.Fatal(err)
 		}

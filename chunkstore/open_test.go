@@ -27,13 +27,13 @@ func TestOpenDisk(t *testing.T) {
 		want   error
 	}{
 		{"unchanged", func(*testing.T, vfs.FS, *chunkstore.DiskConfig) {}, nil},
-		{"wrong ID", func(_ *testing.T, _ vfs.FS, c *chunkstore.DiskConfig) { c.ID = layout.NewStoreID() }, chunkstore.ErrWrongStore},
+		{"wrong ID", func(_ *testing.T, _ vfs.FS, c *chunkstore.DiskConfig) { c.ID = layout.NewDriveID() }, chunkstore.ErrWrongStore},
 		{"wrong cluster", func(_ *testing.T, _ vfs.FS, c *chunkstore.DiskConfig) { c.Cluster = layout.NewClusterID() }, chunkstore.ErrWrongStore},
 		{"store expected in an empty directory", func(_ *testing.T, _ vfs.FS, c *chunkstore.DiskConfig) {
-			c.Dir, c.ID = "/elsewhere", layout.NewStoreID()
+			c.Dir, c.ID = "/elsewhere", layout.NewDriveID()
 		}, chunkstore.ErrWrongStore},
 		{"store to be made where there is one", func(_ *testing.T, _ vfs.FS, c *chunkstore.DiskConfig) {
-			c.ID, c.Make = layout.NewStoreID(), true
+			c.ID, c.Make = layout.NewDriveID(), true
 		}, chunkstore.ErrWrongStore},
 		{"identity damaged", func(t *testing.T, fsys vfs.FS, _ *chunkstore.DiskConfig) {
 			b := readFile(t, fsys, identity)
@@ -90,7 +90,7 @@ func TestOpenDisk(t *testing.T) {
 }
 
 func TestOpenDiskCreatesAStoreWithTheGivenID(t *testing.T) {
-	cfg := chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir, Cluster: testCluster, ID: layout.NewStoreID(), Make: true}
+	cfg := chunkstore.DiskConfig{FS: vfs.NewMem(), Dir: storeDir, Cluster: testCluster, ID: layout.NewDriveID(), Make: true}
 	for range 2 { // the first iteration creates the store, and the second opens it
 		d := openDisk(t, cfg)
 		if d.ID() != cfg.ID {
@@ -129,7 +129,7 @@ func TestOpenDiskRefusesBadConfig(t *testing.T) {
 // A writer may be aborted while the store is closing, for example because its client disconnects at that moment.
 func TestAWriterIsAbortedWhileTheStoreCloses(t *testing.T) {
 	for n := range 100 {
-		d, err := chunkstore.OpenDisk(crashConfig(vfs.NewMem(), layout.StoreID{}))
+		d, err := chunkstore.OpenDisk(crashConfig(vfs.NewMem(), layout.DriveID{}))
 		if err != nil {
 			t.Fatal(err)
 		}

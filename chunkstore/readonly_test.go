@@ -42,7 +42,7 @@ func (b badSector) Remove(name string) error                         { return b.
 func TestOpenReadOnlyNeedsOnlyTheSegments(t *testing.T) {
 	fsys, contents, _ := damagedStore(t)
 	for _, name := range []string{"store", "tombstones"} {
-		cfg := crashConfig(fsys, layout.StoreID{})
+		cfg := crashConfig(fsys, layout.DriveID{})
 		cfg.FS = badSector{fsys, t, name}
 		d, err := chunkstore.OpenReadOnly(cfg)
 		if err != nil {

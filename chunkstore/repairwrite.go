@@ -27,7 +27,7 @@ func ExhaustedDrives(ctx context.Context) *sync.Map {
 }
 
 // NoteExhausted keeps later writes with a marked context away from a drive that had no space even for them.
-func NoteExhausted(ctx context.Context, drive layout.StoreID) {
+func NoteExhausted(ctx context.Context, drive layout.DriveID) {
 	if drives := ExhaustedDrives(ctx); drives != nil {
 		drives.Store(drive, true)
 	}

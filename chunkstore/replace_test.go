@@ -38,7 +38,7 @@ func TestReplaceSurvivesPowerLoss(t *testing.T) {
 	for _, size := range []int{5000, 9*layout.BlockSize + 1} {
 		base, id := vfs.NewMem(), chunkstoretest.ID(1)
 		before, after := chunkstoretest.Content(id, size), chunkstoretest.Content(chunkstoretest.ID(2), size)
-		d, err := chunkstore.OpenDisk(crashConfig(base, layout.StoreID{}))
+		d, err := chunkstore.OpenDisk(crashConfig(base, layout.DriveID{}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,14 +48,14 @@ func TestReplaceSurvivesPowerLoss(t *testing.T) {
 		for n, finished := 0, false; !finished; n++ {
 			mem := base.Crash()
 			replaced, deleting := false, false
-			if d, err := chunkstore.OpenDisk(crashConfig(cutAfter(mem, n), layout.StoreID{})); err == nil {
+			if d, err := chunkstore.OpenDisk(crashConfig(cutAfter(mem, n), layout.DriveID{})); err == nil {
 				replaced = replaceChunk(t, d, id, after) == nil
 				deleting = replaced
 				finished = replaced && d.Delete(t.Context(), id) == nil
 				d.Close()
 			}
 			for _, left := range []vfs.FS{mem.Crash(), mem.CrashKeeping(rng)} {
-				d, err := chunkstore.OpenDisk(crashConfig(left, layout.StoreID{}))
+				d, err := chunkstore.OpenDisk(crashConfig(left, layout.DriveID{}))
 				if err != nil {
 					t.Fatalf("open after %d changes: %v", n, err)
 				}
@@ -90,7 +90,7 @@ func TestReplacedChunkDoesNotComeBack(t *testing.T) {
 		}
 		return nil
 	}}
-	d := openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	d := openDisk(t, crashConfig(fsys, layout.DriveID{}))
 	if err := chunkstoretest.Write(t.Context(), d, id, nil, []byte("old")); err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestReplacedChunkDoesNotComeBack(t *testing.T) {
 	if err := d.Delete(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
-	again := openDisk(t, crashConfig(mem.Crash(), layout.StoreID{}))
+	again := openDisk(t, crashConfig(mem.Crash(), layout.DriveID{}))
 	if info, err := again.Stat(t.Context(), id); !errors.Is(err, chunkstore.ErrNotFound) {
 		t.Errorf("after a restart: %+v, %v", info, err)
 	}
@@ -158,7 +158,7 @@ func TestAnInterruptedReplacementSurvivesSeveralStarts(t *testing.T) {
 				return syscall.ENOSPC
 			}
 			return nil
-		}}, layout.StoreID{}))
+		}}, layout.DriveID{}))
 		if err := chunkstoretest.Write(t.Context(), d, id, nil, chunkstoretest.Content(id, size)); err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +172,7 @@ func TestAnInterruptedReplacementSurvivesSeveralStarts(t *testing.T) {
 		}
 		for start := 1; start <= 3; start++ {
 			mem = mem.Crash()
-			d = openDisk(t, crashConfig(mem, layout.StoreID{}))
+			d = openDisk(t, crashConfig(mem, layout.DriveID{}))
 			if got, err := chunkstoretest.Read(t.Context(), d, id, 0, -1); err != nil || !bytes.Equal(got, last) {
 				t.Fatalf("%d bytes, start %d: the chunk is not the last replacement (%v)", size, start, err)
 			}
@@ -180,7 +180,7 @@ func TestAnInterruptedReplacementSurvivesSeveralStarts(t *testing.T) {
 		if err := d.Delete(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		if u := openDisk(t, crashConfig(mem.Crash(), layout.StoreID{})).Usage(); u.Chunks != 0 {
+		if u := openDisk(t, crashConfig(mem.Crash(), layout.DriveID{})).Usage(); u.Chunks != 0 {
 			t.Errorf("%d bytes: an old record came back after the delete", size)
 		}
 	}

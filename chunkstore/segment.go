@@ -36,7 +36,7 @@ type segmentHeader struct {
 	// salt is a random value. It is an input to the checksums of record headers and footers, so that data from
 	// another segment fails verification.
 	salt  uint64
-	store layout.StoreID
+	store layout.DriveID
 }
 
 func (h segmentHeader) encode() []byte {
@@ -62,7 +62,7 @@ func parseSegmentHeader(b []byte) (segmentHeader, error) {
 	h := segmentHeader{
 		number: binary.LittleEndian.Uint32(b[8:]),
 		salt:   binary.LittleEndian.Uint64(b[16:]),
-		store:  layout.StoreID(b[24:40]),
+		store:  layout.DriveID(b[24:40]),
 	}
 	if [headerSize]byte(h.encode()) != [headerSize]byte(b) {
 		return segmentHeader{}, fmt.Errorf("segment header has an unknown layout: %w", ErrCorrupt)

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	goldenStore   = layout.StoreID{1, 2, 3}
+	goldenStore   = layout.DriveID{1, 2, 3}
 	goldenCluster = layout.ClusterID{4, 5, 6}
 	goldenID      = layout.ChunkID{Attempt: layout.NewAttemptID(3, 0x123456789abc, 77), Index: 5}
 )

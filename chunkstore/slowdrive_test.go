@@ -270,7 +270,7 @@ func TestPrefetchReadsAheadInTheOrderOfPositions(t *testing.T) {
 }
 
 func TestSortByPositionFollowsTheOrderOfWrites(t *testing.T) {
-	d := openDisk(t, crashConfig(vfs.NewMem(), layout.StoreID{}))
+	d := openDisk(t, crashConfig(vfs.NewMem(), layout.DriveID{}))
 	var want []layout.ChunkID
 	for _, n := range testrand.New(t).Perm(40) {
 		want = append(want, chunkstoretest.ID(n))
@@ -289,7 +289,7 @@ func TestSortByPositionFollowsTheOrderOfWrites(t *testing.T) {
 func concurrentWorkload(t *testing.T, fsys vfs.FS) (h history, finished bool) {
 	const large, size = 3, 25*layout.BlockSize + 1
 	h = history{content: map[layout.ChunkID][]byte{}, committed: map[layout.ChunkID]bool{}}
-	cfg := crashConfig(&spinningDrive{FS: fsys}, layout.StoreID{})
+	cfg := crashConfig(&spinningDrive{FS: fsys}, layout.DriveID{})
 	cfg.Budget, cfg.SegmentBytes = &testBudget{limit: 3 * mib}, 4*mib
 	d, err := chunkstore.OpenDisk(cfg)
 	if err != nil {

@@ -28,7 +28,7 @@ func (d *countedDrive) Space(string) (vfs.Space, error) {
 func TestABurstOfUploadsLeavesTheSpaceForHealing(t *testing.T) {
 	const size, kept = 64 << 10, 1 << 20
 	drive := &countedDrive{FS: vfs.NewMem(), capacity: 2 << 20}
-	cfg := crashConfig(drive, layout.StoreID{})
+	cfg := crashConfig(drive, layout.DriveID{})
 	cfg.SegmentBytes = 1 << 20
 	d := openDisk(t, cfg)
 	d.KeepFree(kept)
@@ -50,7 +50,7 @@ func TestABurstOfUploadsLeavesTheSpaceForHealing(t *testing.T) {
 
 func TestAWriteContinuesIfRoomIsMade(t *testing.T) {
 	drive := &countedDrive{FS: vfs.NewMem(), capacity: 64 << 20}
-	d := openDisk(t, crashConfig(drive, layout.StoreID{}))
+	d := openDisk(t, crashConfig(drive, layout.DriveID{}))
 	drive.used.Store(drive.capacity)
 	asked := 0
 	d.OnFull(func(context.Context) {

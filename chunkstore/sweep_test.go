@@ -75,7 +75,7 @@ func (l ledger) check(t *testing.T, d *chunkstore.Disk) {
 // chunks that span segments, tombstones, and a segment that is due for compaction.
 func sweptDrive(t *testing.T) (closed, crashed *vfs.Mem, l ledger) {
 	closed, l = vfs.NewMem(), ledger{}
-	d := openDisk(t, crashConfig(closed, layout.StoreID{}))
+	d := openDisk(t, crashConfig(closed, layout.DriveID{}))
 	for n := range 12 {
 		must(t, l.write(t, d, n, 100_000))
 	}
@@ -115,7 +115,7 @@ func (o *outage) before(op vfs.Op) error {
 
 // survive opens, compacts and uses a drive during the outage. It then checks that nothing is lost or stuck.
 func survive(t *testing.T, mem *vfs.Mem, l ledger, o *outage) {
-	if d, err := chunkstore.OpenDisk(crashConfig(&vfs.Fault{FS: mem, Before: o.before}, layout.StoreID{})); err == nil {
+	if d, err := chunkstore.OpenDisk(crashConfig(&vfs.Fault{FS: mem, Before: o.before}, layout.DriveID{})); err == nil {
 		d.Compact()
 		l.write(t, d, 50, 9*layout.BlockSize)
 		l.delete(t, d, 10)
@@ -127,7 +127,7 @@ func survive(t *testing.T, mem *vfs.Mem, l ledger, o *outage) {
 		d.Compact()
 		d.Close()
 	}
-	d, err := chunkstore.OpenDisk(crashConfig(mem, layout.StoreID{}))
+	d, err := chunkstore.OpenDisk(crashConfig(mem, layout.DriveID{}))
 	must(t, err)
 	defer d.Close()
 	if d.Fenced() != nil {
@@ -139,7 +139,7 @@ func survive(t *testing.T, mem *vfs.Mem, l ledger, o *outage) {
 	}
 	must(t, l.churn(t, d, 200))
 	d.Compact()
-	l.check(t, openDisk(t, crashConfig(mem.Crash(), layout.StoreID{})))
+	l.check(t, openDisk(t, crashConfig(mem.Crash(), layout.DriveID{})))
 }
 
 // sweep runs try for each n below count, or for a sample of the given size.

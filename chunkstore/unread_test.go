@@ -61,7 +61,7 @@ func wholeFileBad(fsys vfs.FS, name string) *badRange {
 
 func openSwept(t *testing.T, fsys vfs.FS) *chunkstore.Disk {
 	t.Helper()
-	return openDisk(t, crashConfig(fsys, layout.StoreID{}))
+	return openDisk(t, crashConfig(fsys, layout.DriveID{}))
 }
 
 func TestAnUnreadSegmentChangesNoFile(t *testing.T) {

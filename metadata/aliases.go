@@ -126,7 +126,7 @@ type (
 	Setting            = objects.Setting
 	SettledSlot        = topology.SettledSlot
 	StartNode          = topology.StartNode
-	Store              = topology.Store
+	Drive              = topology.Drive
 	Tags               = objects.Tags
 	Topology           = topology.Topology
 	Trust              = access.Trust
@@ -186,8 +186,8 @@ const (
 	EventGroupsSplit     = topology.EventGroupsSplit
 	EventSlotsWait       = topology.EventSlotsWait
 	EventSteppedDown     = topology.EventSteppedDown
-	EventStoreFenced     = topology.EventStoreFenced
-	EventStoreMissing    = topology.EventStoreMissing
+	EventDriveFenced     = topology.EventDriveFenced
+	EventDriveMissing    = topology.EventDriveMissing
 	EventUser            = topology.EventUser
 	EventWidened         = topology.EventWidened
 	Governance           = txn.Governance

@@ -34,8 +34,8 @@ func (n *BackupNodes) addRow(key, value []byte) error {
 		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
 	case key[0] == txn.RowMember:
 		return appendDecoded(&n.Members, value, (*Member).Code)
-	case key[0] == txn.RowStore:
-		return appendDecoded(&n.Stores, value, (*Store).Code)
+	case key[0] == txn.RowDrive:
+		return appendDecoded(&n.Stores, value, (*Drive).Code)
 	case key[0] == txn.RowDriveState:
 		return appendDecoded(&n.Duties, value, (*Duty).Code)
 	case key[0] == txn.RowDesiredRole && len(key) == 1+len(layout.NodeID{}):

@@ -29,7 +29,7 @@ func TestReadBackupNodes(t *testing.T) {
 }
 
 func FuzzBackupNodes(f *testing.F) {
-	for _, kind := range []byte{txn.RowMember, txn.RowStore, txn.RowDriveState, txn.RowDesiredRole} {
+	for _, kind := range []byte{txn.RowMember, txn.RowDrive, txn.RowDriveState, txn.RowDesiredRole} {
 		f.Add(txn.RowKey(kind, make([]byte, 16)), make([]byte, 34))
 	}
 	f.Fuzz(func(_ *testing.T, key, value []byte) { _ = new(BackupNodes).addRow(key, value) })

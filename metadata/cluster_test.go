@@ -377,13 +377,13 @@ var testScheme = layout.Scheme{Data: 4, Parity: 2}
 func testStart(node byte) StartNode {
 	s := StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}
 	for i := range byte(6) {
-		s.Stores = append(s.Stores, Store{ID: layout.StoreID{node, i + 1}, CapacityBytes: 1 << 40})
+		s.Stores = append(s.Stores, Drive{ID: layout.DriveID{node, i + 1}, CapacityBytes: 1 << 40})
 	}
 	return s
 }
 
 // testGroups returns two placement groups on the drives of node 1.
 func testGroups() []layout.Group {
-	ids := []layout.StoreID{{1, 1}, {1, 2}, {1, 3}, {1, 4}, {1, 5}, {1, 6}}
+	ids := []layout.DriveID{{1, 1}, {1, 2}, {1, 3}, {1, 4}, {1, 5}, {1, 6}}
 	return []layout.Group{{ID: 0, Epoch: 1, Slots: ids}, {ID: 1, Epoch: 1, Slots: ids}}
 }

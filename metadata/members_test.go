@@ -157,15 +157,15 @@ func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	spare, lost := c.join(), c.follower()
-	store := layout.NewStoreID()
+	drive := layout.NewDriveID()
 	_, err := spare.StartNode(t.Context(), StartNode{
-		Request: layout.NewRequestID(), Node: lost.id, Name: "lost", Stores: []Store{{ID: store, CapacityBytes: 1}},
+		Request: layout.NewRequestID(), Node: lost.id, Name: "lost", Stores: []Drive{{ID: drive, CapacityBytes: 1}},
 	})
 	if err != nil {
 		t.Fatalf("StartNode: %v", err)
 	}
 	c.stop(lost)
-	if err := spare.SetDuty(t.Context(), Duty{Store: store, State: DutyOut}); err != nil {
+	if err := spare.SetDuty(t.Context(), Duty{Drive: drive, State: DutyOut}); err != nil {
 		t.Fatalf("SetDuty: %v", err)
 	}
 	c.eventually("the vote is another's", func() bool {

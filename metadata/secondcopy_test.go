@@ -32,7 +32,7 @@ func pair(t *testing.T, seed uint64) (w *world, voter, other *process) {
 func (w *world) registerDrive(p *process) {
 	w.t.Helper()
 	w.within(time.Minute, "incarnation", func() bool { return p.incarnation.Load() != 0 }) // wait for the node's own StartNode, which would otherwise supersede the one below
-	s := StartNode{Request: layout.NewRequestID(), Node: p.node.id, Stores: []Store{{ID: layout.StoreID(p.node.id), CapacityBytes: 1}}}
+	s := StartNode{Request: layout.NewRequestID(), Node: p.node.id, Stores: []Drive{{ID: layout.DriveID(p.node.id), CapacityBytes: 1}}}
 	inc, err := p.StartNode(w.t.Context(), s)
 	if err != nil {
 		w.t.Fatal(err)
@@ -157,7 +157,7 @@ func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 						t.Errorf("remove the other node = %v", err)
 					}
 				case "given up":
-					if err := voter.SetDuty(t.Context(), Duty{Store: layout.StoreID(other.node.id), State: DutyOut}); err != nil {
+					if err := voter.SetDuty(t.Context(), Duty{Drive: layout.DriveID(other.node.id), State: DutyOut}); err != nil {
 						t.Errorf("give the drive of the other node up = %v", err)
 					}
 				}
@@ -190,7 +190,7 @@ func TestWithAMirrorTheOtherNodeMayBeOffline(t *testing.T) {
 	do("a bucket", func() error { return voter.CreateBucket(t.Context(), Bucket{Name: "b"}) })
 	do("a member", func() error { return voter.AddMember(t.Context(), other.id, 1) })
 	for _, n := range c.nodes {
-		s := StartNode{Request: layout.NewRequestID(), Node: n.id, Stores: []Store{{ID: layout.StoreID(n.id), CapacityBytes: 1}}}
+		s := StartNode{Request: layout.NewRequestID(), Node: n.id, Stores: []Drive{{ID: layout.DriveID(n.id), CapacityBytes: 1}}}
 		do("a drive", func() error { _, err := voter.StartNode(t.Context(), s); return err })
 	}
 	c.mirrored(voter)

@@ -155,7 +155,7 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 	return fanout.Map(r.servers(), func(server raft.Server) serverState {
 		s := serverState{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}
 		s.role, s.leaving = roles.Of[s.node], leaving[s.node]
-		s.drained = s.leaving && slices.ContainsFunc(top.Stores, func(d Store) bool {
+		s.drained = s.leaving && slices.ContainsFunc(top.Stores, func(d Drive) bool {
 			return d.Node == s.node && top.Duty(d.ID).State == DutyDraining
 		})
 		s.inMaintenance = slices.Contains(inMaintenance, s.node)

@@ -24,7 +24,7 @@ func (c *core) newCarriers() *carry.Pool {
 // otherCarriers returns the other online nodes that have drives. A node that only votes may be small and far away.
 func (c *core) otherCarriers() (nodes []carry.Node) {
 	hasDrives := map[layout.NodeID]bool{}
-	for _, drive := range c.view.Current().Stores {
+	for _, drive := range c.view.Current().Drives {
 		hasDrives[drive.Node] = true
 	}
 	for _, m := range c.gossip.Members() {

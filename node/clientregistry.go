@@ -25,7 +25,7 @@ func (c *core) forClients() clientRegistry { return clientRegistry{c.registry, c
 // redundancyGuard returns the checks that the object service makes before it acknowledges data.
 func (c *core) redundancyGuard() *redundancy.Guard {
 	healer := repair.HealerConfig{
-		Records: c.registry, Engine: c.engine, View: c.view.Current, Stores: c.view.Holders, Attempt: c.attempts.Next, Relabel: object.Relabel, Logger: c.log,
+		Records: c.registry, Engine: c.engine, View: c.view.Current, Drives: c.view.Holders, Attempt: c.attempts.Next, Relabel: object.Relabel, Logger: c.log,
 	}
 	return &redundancy.Guard{Registry: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}
 }

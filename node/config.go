@@ -35,9 +35,9 @@ type Config struct {
 	DataDir string
 
 	// StoreDirs are the directories of additional drives, normally each on its own disk. They must exist, and an
-	// empty directory is initialized as a new drive. At most 63 directories (gossip.MaxCompactStores - 1) may be
+	// empty directory is initialized as a new drive. At most 63 directories (gossip.MaxCompactDrives - 1) may be
 	// listed. Until the cluster is upgraded to cluster version 7, the node uses only 12 drives
-	// (gossip.MaxStores).
+	// (gossip.MaxDrives).
 	StoreDirs []string
 
 	// If NoChunksInDataDir is set, the node has no drive in DataDir, and stores chunks only in StoreDirs. A node

@@ -32,9 +32,9 @@ func TestPeersEncryptUnlessOnLoopback(t *testing.T) {
 }
 
 func TestTheNumberOfDrivesIsLimited(t *testing.T) {
-	c := Config{StoreDirs: make([]string, gossip.MaxCompactStores-1)}
+	c := Config{StoreDirs: make([]string, gossip.MaxCompactDrives-1)}
 	if err := c.Validate(); strings.Contains(err.Error(), "store_dirs lists") {
-		t.Errorf("Validate with %d stores = %v", gossip.MaxCompactStores, err)
+		t.Errorf("Validate with %d stores = %v", gossip.MaxCompactDrives, err)
 	}
 	c.StoreDirs = append(c.StoreDirs, "one more")
 	if err := c.Validate(); !strings.Contains(err.Error(), "lists 64 directories") {

@@ -39,8 +39,8 @@ func (c Config) Validate() error {
 	if err == nil {
 		errs = append(errs, c.checkProvision(), c.checkRestoredSecrets())
 	}
-	if len(c.StoreDirs) >= gossip.MaxCompactStores {
-		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), gossip.MaxCompactStores))
+	if len(c.StoreDirs) >= gossip.MaxCompactDrives {
+		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), gossip.MaxCompactDrives))
 	}
 	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
 		err = missingSecrets(c.DataDir)
@@ -149,7 +149,7 @@ func (c Config) checkProvision() error {
 func (c Config) checkDirectories() error {
 	err := errors.Join(datadir.CheckRestoring(c.DataDir), datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
 	if c.NoChunksInDataDir {
-		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
+		err = errors.Join(err, datadir.CheckNoOwnDrive(c.DataDir, c.StoreDirs))
 	}
 	if err == nil && c.isStandalone() {
 		err = datadir.CheckLeftovers(c.DataDir, c.driveDirs(), c.ClusterSecret != "")

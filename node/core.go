@@ -160,11 +160,11 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 }
 
 // drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
-// than gossip.MaxStores drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
-// version soon after bootstrap. If the node has more than gossip.MaxStores drives and the cluster is new,
+// than gossip.MaxDrives drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
+// version soon after bootstrap. If the node has more than gossip.MaxDrives drives and the cluster is new,
 // drivesToRegister therefore first waits for the cluster to reach version 7.
-func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
-	if len(c.drives.List()) > gossip.MaxStores {
+func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Drive, error) {
+	if len(c.drives.List()) > gossip.MaxDrives {
 		c.upgrade.AwaitFirstRaise(ctx)
 	}
 	return c.driveManager.ToRegister()

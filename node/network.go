@@ -90,7 +90,7 @@ func (n *Node) openPeerServer() (err error) {
 	n.services.Set(n.startingServices())
 	n.peerServer, err = peer.NewServer(peer.ServerConfig{
 		Self: n.id, Cluster: n.dir.Cluster, Secret: n.cfg.ClusterSecret, TLS: n.cfg.peerTLS(), Logger: n.log,
-		Stores:         n.drives.Served,
+		Drives:         n.drives.Served,
 		Calls:          n.services.Handlers(),
 		FormationCalls: map[string]peer.Handler{calls.Form: calls.Handler(n.agent.HandleForm)},
 		Invited:        n.agent.HandleInvited,

@@ -226,7 +226,7 @@ func TestAnUploadWaitsForTheSpaceOfADelete(t *testing.T) {
 func (c *gateCluster) freeEarly(ctx context.Context) (repair.Room, error) {
 	for i := 1; i <= c.Nodes; i++ {
 		if n := c.Node(i); n.Leading() {
-			return n.Deleters().Work.HandleFreeFor(ctx, layout.NodeID{}, repair.Shortage{Store: c.Drive.ID(), Wanted: 1 << 50, Lacks: 1 << 50})
+			return n.Deleters().Work.HandleFreeFor(ctx, layout.NodeID{}, repair.Shortage{Drive: c.Drive.ID(), Wanted: 1 << 50, Lacks: 1 << 50})
 		}
 	}
 	return repair.Room{}, errors.New("there is no leader")

@@ -139,7 +139,7 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock) (*met
 		Archive: true, Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, TrustClock: n.cfg.TrustClock,
 		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
 		CacheBytes: n.cfg.registryCache(doctor.Memory()), Mirrors: n.drives.Mirrors(n.mirrorStalled),
-		SteppedDown: func(reason string) { n.events.Record(metadata.EventSteppedDown, layout.StoreID{}, reason) },
+		SteppedDown: func(reason string) { n.events.Record(metadata.EventSteppedDown, layout.DriveID{}, reason) },
 		Shortfall:   shortfalls.Notice, SnapshotInstalled: shortfalls.Missed,
 		Now: clusterClock.Now, Busy: n.busy, DriveBusy: n.drives.DataDirBusy, Observe: n.instruments.RegistryObserver(), Logger: n.log,
 	}, n.peerServer.RaftListener(), n.drives.FirstDrive())

@@ -78,8 +78,8 @@ func (r *nodeRestore) firstNodeTarget(ctx context.Context, m *nodebackup.Manifes
 	if to.Name = r.name; len(to.Name) > gossip.MaxNameLength {
 		return to, nil, fmt.Errorf("%w: --name has %d bytes; the limit is %d", errUsage, len(to.Name), gossip.MaxNameLength)
 	}
-	if len(r.to.Drives) >= gossip.MaxCompactStores {
-		return to, nil, fmt.Errorf("%w: --drive-dirs can name at most %d drives", errUsage, gossip.MaxCompactStores-1)
+	if len(r.to.Drives) >= gossip.MaxCompactDrives {
+		return to, nil, fmt.Errorf("%w: --drive-dirs can name at most %d drives", errUsage, gossip.MaxCompactDrives-1)
 	}
 	var service systemd.Paths
 	if hasService(ctx) {

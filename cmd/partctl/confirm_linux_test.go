@@ -65,7 +65,7 @@ func typeAhead(t *testing.T, f testadmin.Cluster, answer string, redirected bool
 }
 
 func TestDestructiveCommandsAskOnATerminal(t *testing.T) {
-	drive, upload := layout.StoreID{0xfe}.String(), newFakeCluster().upload
+	drive, upload := layout.DriveID{0xfe}.String(), newFakeCluster().upload
 	const override = " --override allow-data-loss"
 	for _, tc := range []struct {
 		line, will, did string
@@ -127,7 +127,7 @@ func TestDeletionsAskOnATerminal(t *testing.T) {
 }
 
 func TestHarmlessOrRefusedCommandsDoNotAsk(t *testing.T) {
-	drive := layout.StoreID{0xfe}.String()
+	drive := layout.DriveID{0xfe}.String()
 	for line, want := range map[string]int{
 		"drive in " + drive: 0, "drive replace " + drive: 4, "drive replace --dry-run --override allow-data-loss " + drive: 0,
 		"scheme set 4+2": 0, "scheme set 8+3": 4, "node promote node2": 0, "upload abort --older-than 7d --bucket music": 0,

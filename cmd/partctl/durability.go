@@ -122,10 +122,10 @@ func (w whatIf) inputs(status admin.Status, nodes []admin.Node, now time.Time) d
 		Groups: status.Groups.Total, EmptySlots: status.Groups.Empty, DriveFailures: w.driveFailures, ZoneFailures: w.zoneFailures, Damage: w.damage,
 	}
 	zones := map[string]bool{}
-	stores, chunks := 0, 0
+	drives, chunks := 0, 0
 	for _, n := range nodes {
 		zones[n.Zone] = true
-		stores += len(n.Stores)
+		drives += len(n.Stores)
 		if n.Heal != nil {
 			chunks += n.Heal.Chunks
 		}

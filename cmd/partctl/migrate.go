@@ -124,7 +124,7 @@ versions that failed.`,
 		case *dryRun && wait.timeout > 0:
 			return fmt.Errorf("%w: --dry-run and --wait cannot be combined", errUsage)
 		case *all && *dryRun:
-			return e.planStore(ctx, c, start)
+			return e.planDrive(ctx, c, start)
 		case *all:
 			return e.startStore(ctx, c, start, wait)
 		case *dryRun:
@@ -159,7 +159,7 @@ migration cannot get there without you.`,
 	}
 	failures := cmd.Flags().Int("failures", admin.DefaultMigrationFailures, fmt.Sprintf("maximum `number` of failed and of unverified versions to list, up to %d", admin.MaxMigrationFailures))
 	wait.addFlags(cmd)
-	all, from := addStoreFlags(cmd, "failures")
+	all, from := addDriveFlags(cmd, "failures")
 	return e.onBucket(cmd, false, func(ctx context.Context, c *admin.Client, bucket string) error {
 		switch err := wait.check(cmd); {
 		case err != nil:
@@ -234,7 +234,7 @@ is not copied yet. Objects that are partly copied start over when you resume
 with "partctl migrate start".`,
 		Example: "  partctl migrate pause --bucket photos",
 	}
-	all, from := addStoreFlags(cmd)
+	all, from := addDriveFlags(cmd)
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		if *all {
 			return e.pauseStore(ctx, c, *from)

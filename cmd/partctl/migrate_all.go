@@ -23,7 +23,7 @@ func (e *env) planBucket(ctx context.Context, c *admin.Client, start admin.Migra
 	return e.print(plan, func(w io.Writer) { printMigrationPlans(w, []*storeBucket{{Name: start.Bucket, Plan: &plan}}) })
 }
 
-func (e *env) planStore(ctx context.Context, c *admin.Client, start admin.MigrationStart) error {
+func (e *env) planDrive(ctx context.Context, c *admin.Client, start admin.MigrationStart) error {
 	s, err := e.eachBucket(ctx, c, start.From, "Checking", func(target string, b *storeBucket) error {
 		if b.Migration != nil {
 			return nil
@@ -67,7 +67,7 @@ func (e *env) startStore(ctx context.Context, c *admin.Client, start admin.Migra
 	if err != nil {
 		return err
 	}
-	return e.awaitStore(ctx, c, s, wait, s.printWithNotes)
+	return e.awaitDrive(ctx, c, s, wait, s.printWithNotes)
 }
 
 func (e *env) showStore(ctx context.Context, c *admin.Client, target string, wait migrationWait) error {
@@ -75,11 +75,11 @@ func (e *env) showStore(ctx context.Context, c *admin.Client, target string, wai
 	if err != nil {
 		return err
 	}
-	return e.awaitStore(ctx, c, s, wait, s.print)
+	return e.awaitDrive(ctx, c, s, wait, s.print)
 }
 
-// awaitStore waits, if that was asked for, until no bucket is on its way to the goal. It then prints the state.
-func (e *env) awaitStore(ctx context.Context, c *admin.Client, s *storeMigration, wait migrationWait, table func(io.Writer)) error {
+// awaitDrive waits, if that was asked for, until no bucket is on its way to the goal. It then prints the state.
+func (e *env) awaitDrive(ctx context.Context, c *admin.Client, s *storeMigration, wait migrationWait, table func(io.Writer)) error {
 	if wait.timeout == 0 {
 		return degradedIf(s.needsAttention(), e.print(s, table))
 	}

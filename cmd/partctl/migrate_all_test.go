@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// twoStores returns a source, and a node that has it as the target "old".
-func twoStores(t *testing.T) (old, n realNode) {
+// twoDrives returns a source, and a node that has it as the target "old".
+func twoDrives(t *testing.T) (old, n realNode) {
 	start := func() realNode {
 		n := realNode{t, testcluster.Start(t, 1, layout.Scheme{}, func(c *node.Config) { c.FeedInterval = 20 * time.Millisecond })}
 		return n
@@ -23,7 +23,7 @@ func twoStores(t *testing.T) (old, n realNode) {
 }
 
 func TestMigrateAllCopiesSettings(t *testing.T) {
-	old, n := twoStores(t)
+	old, n := twoDrives(t)
 	n.must("target test old")
 	n.want(1, "cannot change", "target update old --bucket site")
 	n.want(1, "lists no buckets", "migrate finish --all")
@@ -73,7 +73,7 @@ func TestMigrateAllCopiesSettings(t *testing.T) {
 }
 
 func TestFinishAllOverlooksNoBucket(t *testing.T) {
-	old, n := twoStores(t)
+	old, n := twoDrives(t)
 	old.must("bucket create first")
 	old.wantS3(200, rootKey, "PUT /first/a", strings.Repeat("a", 10))
 	n.must("migrate start --all --wait 2m")
@@ -104,7 +104,7 @@ func TestFinishAllOverlooksNoBucket(t *testing.T) {
 }
 
 func TestFinishNoticesChangedSettings(t *testing.T) {
-	old, n := twoStores(t)
+	old, n := twoDrives(t)
 	old.must("bucket create site --download")
 	old.must("bucket create vault --object-lock")
 	old.must("bucket create suspended")
@@ -125,7 +125,7 @@ func TestFinishNoticesChangedSettings(t *testing.T) {
 }
 
 func TestAWholeStoreIsNoReplicationTarget(t *testing.T) {
-	old, n := twoStores(t)
+	old, n := twoDrives(t)
 	old.must("bucket create site --object-lock")
 	n.must("bucket create site --object-lock")
 	n.must("target add one --type s3 --bucket site --access-key-id test-key --url http://"+old.cluster.Addrs(1).S3, "--secret-file", n.file(rootKey.Secret))

@@ -38,7 +38,7 @@ The exit status is 3 if differences are left.`,
 	cmd.Flags().BoolVar(&o.Undelete, "undelete", false, "also copy the versions that clients may have deleted here after the migration ended, or under an earlier release")
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation; required in scripts to reopen a migration that has ended")
 	addDifferencesFlag(cmd, &o.Limit)
-	all, from := addStoreFlags(cmd, "delete", "undelete")
+	all, from := addDriveFlags(cmd, "delete", "undelete")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		if err := checkDifferencesFlag(o.Limit); err != nil {
 			return err

@@ -49,7 +49,7 @@ only if every bucket that the source has now is finished.`,
 	cmd.Flags().BoolVar(&o.KeepSettings, "keep-settings", false, "keep the bucket settings here, even if the source has changed its own since the start")
 	yes := cmd.Flags().Bool("yes", false, yesSkipsQuestion)
 	addDifferencesFlag(cmd, &o.Limit)
-	all, from := addStoreFlags(cmd, "drop-failed", "skip-check")
+	all, from := addDriveFlags(cmd, "drop-failed", "skip-check")
 	return e.onBucket(cmd, true, func(ctx context.Context, c *admin.Client, bucket string) error {
 		if err := checkDifferencesFlag(o.Limit); err != nil {
 			return err

@@ -31,8 +31,8 @@ func addAllFlag(cmd *cobra.Command, excluded ...string) *bool {
 	return all
 }
 
-// addStoreFlags is addAllFlag for a command that has no other use for --from.
-func addStoreFlags(cmd *cobra.Command, excluded ...string) (all *bool, from *string) {
+// addDriveFlags is addAllFlag for a command that has no other use for --from.
+func addDriveFlags(cmd *cobra.Command, excluded ...string) (all *bool, from *string) {
 	all, from = addAllFlag(cmd, excluded...), cmd.Flags().String("from", "", "`name` of the target for --all (default: the only one without a bucket)")
 	refuseRepeats(cmd, "from")
 	check := cmd.PreRunE

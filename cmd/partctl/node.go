@@ -177,17 +177,17 @@ drain was refused. Exit status 3 means that it was still running after --wait.`,
 	return cmd
 }
 
-// storePlan is what was decided, or would be, about one store of a node.
-type storePlan struct {
-	Store layout.StoreID `json:"store"`
+// drivePlan is what was decided, or would be, about one store of a node.
+type drivePlan struct {
+	Drive layout.DriveID `json:"store"`
 	admin.StorePlan
 	name string // of the drive, for messages
 }
 
 // decideNode decides about every store of a node together, as far as that was not
 // done before; what is dead stays so. It returns what was decided before an error.
-func decideNode(ctx context.Context, c *admin.Client, d admin.StoreDecision, node admin.Node) (plans []storePlan, err error) {
-	plans = []storePlan{}
+func decideNode(ctx context.Context, c *admin.Client, d admin.StoreDecision, node admin.Node) (plans []drivePlan, err error) {
+	plans = []drivePlan{}
 	for _, s := range node.Stores {
 		d.Besides = append(d.Besides, s.ID)
 	}
@@ -196,11 +196,11 @@ func decideNode(ctx context.Context, c *admin.Client, d admin.StoreDecision, nod
 			continue
 		}
 		name := driveName(node.Name, s.Dir, s.ID)
-		plan, err := decideStoreOf(ctx, c, d, s)
+		plan, err := decideDriveOf(ctx, c, d, s)
 		if err != nil {
 			return plans, fmt.Errorf("drive %s: %w", name, err)
 		}
-		plans = append(plans, storePlan{s.ID, plan, name})
+		plans = append(plans, drivePlan{s.ID, plan, name})
 	}
 	return plans, nil
 }

@@ -51,7 +51,7 @@ func (e *env) nodeList(ctx context.Context, nodes func(context.Context) (admin.N
 		printMaintenance(w, all)
 		printSlowLinks(w, l.Nodes)
 		io.WriteString(w, "\n")
-		printStores(w, all)
+		printDrives(w, all)
 	})
 }
 
@@ -100,7 +100,7 @@ func printSlowLinks(w io.Writer, nodes []admin.Node) {
 	}
 }
 
-func printStores(w io.Writer, nodes []admin.Node) {
+func printDrives(w io.Writer, nodes []admin.Node) {
 	t := newTable(w, optional("DRIVE"), "NODE", "STATUS", "FREE", optional("CAPACITY"), "DIRECTORY", "FAULT")
 	for _, n := range nodes {
 		for _, s := range n.Stores {

@@ -21,9 +21,9 @@ type namesakes struct {
 func newNamesakes(change func(*namesakes)) *namesakes {
 	f := &namesakes{fakeCluster: newFakeCluster()}
 	f.next = admin.Node{ID: layout.NodeID{2}, Name: "n3", NameShared: true, Alive: true, Role: admin.RoleVoter}
-	f.next.Stores = []admin.Store{{ID: layout.StoreID{2}, Dir: "/p", Duty: "in", State: admin.StoreUp}}
+	f.next.Stores = []admin.Store{{ID: layout.DriveID{2}, Dir: "/p", Duty: "in", State: admin.StoreUp}}
 	f.old = admin.Node{ID: layout.NodeID{1}, Name: "n3", NameShared: true, Successor: f.next.ID, Role: admin.RoleNonvoter}
-	f.old.Stores = []admin.Store{{ID: layout.StoreID{1}, Dir: "/p", Duty: "out", State: admin.StoreDown, Leaving: 1}}
+	f.old.Stores = []admin.Store{{ID: layout.DriveID{1}, Dir: "/p", Duty: "out", State: admin.StoreDown, Leaving: 1}}
 	change(f)
 	for _, n := range []admin.Node{f.old, f.next} {
 		if n.Role != admin.RoleUnknown {

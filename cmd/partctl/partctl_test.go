@@ -134,12 +134,12 @@ func (f *fakeCluster) Nodes(context.Context) ([]admin.Node, error) {
 	applied := uint64(41)
 	if f.drained {
 		return []admin.Node{{ID: f.members.Members[0].ID, Name: "node1", Alive: true, Role: admin.RoleVoter, Stores: []admin.Store{
-			{ID: layout.StoreID{0xfe}, State: admin.StoreUp, Duty: "draining"}, {ID: layout.StoreID{0xfe, 1}, State: admin.StoreUp, Duty: "draining"},
+			{ID: layout.DriveID{0xfe}, State: admin.StoreUp, Duty: "draining"}, {ID: layout.DriveID{0xfe, 1}, State: admin.StoreUp, Duty: "draining"},
 		}}}, nil
 	}
 	return []admin.Node{
 		{ID: f.members.Members[0].ID, Name: "node1", Zone: "east", Alive: true, Role: admin.RoleVoter, AppliedIndex: &applied, Version: "v0.1.0",
-			Stores: []admin.Store{{ID: layout.StoreID{0xfd}, State: admin.StoreDown, FreeBytes: -1, Duty: "dead", Leaving: 1}, {ID: layout.StoreID{0xfe}, State: admin.StoreUp, FreeBytes: 1 << 30, CapacityBytes: 2 << 30, Duty: "out", Slots: 57, Reason: "absent",
+			Stores: []admin.Store{{ID: layout.DriveID{0xfd}, State: admin.StoreDown, FreeBytes: -1, Duty: "dead", Leaving: 1}, {ID: layout.DriveID{0xfe}, State: admin.StoreUp, FreeBytes: 1 << 30, CapacityBytes: 2 << 30, Duty: "out", Slots: 57, Reason: "absent",
 				Dir: "/mnt/b", Fault: "EIO on it", Scrub: &admin.Scrub{Began: time.Unix(1700000000, 0), Read: 1300, Total: 4100, Hurried: true, Damaged: 17}}},
 			Refused:   []admin.RefusedDir{{Dir: "/mnt/c", Fault: "of another node"}},
 			Heal:      &admin.Heal{Chunks: 77, Rebuilt: 13, AllRebuilt: 31, RebuildSeconds: 62, Narrow: 515, AllWidened: 616},
@@ -207,9 +207,9 @@ func (f *fakeCluster) JudgeStop(_ context.Context, nodes []layout.NodeID) (admin
 }
 
 // RunScrub knows the stores of node1, of which the second can be asked.
-func (f *fakeCluster) RunScrub(_ context.Context, store layout.StoreID) error {
-	if store != (layout.StoreID{0xfe}) {
-		return fmt.Errorf("%w: store %s", admin.ErrUnavailable, store)
+func (f *fakeCluster) RunScrub(_ context.Context, drive layout.DriveID) error {
+	if drive != (layout.DriveID{0xfe}) {
+		return fmt.Errorf("%w: store %s", admin.ErrUnavailable, drive)
 	}
 	return f.registry()
 }
@@ -236,8 +236,8 @@ func (f *fakeCluster) Events(_ context.Context, limit int) ([]admin.Event, error
 	events := []admin.Event{
 		{Sequence: 1, Kind: metadata.EventMember, Reason: "too old"},
 		{
-			Sequence: 2, Time: time.Unix(1700000000, 0), AgeSeconds: 90, Kind: metadata.EventStoreFenced,
-			Node: &admin.NodeRef{Name: "node4"}, Store: &layout.StoreID{0xfe}, Reason: "sync failed",
+			Sequence: 2, Time: time.Unix(1700000000, 0), AgeSeconds: 90, Kind: metadata.EventDriveFenced,
+			Node: &admin.NodeRef{Name: "node4"}, Store: &layout.DriveID{0xfe}, Reason: "sync failed",
 		},
 		{Sequence: 3, Kind: metadata.EventRepairChanged, Reason: "pause"},
 	}
@@ -362,11 +362,11 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"status of a degraded one", broken, "status", 3, []string{"degraded", "group_degraded: 60 groups with reduced redundancy; down: node3", "address 10.0.0.3:7071", "those in 60 of 60 groups"}},
 		{"status without a leader", down, "status", 3, []string{"unavailable", "no_leader", "none known"}},
 		{"nodes", sound, "node list", 0, []string{"node1", "east", "voter", "41", "v0.1.0", "unknown", "10.0.0.2:7071", "2023-11-14T22:13:20Z", "1.0 GiB", "/mnt/b", "EIO on it", "/mnt/c", "of another node"}},
-		{"stores", sound, "drive list", 0, []string{layout.StoreID{0xfe}.String(), "out", "57", "absent"}},
-		{"drain without margin", sound, "drive drain " + layout.StoreID{0xfe}.String(), 4, []string{"redundancy or free space"}},
-		{"drain all the same", sound, "drive drain --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"4 slots"}},
-		{"plan of a drain", sound, "drive drain --dry-run " + layout.StoreID{0xfe}.String(), 4, []string{"3.0 GiB", "1m30s", "too few nodes", "Nothing was done"}},
-		{"drive in", sound, "drive in " + layout.StoreID{0xfe}.String(), 0, []string{"keeps 4 slots"}},
+		{"stores", sound, "drive list", 0, []string{layout.DriveID{0xfe}.String(), "out", "57", "absent"}},
+		{"drain without margin", sound, "drive drain " + layout.DriveID{0xfe}.String(), 4, []string{"redundancy or free space"}},
+		{"drain all the same", sound, "drive drain --override allow-data-loss " + layout.DriveID{0xfe}.String(), 0, []string{"4 slots"}},
+		{"plan of a drain", sound, "drive drain --dry-run " + layout.DriveID{0xfe}.String(), 4, []string{"3.0 GiB", "1m30s", "too few nodes", "Nothing was done"}},
+		{"drive in", sound, "drive in " + layout.DriveID{0xfe}.String(), 0, []string{"keeps 4 slots"}},
 		{"unknown store", sound, "drive out fe", 1, []string{"not found"}},
 		{"ok to stop", sound, "node ok-to-stop node1", 0, []string{"Safe to stop.", "while stopped: 1 drive.", "Voters left: 4 (3 needed)"}},
 		{"not ok to stop", sound, "node ok-to-stop node1 node2", 4, []string{"lose its majority", "redundancy or free space"}},
@@ -379,7 +379,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"replace a node that runs", sound, "node replace node1 node3 --yes", 1, []string{"node1 is online"}},
 		{"replace a node by a stranger", sound, "node replace node2 node9 --yes", 1, []string{`"node9" is not a member`}},
 		{"replace a node without --yes", sound, "node replace node2 node3", 0, []string{"Would mark the drives of node node2 dead.", "Nothing was done"}},
-		{"a replacement without a path", sound, "drive replace --with= " + layout.StoreID{0xfe}.String(), 2, []string{"--with"}},
+		{"a replacement without a path", sound, "drive replace --with= " + layout.DriveID{0xfe}.String(), 2, []string{"--with"}},
 		{"a drive for a stranger", sound, "drive add /mnt/b --node node99", 1, []string{"not found"}},
 		{"maintenance without a duration", sound, "node maintenance node1", 2, []string{"--for 4h"}},
 		{"maintenance that starts and ends", sound, "node maintenance node1 --for 1h --end", 2, []string{"either"}},
@@ -390,8 +390,8 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"remove without a leader", down, "node ok-to-remove node99", 4, []string{"registry unavailable"}},
 		{"stop nothing", sound, "node ok-to-stop", 2, []string{"NODE..."}},
 		{"stop a stranger", sound, "node ok-to-stop node99", 1, []string{"not found"}},
-		{"plan of a drain all the same", sound, "drive drain --dry-run --override allow-data-loss " + layout.StoreID{0xfe}.String(), 0, []string{"too few nodes", "Nothing was done"}},
-		{"unknown override", sound, "drive replace --override all " + layout.StoreID{0xfe}.String(), 2, []string{"override"}},
+		{"plan of a drain all the same", sound, "drive drain --dry-run --override allow-data-loss " + layout.DriveID{0xfe}.String(), 0, []string{"too few nodes", "Nothing was done"}},
+		{"unknown override", sound, "drive replace --override all " + layout.DriveID{0xfe}.String(), 2, []string{"override"}},
 		{"members", sound, "member list", 0, []string{"node3", "voter", "Removed:", "gone1", "Version 7, settled"}},
 		{"members without a leader", down, "member list", 4, []string{"registry unavailable"}},
 		{"promote a stranger", sound, "node promote node9", 1, []string{`"node9" is not a member`}},
@@ -482,8 +482,8 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"simulation of words", down, "sim --stored much", 2, []string{"much"}},
 		{"simulation of nothing", down, "sim --nodes 0", 2, []string{"usage"}},
 		{"scrub", sound, "scrub status", 0, []string{"2023-11-14T22:13:20Z", "1300 of 4100 (run)", "never", "17", "?"}},
-		{"run a scrub", sound, "scrub run", 0, []string{"node1", layout.StoreID{0xfe}.String(), "started"}},
-		{"run a scrub of a dead store", sound, "scrub run " + layout.StoreID{0xfe}.String() + " " + layout.StoreID{0xfd}.String(), 4, []string{"started", "1 of 2 drives"}},
+		{"run a scrub", sound, "scrub run", 0, []string{"node1", layout.DriveID{0xfe}.String(), "started"}},
+		{"run a scrub of a dead store", sound, "scrub run " + layout.DriveID{0xfe}.String() + " " + layout.DriveID{0xfd}.String(), 4, []string{"started", "1 of 2 drives"}},
 		{"run a scrub without a leader", down, "scrub run", 4, []string{"registry unavailable"}},
 		{"run a scrub of no store", sound, "scrub run fe", 1, []string{`drive "fe"`}},
 		{"lifecycle", sound, "lifecycle status", 0, []string{"FAILED BUCKETS", "2023-11-14T22:13:20Z", "photos", "never", "23", "19", "29", "?"}},
@@ -527,7 +527,7 @@ func TestANodeOfTwoStoresIsOneDocument(t *testing.T) {
 		want int
 		into any
 	}{
-		{"node drain --dry-run node1", 4, &[]storePlan{{}, {}}},
+		{"node drain --dry-run node1", 4, &[]drivePlan{{}, {}}},
 		{"node decommission --yes node1", 0, &admin.MemberList{}},
 	} {
 		f := newFakeCluster()
@@ -536,7 +536,7 @@ func TestANodeOfTwoStoresIsOneDocument(t *testing.T) {
 		if err := json.Unmarshal([]byte(stdout), tc.into); status != tc.want || err != nil {
 			t.Errorf("partctl %s = %d, want %d; not one document: %v\n%s%s", tc.args, status, tc.want, err, stdout, stderr)
 		}
-		if plans, ok := tc.into.(*[]storePlan); ok && (len(*plans) != 2 || (*plans)[1].Store != layout.StoreID{0xfe, 1}) {
+		if plans, ok := tc.into.(*[]drivePlan); ok && (len(*plans) != 2 || (*plans)[1].Drive != layout.DriveID{0xfe, 1}) {
 			t.Errorf("partctl %s shows %+v", tc.args, *plans)
 		}
 		if dead := len(f.decisions) == 2 && f.decisions[0].Duty == "dead"; tc.want == 0 && !dead {
@@ -590,7 +590,7 @@ func TestAbortNeedsYes(t *testing.T) {
 func TestANodesStoresDrainTogether(t *testing.T) {
 	f := newFakeCluster()
 	partctl(t, f, "node", "drain", "node1")
-	if len(f.decisions) != 1 || f.decisions[0].Store != (layout.StoreID{0xfe}) || !slices.Equal(f.decisions[0].Besides, []layout.StoreID{{0xfd}, {0xfe}}) {
+	if len(f.decisions) != 1 || f.decisions[0].Store != (layout.DriveID{0xfe}) || !slices.Equal(f.decisions[0].Besides, []layout.DriveID{{0xfd}, {0xfe}}) {
 		t.Errorf("node drain decided %+v", f.decisions)
 	}
 }

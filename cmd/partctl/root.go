@@ -116,7 +116,7 @@ func newRoot(e *env) *cobra.Command {
 	flags.StringVarP(&e.output, "output", "o", formTable, "output `format`: table or json")
 	flags.BoolVar(&e.wide, "wide", false, "show all columns of tables; without it, they fit 100 columns on a terminal")
 	section(root, everyday, newStatus(e), newHealth(e),
-		newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newStore(e), newConfig(e), newUpgrade(e))
+		newBucket(e), newObject(e), newKey(e), newUser(e), newBackup(e), newNode(e), newDrive(e), newConfig(e), newUpgrade(e))
 	section(root, "Notify, replicate and migrate", newTarget(e), newFeed(e), newMigrate(e))
 	section(root, "Control access", newPolicy(e), newUserGroup(e), newProvider(e), newRole(e), newKMS(e))
 	section(root, "Manage buckets", newLifecycle(e), newQuota(e), newApply(e), newDomain(e), newUpload(e))

@@ -35,23 +35,23 @@ PERIOD is scrub_period, whose default depends on the size of the drive.`,
 	})
 }
 
-// storeScrub is one store's line.
-type storeScrub struct {
+// driveScrub is one store's line.
+type driveScrub struct {
 	Node  admin.NodeRef  `json:"node"`
-	Store layout.StoreID `json:"store"`
+	Drive layout.DriveID `json:"store"`
 	Scrub *admin.Scrub   `json:"scrub"`
 }
 
 func (e *env) scrubStatus(ctx context.Context, c *admin.Client) error {
-	list, err := storesOf(ctx, c.Nodes)
+	list, err := drivesOf(ctx, c.Nodes)
 	if err != nil {
 		return err
 	}
-	stores := make([]storeScrub, len(list))
+	drives := make([]driveScrub, len(list))
 	for i, s := range list {
-		stores[i] = storeScrub{s.Node, s.ID, s.Scrub}
+		drives[i] = driveScrub{s.Node, s.ID, s.Scrub}
 	}
-	return e.print(stores, func(w io.Writer) {
+	return e.print(drives, func(w io.Writer) {
 		t := newTable(w, "NODE", "DRIVE", optional("STARTED"), "CHUNKS READ", "LAST FULL SCRUB", "DAMAGED", optional("PERIOD"))
 		for _, s := range list {
 			if s.Scrub == nil {
@@ -96,31 +96,31 @@ If a drive is unreachable, the others still start and the exit status is 4.` + d
 // begunScrub is a store's answer.
 type begunScrub struct {
 	Node    admin.NodeRef  `json:"node"`
-	Store   layout.StoreID `json:"store"`
+	Drive   layout.DriveID `json:"store"`
 	Problem string         `json:"problem,omitempty"` // why it does not read
 
-	drive listedStore
+	drive listedDrive
 }
 
 func (e *env) scrubRun(ctx context.Context, c *admin.Client, names []string) error {
-	stores, err := storesOf(ctx, nodesOf(c, len(names) > 0))
+	drives, err := drivesOf(ctx, nodesOf(c, len(names) > 0))
 	if err != nil {
 		return err
 	}
-	var ids []layout.StoreID
+	var ids []layout.DriveID
 	for _, name := range names {
-		s, err := findStore(stores, name)
+		s, err := findDrive(drives, name)
 		if err != nil {
 			return err
 		}
 		ids = append(ids, s.ID)
 	}
 	begun, failed := []begunScrub{}, 0
-	for _, s := range stores {
+	for _, s := range drives {
 		if len(ids) > 0 && !slices.Contains(ids, s.ID) || len(ids) == 0 && s.Duty == "dead" {
 			continue
 		}
-		b := begunScrub{Node: s.Node, Store: s.ID, drive: s}
+		b := begunScrub{Node: s.Node, Drive: s.ID, drive: s}
 		if err := c.RunScrub(ctx, s.ID); err != nil {
 			b.Problem = err.Error()
 			failed++

@@ -63,7 +63,7 @@ drives that transfer 130 to 230 MB/s.`,
 			for _, f := range []struct {
 				text string
 				to   *int64
-			}{{capacity, &in.StoreCapacity}, {stored, &in.StoreBytes}, {bandwidth, &in.NodeBandwidth}} {
+			}{{capacity, &in.DriveCapacity}, {stored, &in.DriveBytes}, {bandwidth, &in.NodeBandwidth}} {
 				if *f.to, err = units.ParseBandwidth(f.text); err != nil {
 					return fmt.Errorf("%w: %w", errUsage, err)
 				}
@@ -77,7 +77,7 @@ drives that transfer 130 to 230 MB/s.`,
 			}
 			if cmd.Flags().Changed("grow-to") {
 				return e.simGrowth(ctx, cmd, simulation.GrowthInput{
-					Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: in.StoresPerNode, Stores: growTo, StoreBytes: in.StoreBytes, Seed: in.Seed,
+					Scheme: in.Scheme, Zones: in.Zones, DrivesPerNode: in.DrivesPerNode, Drives: growTo, DriveBytes: in.DriveBytes, Seed: in.Seed,
 				})
 			}
 			return e.sim(ctx, in)
@@ -86,7 +86,7 @@ drives that transfer 130 to 230 MB/s.`,
 	f := cmd.Flags()
 	f.IntVar(&in.Zones, "zones", 100, "`number` of zones")
 	f.IntVar(&in.Nodes, "nodes", 10_000, "total `number` of nodes, spread evenly over the zones")
-	f.IntVar(&in.StoresPerNode, "drives", 12, "`number` of drives per node")
+	f.IntVar(&in.DrivesPerNode, "drives", 12, "`number` of drives per node")
 	f.IntVar(&in.Groups, "groups", 1_000_000, "`number` of placement groups")
 	f.IntVar(&in.RackNodes, "rack", 20, "`number` of nodes per rack")
 	f.IntVar(&in.Draws, "draws", 3, "`number` of failures to simulate of each kind: a zone, a rack, and 1% of the nodes")
@@ -123,8 +123,8 @@ func runSimulation[In interface{ Validate() error }, Out any](ctx context.Contex
 }
 
 func simTable(w io.Writer, r simulation.Result) {
-	fmt.Fprintf(w, "Seed %d: %d nodes in %d zones, %d drives of %s, %d groups %s\n", r.Seed, r.Nodes, r.Zones, r.Stores, size(r.StoreCapacity), r.Groups, r.Scheme)
-	fmt.Fprintf(w, "%s of data per drive, %s/s of healing bandwidth per node, %d nodes per rack\n\n", size(r.StoreBytes), size(r.NodeBandwidth), r.RackNodes)
+	fmt.Fprintf(w, "Seed %d: %d nodes in %d zones, %d drives of %s, %d groups %s\n", r.Seed, r.Nodes, r.Zones, r.Drives, size(r.DriveCapacity), r.Groups, r.Scheme)
+	fmt.Fprintf(w, "%s of data per drive, %s/s of healing bandwidth per node, %d nodes per rack\n\n", size(r.DriveBytes), size(r.NodeBandwidth), r.RackNodes)
 	t := newTable(w, "SLOTS PER DRIVE", "MEAN", "MIN", "MAX", "DEVIATION")
 	for _, s := range []struct {
 		name string
@@ -164,7 +164,7 @@ func (e *env) simGrowth(ctx context.Context, cmd *cobra.Command, in simulation.G
 
 // growthTable shows the first and last step, and those that change the groups.
 func growthTable(w io.Writer, r simulation.Growth) {
-	fmt.Fprintf(w, "Seed %d: growth from 1 to %d drives in %d steps\n\n", r.Seed, r.Steps[len(r.Steps)-1].Stores, len(r.Steps)-1)
+	fmt.Fprintf(w, "Seed %d: growth from 1 to %d drives in %d steps\n\n", r.Seed, r.Steps[len(r.Steps)-1].Drives, len(r.Steps)-1)
 	t := newTable(w, "DRIVES", "SCHEME", "GROUPS", "SLOTS PER DRIVE", "FULLEST / EMPTIEST", "MOVED / NECESSARY")
 	uneven, wasteful := r.Steps[0], 0.0
 	for i, s := range r.Steps {
@@ -177,11 +177,11 @@ func growthTable(w io.Writer, r simulation.Growth) {
 			uneven = s
 		}
 		if i == 0 || i == len(r.Steps)-1 || s.Groups != r.Steps[i-1].Groups || s.Scheme != r.Steps[i-1].Scheme {
-			t.AppendRow(row(s.Stores, s.Scheme, s.Groups, fmt.Sprintf("%.1f", s.Slots.Mean), fmt.Sprintf("%.2f", s.Imbalance()), moved))
+			t.AppendRow(row(s.Drives, s.Scheme, s.Groups, fmt.Sprintf("%.1f", s.Slots.Mean), fmt.Sprintf("%.2f", s.Imbalance()), moved))
 		}
 	}
 	t.Render()
-	fmt.Fprintf(w, "\nFullest drive / emptiest drive: at most %.2f, with %d drives\n", uneven.Imbalance(), uneven.Stores)
+	fmt.Fprintf(w, "\nFullest drive / emptiest drive: at most %.2f, with %d drives\n", uneven.Imbalance(), uneven.Drives)
 	if r.NecessaryBytes > 0 {
 		fmt.Fprintf(w, "Bytes moved / necessary: %.2f in total, at most %.2f in one step\n", r.MovedBytes/r.NecessaryBytes, wasteful)
 	}

@@ -29,7 +29,7 @@ func (e *env) simFleet(ctx context.Context, cmd *cobra.Command, given simulation
 		}
 	}
 	in := fleetsim.Input{
-		Nodes: 3, Zones: 1, DrivesPerNode: given.StoresPerNode, Capacity: given.StoreCapacity, Stored: 0.5,
+		Nodes: 3, Zones: 1, DrivesPerNode: given.DrivesPerNode, Capacity: given.DriveCapacity, Stored: 0.5,
 		Years: flags.years, Seed: given.Seed,
 	}
 	for name, apply := range map[string]func(){
@@ -38,9 +38,9 @@ func (e *env) simFleet(ctx context.Context, cmd *cobra.Command, given simulation
 		"scheme":    func() { in.Scheme = given.Scheme },
 		"bandwidth": func() { in.Bandwidth = given.NodeBandwidth },
 		"stored": func() {
-			in.Stored = float64(given.StoreBytes) / float64(max(in.Capacity, 1))
+			in.Stored = float64(given.DriveBytes) / float64(max(in.Capacity, 1))
 			if usable := in.Capacity - layout.FixedReserve(in.Capacity) - layout.HealReserve(in.Capacity); in.Stored <= 1 {
-				in.Stored = min(float64(given.StoreBytes)/float64(max(usable, 1)), 1)
+				in.Stored = min(float64(given.DriveBytes)/float64(max(usable, 1)), 1)
 			}
 		},
 	} {

@@ -67,8 +67,8 @@ type failingDrives struct{ *fakeCluster }
 func (failingDrives) Nodes(context.Context) ([]admin.Node, error) {
 	const model = "SAMSUNG MZQL27T6HBLA-00A07 with a heat sink"
 	return []admin.Node{{Name: "storage-node-3", Alive: true, Stores: []admin.Store{
-		{ID: layout.StoreID{1}, Dir: "/var/lib/partstore/data/store", State: admin.StoreUp, Duty: "in", FreeBytes: 3 << 40, SlowLatencySeconds: 1, Model: model, Serial: "S6CKNE0T100001"},
-		{ID: layout.StoreID{2}, Dir: "/mnt/a b", State: admin.StoreDown, Duty: "out", Hung: true, Fault: "not responding", Model: "ST8000", Serial: "WKD0\n2"},
+		{ID: layout.DriveID{1}, Dir: "/var/lib/partstore/data/store", State: admin.StoreUp, Duty: "in", FreeBytes: 3 << 40, SlowLatencySeconds: 1, Model: model, Serial: "S6CKNE0T100001"},
+		{ID: layout.DriveID{2}, Dir: "/mnt/a b", State: admin.StoreDown, Duty: "out", Hung: true, Fault: "not responding", Model: "ST8000", Serial: "WKD0\n2"},
 	}}}, nil
 }
 

@@ -156,7 +156,7 @@ func accept(cmd *cobra.Command, c node.Config, address, token string) (node.Conf
 		return c, fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount its drive first", at)
 	}
 	if c.NoChunksInDataDir { // before the token is used
-		if err := datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs); err != nil {
+		if err := datadir.CheckNoOwnDrive(c.DataDir, c.StoreDirs); err != nil {
 			return c, err
 		}
 	}

@@ -29,7 +29,7 @@ with the same settings as "partd serve".`,
 		Args:    noArgs,
 	}
 	addSettingFlags(cmd.Flags())
-	newStore := cmd.Flags().Bool("new-drive", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
+	newDrive := cmd.Flags().Bool("new-drive", false, "replace the lost \"store\" directory in the data directory, or the node's last drive, with an empty one")
 	return asPackagedService(cmd, environ, func(cmd *cobra.Command, environ []string) error {
 		cfg, err := readSettings(cmd.Flags(), environ)
 		if err != nil {
@@ -41,7 +41,7 @@ with the same settings as "partd serve".`,
 		if err := becomeOwner(cfg.node.DataDir); err != nil {
 			return err
 		}
-		if *newStore {
+		if *newDrive {
 			return replaceStore(cmd.OutOrStdout(), cfg.node)
 		}
 		restored, err := datadir.Repair(cfg.node.DataDir, cfg.node.StoreDirs)
@@ -61,7 +61,7 @@ with the same settings as "partd serve".`,
 }
 
 func replaceStore(w io.Writer, cfg node.Config) error {
-	lost, err := datadir.ReplaceStore(cfg.DataDir, cfg.StoreDirs)
+	lost, err := datadir.ReplaceDrive(cfg.DataDir, cfg.StoreDirs)
 	if err != nil {
 		return err
 	}

@@ -42,8 +42,8 @@ func reportCheck(out io.Writer, cfg node.Config, environ []string) error {
 
 // checkDrivesKept refuses settings that leave out a drive in use, because its data would be rebuilt elsewhere.
 func checkDrivesKept(c node.Config, id datadir.Identity) error {
-	searched := datadir.StoresConfig{DataDir: c.DataDir, Dirs: c.StoreDirs, Identity: id}.Directories()
-	for _, drive := range id.Stores {
+	searched := datadir.DrivesConfig{DataDir: c.DataDir, Dirs: c.StoreDirs, Identity: id}.Directories()
+	for _, drive := range id.Drives {
 		if drive.Dead || slices.Contains(searched, drive.Dir) {
 			continue
 		}

@@ -17,20 +17,20 @@ func TestRestartCheckKeepsDrivesInUse(t *testing.T) {
 		t.Fatal("cannot create the drive")
 	}
 	for name, tc := range map[string]struct {
-		known   datadir.KnownStore
+		known   datadir.KnownDrive
 		dirs    []string
 		refused bool
 	}{
-		"unchanged":       {datadir.KnownStore{Dir: drive}, []string{drive}, false},
-		"other path":      {datadir.KnownStore{Dir: drive}, []string{link}, false},
-		"typo":            {datadir.KnownStore{Dir: drive}, []string{drive + "x"}, true},
-		"empty directory": {datadir.KnownStore{Dir: drive}, []string{t.TempDir()}, true},
-		"left out":        {datadir.KnownStore{Dir: drive}, nil, true},
-		"added":           {datadir.KnownStore{Dir: drive, Added: true}, nil, false},
-		"dead":            {datadir.KnownStore{Dir: drive, Dead: true}, nil, false},
-		"gone":            {datadir.KnownStore{Dir: drive + "x"}, nil, false},
+		"unchanged":       {datadir.KnownDrive{Dir: drive}, []string{drive}, false},
+		"other path":      {datadir.KnownDrive{Dir: drive}, []string{link}, false},
+		"typo":            {datadir.KnownDrive{Dir: drive}, []string{drive + "x"}, true},
+		"empty directory": {datadir.KnownDrive{Dir: drive}, []string{t.TempDir()}, true},
+		"left out":        {datadir.KnownDrive{Dir: drive}, nil, true},
+		"added":           {datadir.KnownDrive{Dir: drive, Added: true}, nil, false},
+		"dead":            {datadir.KnownDrive{Dir: drive, Dead: true}, nil, false},
+		"gone":            {datadir.KnownDrive{Dir: drive + "x"}, nil, false},
 	} {
-		err := checkDrivesKept(node.Config{DataDir: t.TempDir(), StoreDirs: tc.dirs}, datadir.Identity{Stores: []datadir.KnownStore{tc.known}})
+		err := checkDrivesKept(node.Config{DataDir: t.TempDir(), StoreDirs: tc.dirs}, datadir.Identity{Drives: []datadir.KnownDrive{tc.known}})
 		if (err != nil) != tc.refused {
 			t.Errorf("%s: %v", name, err)
 		}

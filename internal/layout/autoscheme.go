@@ -4,7 +4,7 @@ package layout
 // each with the number of drives that it needs. They are ordered from narrow to wide; a wider scheme has more
 // shards in total.
 var autoSchemes = []struct {
-	stores int
+	drives int
 	scheme Scheme
 }{{1, Scheme{1, 1}}, {3, Scheme{2, 1}}, {6, BaseScheme}}
 
@@ -42,7 +42,7 @@ func (s Scheme) Raised(candidates []Candidate) Scheme { return widestScheme(cand
 func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
 	best, needed := from, tolerance{}
 	for _, next := range autoSchemes {
-		if next.stores > len(candidates) || next.scheme.Total() < from.Total() {
+		if next.drives > len(candidates) || next.scheme.Total() < from.Total() {
 			continue
 		}
 		t := sampleTolerance(next.scheme, candidates)

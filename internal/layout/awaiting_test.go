@@ -4,8 +4,8 @@ import "testing"
 
 func TestGroupsThatAwaitDataDoNotSkewPlacement(t *testing.T) {
 	const own, parts = 4, 4000
-	drives := []StoreID{{1}, {2}}
-	v := &View{Stores: map[StoreID]StoreState{drives[0]: {Writable: true}, drives[1]: {Writable: true}}}
+	drives := []DriveID{{1}, {2}}
+	v := &View{Drives: map[DriveID]DriveStatus{drives[0]: {Writable: true}, drives[1]: {Writable: true}}}
 	for id := range GroupID(MaxGroups) {
 		v.Groups = append(v.Groups, Group{ID: id, Old: true, Purpose: Purpose{Ended: true, AwaitsData: true}})
 	}

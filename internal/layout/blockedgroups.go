@@ -10,29 +10,29 @@ import (
 // A "taker" is a drive in Fleet.Takers, which may be given slots. A group that is Old has been replaced by other
 // groups, and never accepts uploads.
 
-// FewestStores returns how many drives of a group with scheme s must be writable for the group to accept a part.
-func (s Scheme) FewestStores() int { return min(max(int(s.Data), 2), s.Total()) }
+// FewestDrives returns how many drives of a group with scheme s must be writable for the group to accept a part.
+func (s Scheme) FewestDrives() int { return min(max(int(s.Data), 2), s.Total()) }
 
-// StoreUse says whether a drive accepts chunks now, and if not, why.
-type StoreUse uint8
+// DriveUse says whether a drive accepts chunks now, and if not, why.
+type DriveUse uint8
 
-// The values of StoreUse.
+// The values of DriveUse.
 const (
-	UseWritable StoreUse = iota
+	UseWritable DriveUse = iota
 	UseFull              // the drive has no free space, but its chunks are readable
 	UseDown              // the drive is offline or missing, or refuses writes after an I/O failure
 )
 
 // Blocked reports whether no group accepts new parts, because each has too few writable drives.
-func Blocked(groups []Group, use func(StoreID) StoreUse) bool {
+func Blocked(groups []Group, use func(DriveID) DriveUse) bool {
 	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g Group) bool {
-		return !g.Old && writableSlots(g, use) >= g.Scheme.FewestStores()
+		return !g.Old && writableSlots(g, use) >= g.Scheme.FewestDrives()
 	})
 }
 
 // writableSlots counts the slots of g that are on a writable drive or have no drive yet. Place, which chooses the
 // group for an upload, counts slots in the same way.
-func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
+func writableSlots(g Group, use func(DriveID) DriveUse) (n int) {
 	for _, s := range g.Slots {
 		if s.IsZero() || use(s) == UseWritable {
 			n++
@@ -49,7 +49,7 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 // move has to wait for an earlier move in the same group, because running both at once would lower the group's
 // level or the number of node failures that it survives. The caller must have set Fleet.Bytes, the size of each
 // slot.
-func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
+func (p *Plan) Rescue(use func(DriveID) DriveUse) (best Change, ok bool) {
 	open := map[int32]int{} // for each node, the number of its takers that accept chunks
 	for i, c := range p.takers {
 		if !c.Refuses {
@@ -62,7 +62,7 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 		if g.Old || g.Scheme == SingleCopy || writable < most || !p.mayOpen(g, use, open) {
 			continue
 		}
-		c, found := p.rescue(g, use, g.Scheme.FewestStores()-writable)
+		c, found := p.rescue(g, use, g.Scheme.FewestDrives()-writable)
 		if bytes := p.bytes[g.ID][c.Slot]; found && (!ok || writable > most || bytes < least) {
 			best, ok, most, least = c, true, writable, bytes
 		}
@@ -75,7 +75,7 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 //
 // To keep the group's fault tolerance, a node may normally hold only as many slots as the group has parity shards.
 // mayOpen drops that limit if a drive of the group is down, or if some node already exceeds the limit.
-func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) bool {
+func (p *Plan) mayOpen(g Group, use func(DriveID) DriveUse, open map[int32]int) bool {
 	perNode, slots := int(g.Scheme.Parity), 0
 	for slot, s := range g.Slots {
 		if !s.IsZero() && (use(s) == UseDown || p.others(g.ID, slot, p.slots[g.ID][slot]).node >= int(g.Scheme.Parity)) {
@@ -85,14 +85,14 @@ func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) 
 	for _, takers := range open {
 		slots += min(takers, perNode)
 	}
-	return slots+writableSlots(g, use) >= g.Scheme.FewestStores()
+	return slots+writableSlots(g, use) >= g.Scheme.FewestDrives()
 }
 
 // rescue looks for a series of moves that each reassign a slot of g to a writable drive, and returns the first
 // move. The argument `changes` is the number of moves that g needs before it accepts uploads. ok is true only if
 // that many moves are possible. Fewer moves would leave the group blocked, and would only delay other moves that
 // free space.
-func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
+func (p *Plan) rescue(g Group, use func(DriveID) DriveUse, changes int) (first Change, ok bool) {
 	holders := p.slots[g.ID]
 	p.slots[g.ID] = slices.Clone(holders)
 	defer func() { p.slots[g.ID] = holders }()
@@ -113,7 +113,7 @@ func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first C
 			continue
 		}
 		if p.slots[g.ID][slot] = to; first.To.IsZero() {
-			first = Change{Group: g, Slot: slot, To: p.takers[to].Store}
+			first = Change{Group: g, Slot: slot, To: p.takers[to].Drive}
 		}
 		if changes--; changes <= 0 {
 			return first, true
@@ -145,8 +145,8 @@ func (p *Plan) rescuer(group GroupID, slot uint8, now tolerance, down bool) (to 
 // through the drives of the part's chunks in order, and returns the first one that is writable, so that an offline
 // or full drive does not delay the work. If none is writable, it returns the drive of the first chunk. If two
 // nodes have different views and both re-encode the part, the registry accepts only one result.
-func (v *View) Rewriter(g Group, l Layout) StoreID {
-	var first StoreID
+func (v *View) Rewriter(g Group, l Layout) DriveID {
+	var first DriveID
 	for _, slot := range l.Slots {
 		if int(slot) >= len(g.Slots) {
 			break

@@ -37,8 +37,8 @@ func TestSmallerPartsGetFewerDataChunksAndTheSameParity(t *testing.T) {
 		{Scheme{4, 2}, 0, 100 * kib, Scheme{4, 2}, false},
 	} {
 		v := bySizeView(t, tc.scheme, tc.scheme.Total(), 1)
-		for _, store := range v.Groups[0].Slots[:tc.down] {
-			v.setUp(store, false)
+		for _, drive := range v.Groups[0].Slots[:tc.down] {
+			v.setUp(drive, false)
 		}
 		p, full := PlaceFull(v, NewAttemptID(1, 2, 3), tc.size)
 		l := Layout{Scheme: p.Scheme, Size: tc.size}
@@ -46,7 +46,7 @@ func TestSmallerPartsGetFewerDataChunksAndTheSameParity(t *testing.T) {
 			t.Errorf("%+v: %s in %d slots, full %t, narrow %t", tc, p.Scheme, len(p.Slots), full, l.NarrowIn(p.Group.Purpose))
 		}
 		for i := range p.Slots {
-			if !v.Writable(p.Store(i)) {
+			if !v.Writable(p.Drive(i)) {
 				t.Errorf("%+v: chunk %d is on a drive that is down", tc, i)
 			}
 		}
@@ -67,7 +67,7 @@ func TestGroupsOfEarlierVersionsKeepTheirRule(t *testing.T) {
 // single slot.
 func TestSmallerPartsLoadTheSlotsOfEachGroupEvenly(t *testing.T) {
 	v := bySizeView(t, Scheme{12, 4}, 16, 1)
-	alone := v.Stores[v.Groups[0].Slots[0]].Node
+	alone := v.Drives[v.Groups[0].Slots[0]].Node
 	v.Nodes[alone] = NodeState{ID: alone, Zone: "other", Alive: true}
 	parts, chunks := make([]int, len(v.Groups)), make([][16]int, len(v.Groups))
 	for i := range 1000 * len(v.Groups) {

@@ -24,18 +24,18 @@ type Usable struct {
 	// one full drive. From that moment, no part can get the full scheme.
 	Stranded int64
 	// Smallest is the drive that fills up first. It is zero if nothing fits.
-	Smallest StoreID
+	Smallest DriveID
 }
 
 // Usable estimates how much data fits in new groups of scheme s on the drives. The callback returns how many bytes
 // uploads may use on a drive.
 func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
-	space := map[StoreID]int64{}
+	space := map[DriveID]int64{}
 	for _, c := range drives {
-		space[c.Store] = bytes(c)
+		space[c.Drive] = bytes(c)
 	}
 	var groups []Group
-	if s.Data > 0 && len(drives) >= s.FewestStores() {
+	if s.Data > 0 && len(drives) >= s.FewestDrives() {
 		s, _ = narrow(s, min(len(drives), s.Total()), false)
 		groups, _ = NewGroups(s, drives, GroupCount(len(drives), s.Total())) // cannot fail: there are enough drives for s
 	}
@@ -47,11 +47,11 @@ func (v Forecast) Capacity() Usable { return v.usable(v.emptySpace(), NewSlotByt
 
 // Remaining estimates how much data fits on the takers in addition to what is already stored.
 func (v Forecast) Remaining() Usable {
-	space := map[StoreID]int64{}
+	space := map[DriveID]int64{}
 	for _, c := range v.fleet.Takers {
-		space[c.Store] = 0
-		if free := v.Free[c.Store]; !c.Refuses || free > c.FreeBytes {
-			space[c.Store] = free - v.healReserve(c)
+		space[c.Drive] = 0
+		if free := v.Free[c.Drive]; !c.Refuses || free > c.FreeBytes {
+			space[c.Drive] = free - v.healReserve(c)
 		}
 	}
 	return v.usable(space, v.fleet.Bytes)
@@ -60,10 +60,10 @@ func (v Forecast) Remaining() Usable {
 // RemainingOnHold is like Remaining for a cluster that deletes no chunks, in which moving a slot frees no space.
 // It is for data from a backup, and so includes the RepairShare and half of the HealReserve.
 func (v Forecast) RemainingOnHold() Usable {
-	space := map[StoreID]int64{}
+	space := map[DriveID]int64{}
 	for _, c := range v.fleet.Takers {
 		if !c.Refuses {
-			space[c.Store] = min(v.Free[c.Store], c.FreeBytes) - v.healReserve(c)/2 + RepairShare(FixedReserve(c.CapacityBytes))
+			space[c.Drive] = min(v.Free[c.Drive], c.FreeBytes) - v.healReserve(c)/2 + RepairShare(FixedReserve(c.CapacityBytes))
 		}
 	}
 	return fillGroups(v.Groups, space, v.shared, unlimited).Usable
@@ -78,25 +78,25 @@ const maxRescues = 64
 // already holds (`stored`). When full drives block every group, the controller moves slots off the full drives so
 // that one group accepts uploads again (see Plan.Rescue). It also moves slots to much emptier drives (see
 // Plan.relieve). The estimate includes the capacity that those moves add.
-func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
+func (v Forecast) usable(space map[DriveID]int64, stored SlotBytes) Usable {
 	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
 	f.Bytes.addAll(stored)
 	for range maxRescues {
 		f.Bytes.addAll(filled.bytes)
-		space, f.Takers = map[StoreID]int64{}, nil
+		space, f.Takers = map[DriveID]int64{}, nil
 		for _, c := range v.fleet.Takers {
-			space[c.Store] = int64(filled.left[filled.index[c.Store]])
-			c.FreeBytes, c.Refuses = space[c.Store]+v.healReserve(c), space[c.Store] == 0
+			space[c.Drive] = int64(filled.left[filled.index[c.Drive]])
+			c.FreeBytes, c.Refuses = space[c.Drive]+v.healReserve(c), space[c.Drive] == 0
 			f.Takers = append(f.Takers, c)
 		}
-		use := func(s StoreID) StoreUse {
+		use := func(s DriveID) DriveUse {
 			if space[s] > 0 {
 				return UseWritable
 			}
 			return UseFull
 		}
-		p, moved := f.Plan(groups), map[StoreID]int64{}
+		p, moved := f.Plan(groups), map[DriveID]int64{}
 		move := func(c Change) {
 			moved[c.Group.Slots[c.Slot]] += f.Bytes[c.Group.ID][c.Slot]
 			moved[c.To] -= f.Bytes[c.Group.ID][c.Slot]
@@ -128,10 +128,10 @@ func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 	return u
 }
 
-func (v Forecast) emptySpace() map[StoreID]int64 {
-	space := map[StoreID]int64{}
+func (v Forecast) emptySpace() map[DriveID]int64 {
+	space := map[DriveID]int64{}
 	for _, c := range v.fleet.Takers {
-		space[c.Store] = c.CapacityBytes - FixedReserve(c.CapacityBytes) - v.healReserve(c)
+		space[c.Drive] = c.CapacityBytes - FixedReserve(c.CapacityBytes) - v.healReserve(c)
 	}
 	return space
 }
@@ -147,7 +147,7 @@ func (v Forecast) healReserve(c Candidate) int64 {
 // after a loss. The first result is for the loss of the drive that holds the most slots, and the second is for the
 // loss of the node that holds the most slots. The argument capacity is the Payload that Capacity returns.
 func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
-	byDrive, byNode := map[StoreID]int{}, map[NodeID]int{}
+	byDrive, byNode := map[DriveID]int{}, map[NodeID]int{}
 	for _, g := range v.Groups {
 		for _, s := range g.Slots {
 			if !g.Old {
@@ -158,14 +158,14 @@ func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
 	}
 	var worstDrive, worstNode Candidate
 	for _, c := range v.fleet.Takers {
-		if worstDrive.Store.IsZero() || byDrive[c.Store] > byDrive[worstDrive.Store] {
+		if worstDrive.Drive.IsZero() || byDrive[c.Drive] > byDrive[worstDrive.Drive] {
 			worstDrive = c
 		}
-		if worstNode.Store.IsZero() || byNode[c.Node] > byNode[worstNode.Node] {
+		if worstNode.Drive.IsZero() || byNode[c.Node] > byNode[worstNode.Node] {
 			worstNode = c
 		}
 	}
-	return v.rebuildLimit(capacity, func(c Candidate) bool { return c.Store == worstDrive.Store }),
+	return v.rebuildLimit(capacity, func(c Candidate) bool { return c.Drive == worstDrive.Drive }),
 		v.rebuildLimit(capacity, func(c Candidate) bool { return c.Node == worstNode.Node })
 }
 
@@ -185,7 +185,7 @@ func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit
 // payload bytes of objects.
 func (v Forecast) rebuilds(payload int64, lost func(Candidate) bool) bool {
 	filled := fillGroups(v.Groups, v.emptySpace(), v.shared, float64(payload))
-	f := Fleet{Places: v.fleet.Places, Bytes: filled.bytes, Departures: map[StoreID]Departure{}}
+	f := Fleet{Places: v.fleet.Places, Bytes: filled.bytes, Departures: map[DriveID]Departure{}}
 	lostSpaces := map[string]bool{}
 	for _, c := range v.fleet.Takers {
 		if lost(c) && c.Space != "" {
@@ -194,14 +194,14 @@ func (v Forecast) rebuilds(payload int64, lost func(Candidate) bool) bool {
 	}
 	for _, c := range v.fleet.Takers {
 		if lost(c) || lostSpaces[c.Space] {
-			f.Departures[c.Store] = Departure{Lost: true, Since: math.MaxUint64}
+			f.Departures[c.Drive] = Departure{Lost: true, Since: math.MaxUint64}
 			continue
 		}
-		c.FreeBytes, c.Refuses = int64(filled.left[filled.index[c.Store]])+v.healReserve(c), false
+		c.FreeBytes, c.Refuses = int64(filled.left[filled.index[c.Drive]])+v.healReserve(c), false
 		f.Takers = append(f.Takers, c)
 	}
 	for _, g := range v.Groups {
-		left := slices.DeleteFunc(slices.Clone(g.Slots), func(s StoreID) bool { return s.IsZero() || f.Departures[s].Lost })
+		left := slices.DeleteFunc(slices.Clone(g.Slots), func(s DriveID) bool { return s.IsZero() || f.Departures[s].Lost })
 		if !g.Old && len(left) < int(g.Scheme.Data) {
 			return false
 		}

@@ -18,10 +18,10 @@ import (
 type filling struct {
 	Usable
 	bytes SlotBytes // bytes that the simulation has added to each slot
-	index map[StoreID]int32
+	index map[DriveID]int32
 	left  []float64 // free bytes of each drive; the field `index` gives each drive's position in this slice
 
-	stores []StoreID
+	drives []DriveID
 	groups []fillingGroup // the groups that accept new parts
 }
 
@@ -40,7 +40,7 @@ const unlimited = math.MaxFloat64
 
 // fillGroups simulates uploading up to `limit` bytes of objects to the groups. `space` holds the free bytes of
 // each drive. `shared` says which drives are on the same file system; those drives draw on the same free space.
-func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, limit float64) *filling {
+func fillGroups(groups []Group, space map[DriveID]int64, shared sharedSpaces, limit float64) *filling {
 	f := newFilling(groups, space, shared)
 	for payload := 0.0; payload < limit; {
 		scheme, full, ok := f.share()
@@ -55,12 +55,12 @@ func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, li
 			}
 		}
 		if first >= 0 && f.Smallest.IsZero() {
-			f.Smallest = f.stores[first]
+			f.Smallest = f.drives[first]
 		}
 		f.record(added / float64(scheme.Data))
 		for i, rate := range rates {
 			f.Raw += int64(added * rate)
-			if f.left[i] -= added * rate; rate > 0 && (i == first || f.left[i] < float64(space[f.stores[i]])/fillPrecision) {
+			if f.left[i] -= added * rate; rate > 0 && (i == first || f.left[i] < float64(space[f.drives[i]])/fillPrecision) {
 				f.left[i] = 0
 			}
 		}
@@ -73,18 +73,18 @@ func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, li
 	return f
 }
 
-func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *filling {
-	f := &filling{bytes: NewSlotBytes(groups), index: map[StoreID]int32{{}: emptySlot}}
-	add := func(s StoreID) int32 {
+func newFilling(groups []Group, space map[DriveID]int64, shared sharedSpaces) *filling {
+	f := &filling{bytes: NewSlotBytes(groups), index: map[DriveID]int32{{}: emptySlot}}
+	add := func(s DriveID) int32 {
 		if _, known := f.index[s]; !known {
-			f.index[s] = int32(len(f.stores))
-			f.stores, f.left = append(f.stores, s), append(f.left, float64(max(space[s], 0)))
+			f.index[s] = int32(len(f.drives))
+			f.drives, f.left = append(f.drives, s), append(f.left, float64(max(space[s], 0)))
 			f.Stranded += max(space[s], 0)
 		}
 		return f.index[s]
 	}
-	first := map[string]StoreID{}
-	for _, s := range slices.SortedFunc(maps.Keys(space), func(a, b StoreID) int { return bytes.Compare(a[:], b[:]) }) {
+	first := map[string]DriveID{}
+	for _, s := range slices.SortedFunc(maps.Keys(space), func(a, b DriveID) int { return bytes.Compare(a[:], b[:]) }) {
 		if name := shared[s]; name != "" && space[s] > 0 {
 			first[name] = cmp.Or(first[name], s)
 			f.index[s] = add(first[name])

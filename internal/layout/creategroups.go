@@ -14,7 +14,7 @@ import (
 
 // Candidate describes a drive that may hold slots of placement groups.
 type Candidate struct {
-	Store         StoreID
+	Drive         DriveID
 	Node          NodeID
 	Zone          string
 	CapacityBytes int64 // determines the drive's share of the slots
@@ -67,15 +67,15 @@ func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error
 //
 // Candidate.Zone may be a path, such as eu1/r12. The first element names the zone, and the whole path names the
 // rack.
-type picker struct{ zones []zoneStores }
+type picker struct{ zones []zoneDrives }
 
-type zoneStores struct {
+type zoneDrives struct {
 	hash   uint64
 	weight float64
-	racks  []rackStores
+	racks  []rackDrives
 }
 
-type rackStores struct {
+type rackDrives struct {
 	hash   uint64
 	weight float64
 	nodes  []nodeStores
@@ -84,7 +84,7 @@ type rackStores struct {
 type nodeStores struct {
 	hash   uint64
 	weight float64
-	stores []Candidate
+	drives []Candidate
 }
 
 func newPicker(candidates []Candidate) *picker {
@@ -93,14 +93,14 @@ func newPicker(candidates []Candidate) *picker {
 	for _, c := range candidates {
 		z := number(zones, zoneOf(c.Zone))
 		if int(z) == len(p.zones) {
-			p.zones = append(p.zones, zoneStores{hash: hashName(zoneOf(c.Zone))})
+			p.zones = append(p.zones, zoneDrives{hash: hashName(zoneOf(c.Zone))})
 		}
 		zone := &p.zones[z]
 		r, known := racks[c.Zone]
 		if !known {
 			r = int32(len(zone.racks))
 			racks[c.Zone] = r
-			zone.racks = append(zone.racks, rackStores{hash: hashName(c.Zone)})
+			zone.racks = append(zone.racks, rackDrives{hash: hashName(c.Zone)})
 		}
 		rack := &zone.racks[r]
 		n, known := nodes[c.Node]
@@ -110,7 +110,7 @@ func newPicker(candidates []Candidate) *picker {
 			rack.nodes = append(rack.nodes, nodeStores{hash: mix(binary.BigEndian.Uint64(c.Node[:8]), binary.BigEndian.Uint64(c.Node[8:]))})
 		}
 		node := &rack.nodes[n]
-		node.stores = append(node.stores, c)
+		node.drives = append(node.drives, c)
 		node.weight += weight(c)
 		rack.weight += weight(c)
 		zone.weight += weight(c)
@@ -132,8 +132,8 @@ type drawn struct {
 // drive and has not been drawn in the current round, and a new round begins when no node is eligible. Each draw
 // considers the zones that have an eligible node, and picks one that has the fewest slots so far. It then picks a
 // rack of that zone by the same rule. If the drives run out, the remaining slots stay empty.
-func (p *picker) slots(group GroupID, width int) []StoreID {
-	slots, zones, left := make([]StoreID, 0, width), make([]drawn, len(p.zones)), 0.0
+func (p *picker) slots(group GroupID, width int) []DriveID {
+	slots, zones, left := make([]DriveID, 0, width), make([]drawn, len(p.zones)), 0.0
 	for round := 0; len(slots) < width; {
 		if left == 0 {
 			if left = p.begin(zones, round); left == 0 {
@@ -149,7 +149,7 @@ func (p *picker) slots(group GroupID, width int) []StoreID {
 		}
 		rack, nodes := &zone.racks[r], p.zones[z].racks[r].nodes
 		n := drawWeighted(len(nodes), func(i int) (uint64, float64) {
-			if rack.has(i) != round-1 || len(nodes[i].stores) < round {
+			if rack.has(i) != round-1 || len(nodes[i].drives) < round {
 				return 0, 0
 			}
 			return mix(uint64(group), nodes[i].hash), nodes[i].weight
@@ -159,14 +159,14 @@ func (p *picker) slots(group GroupID, width int) []StoreID {
 			d.slots, d.weight = d.slots+1, d.weight-nodes[n].weight
 		}
 		left -= nodes[n].weight
-		stores := nodes[n].stores
-		s := drawWeighted(len(stores), func(i int) (uint64, float64) {
-			if slices.Contains(slots, stores[i].Store) {
+		drives := nodes[n].drives
+		s := drawWeighted(len(drives), func(i int) (uint64, float64) {
+			if slices.Contains(slots, drives[i].Drive) {
 				return 0, 0
 			}
-			return draw(group, stores[i].Store), weight(stores[i])
+			return draw(group, drives[i].Drive), weight(drives[i])
 		})
-		slots = append(slots, stores[s].Store)
+		slots = append(slots, drives[s].Drive)
 	}
 	return slots[:width]
 }
@@ -184,7 +184,7 @@ func (p *picker) begin(zones []drawn, rounds int) (left float64) {
 			if rounds > 0 {
 				weight = 0
 				for _, n := range rack.nodes {
-					if len(n.stores) > rounds {
+					if len(n.drives) > rounds {
 						weight += n.weight
 					}
 				}
@@ -258,6 +258,6 @@ func hashName(s string) uint64 {
 }
 
 // draw returns the rendezvous hash of a group and a drive.
-func draw(group GroupID, s StoreID) uint64 {
+func draw(group GroupID, s DriveID) uint64 {
 	return mix(uint64(group), binary.BigEndian.Uint64(s[:8]), binary.BigEndian.Uint64(s[8:]))
 }

@@ -134,7 +134,7 @@ func (p *Plan) relieveTo(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		if gap := math.Abs(p.fillWith(from, -bytes) - p.fillWith(to, bytes)); gap < closest && p.mayBalance(g, slot, to) {
-			best, ok = Change{Group: *g, Slot: slot, To: p.takers[to].Store}, true
+			best, ok = Change{Group: *g, Slot: slot, To: p.takers[to].Drive}, true
 			closest = gap
 		}
 	}

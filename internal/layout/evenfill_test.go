@@ -11,7 +11,7 @@ func TestAnOfflineDriveStartsNoBalancing(t *testing.T) {
 		d := drive(byte(i+1), 1, 1000)
 		d.FreeBytes -= FixedReserve(d.CapacityBytes)
 		for _, mib := range slotsMiB {
-			groups = append(groups, Group{ID: GroupID(len(groups)), Slots: []StoreID{d.Store}, Purpose: Purpose{Scheme: SingleCopy}})
+			groups = append(groups, Group{ID: GroupID(len(groups)), Slots: []DriveID{d.Drive}, Purpose: Purpose{Scheme: SingleCopy}})
 			bytes = append(bytes, []int64{mib << 20})
 			d.FreeBytes -= mib << 20
 		}
@@ -23,7 +23,7 @@ func TestAnOfflineDriveStartsNoBalancing(t *testing.T) {
 		t.Fatalf("with all drives online, the plan has the moves %+v", steps)
 	}
 	f.Takers = takers[:2]
-	f.Offline = map[StoreID]bool{takers[2].Store: true}
+	f.Offline = map[DriveID]bool{takers[2].Drive: true}
 	if steps := f.Plan(groups).Schedule(true).Steps; len(steps) > 0 {
 		t.Errorf("with a drive offline, the plan has the moves %+v", steps)
 	}

@@ -90,7 +90,7 @@ func (c domainCounts) level(mayLose int) Level {
 //
 // The registry's state machine calls Level, and refuses to set the group's recorded level (g.Survives) higher than
 // the result. The result for a given input must therefore never change.
-func (g Group) Level(where func(StoreID) Candidate) Level {
+func (g Group) Level(where func(DriveID) Candidate) Level {
 	all, slots := newPlaces(), make([]place, len(g.Slots))
 	for i, s := range g.Slots {
 		if s.IsZero() || g.Unsettled(uint8(i)) {
@@ -101,9 +101,9 @@ func (g Group) Level(where func(StoreID) Candidate) Level {
 	return level(slots, int(g.Scheme.Parity))
 }
 
-func (v *View) where(s StoreID) Candidate {
-	node := v.Stores[s].Node
-	return Candidate{Store: s, Node: node, Zone: v.Nodes[node].Zone}
+func (v *View) where(s DriveID) Candidate {
+	node := v.Drives[s].Node
+	return Candidate{Drive: s, Node: node, Zone: v.Nodes[node].Zone}
 }
 
 // Spread is like Group.Level, but assumes that all moves in the group have finished.

@@ -7,7 +7,7 @@ import (
 
 // fleetOf returns a fleet with the given nodes, each described as for join.
 func fleetOf(nodes ...string) *Fleet {
-	f := &Fleet{Places: map[StoreID]Candidate{}}
+	f := &Fleet{Places: map[DriveID]Candidate{}}
 	for _, n := range nodes {
 		f.join(n)
 	}
@@ -18,18 +18,18 @@ func fleetOf(nodes ...string) *Fleet {
 // zone a.
 func (f *Fleet) join(n string) {
 	var zone string
-	var stores int
-	if _, err := fmt.Sscanf(n, "%s %d", &zone, &stores); err != nil {
+	var drives int
+	if _, err := fmt.Sscanf(n, "%s %d", &zone, &drives); err != nil {
 		panic(err)
 	}
 	node := NewNodeID()
-	for range stores {
-		c := Candidate{Store: NewStoreID(), Node: node, Zone: zone, CapacityBytes: 1 << 40}
-		f.Takers, f.Places[c.Store] = append(f.Takers, c), c
+	for range drives {
+		c := Candidate{Drive: NewDriveID(), Node: node, Zone: zone, CapacityBytes: 1 << 40}
+		f.Takers, f.Places[c.Drive] = append(f.Takers, c), c
 	}
 }
 
-func (f *Fleet) where(s StoreID) Candidate { return f.Places[s] }
+func (f *Fleet) where(s DriveID) Candidate { return f.Places[s] }
 
 // New groups are spread as widely as the drives allow, and record the resulting fault tolerance.
 func TestNewGroupsAreSpreadAsWideAsCanBe(t *testing.T) {
@@ -152,20 +152,20 @@ func TestTheSchemeFollowsTheDrives(t *testing.T) {
 // Drives that are down count as already lost, which lowers the fault tolerance.
 func TestAViewSurvivesWhatIsLeft(t *testing.T) {
 	v := testView(t, Scheme{4, 2}, 6, 3)
-	store := func(i int) StoreID { return v.Groups[0].Slots[i] }
+	drive := func(i int) DriveID { return v.Groups[0].Slots[i] }
 	for _, step := range []struct {
 		change func()
 		want   Level
 	}{
 		{func() {}, LevelZone},
-		{func() { v.setUp(store(0), false) }, LevelNode},
-		{func() { v.setUp(store(1), false) }, LevelNone},
-		{func() { v.setUp(store(0), true) }, LevelNode},
-		{func() { v.setUp(store(1), true); v.Groups[7].Moves = []Move{{Former: v.Groups[7].Slots[0], Epoch: 2}} }, LevelNode}, // a formerly empty slot is being filled
+		{func() { v.setUp(drive(0), false) }, LevelNode},
+		{func() { v.setUp(drive(1), false) }, LevelNone},
+		{func() { v.setUp(drive(0), true) }, LevelNode},
+		{func() { v.setUp(drive(1), true); v.Groups[7].Moves = []Move{{Former: v.Groups[7].Slots[0], Epoch: 2}} }, LevelNode}, // a formerly empty slot is being filled
 	} {
 		step.change()
 		if got := v.Survives(); got != step.want {
-			t.Errorf("with stores %+v it survives the loss of a %s, want %s", v.Stores, got, step.want)
+			t.Errorf("with stores %+v it survives the loss of a %s, want %s", v.Drives, got, step.want)
 		}
 	}
 }

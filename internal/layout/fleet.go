@@ -6,17 +6,17 @@ import "slices"
 // placement groups; see Plan.
 type Fleet struct {
 	Takers []Candidate           // the drives that may be given slots
-	Places map[StoreID]Candidate // all drives, for looking up their node, zone and capacity
+	Places map[DriveID]Candidate // all drives, for looking up their node, zone and capacity
 	// Bytes is the size of each slot. A slot is only moved to a drive with enough free space for it. If Bytes is
 	// nil, free space is ignored.
 	Bytes SlotBytes
 	// Offline is true for the drives that cannot be read now.
-	Offline map[StoreID]bool
+	Offline map[DriveID]bool
 	// Departures lists the drives whose slots must all move to other drives.
-	Departures map[StoreID]Departure
+	Departures map[DriveID]Departure
 	// Pending is how many bytes each drive has yet to receive for the slots that are assigned to it. If Pending is
 	// nil, a drive is assumed to lack all the data of each slot that is still moving to it.
-	Pending map[StoreID]int64
+	Pending map[DriveID]int64
 }
 
 // Departure says why all slots must leave a drive. The zero value means that the drive is being drained.
@@ -24,14 +24,14 @@ type Departure struct {
 	Lost      bool // the drive is marked out or dead; its slots move without delay, even if that lowers fault tolerance
 	MayReturn bool // the drive is marked out but not dead, so it may return to service
 	Since     RegistryTime
-	Successor StoreID // the drive that an operator has added to replace this one, or zero
+	Successor DriveID // the drive that an operator has added to replace this one, or zero
 }
 
 // Change assigns a slot of a group to the drive To.
 type Change struct {
 	Group Group
 	Slot  uint8
-	To    StoreID
+	To    DriveID
 }
 
 // weight returns a drive's capacity in GiB, which determines its share of the slots. It rounds down to whole GiB,
@@ -56,9 +56,9 @@ func (g Group) AnyUnsettled() bool {
 }
 
 func fleetOfCandidates(candidates []Candidate) *Fleet {
-	f := &Fleet{Takers: candidates, Places: map[StoreID]Candidate{}}
+	f := &Fleet{Takers: candidates, Places: map[DriveID]Candidate{}}
 	for _, c := range candidates {
-		f.Places[c.Store] = c
+		f.Places[c.Drive] = c
 	}
 	return f
 }
@@ -81,7 +81,7 @@ func Balanced(groups []Group, candidates []Candidate) []Group {
 		p.Apply(c)
 	}
 	for i, g := range p.Groups {
-		p.Groups[i].Survives = g.Level(func(s StoreID) Candidate { return f.Places[s] })
+		p.Groups[i].Survives = g.Level(func(s DriveID) Candidate { return f.Places[s] })
 	}
 	return p.Groups
 }

@@ -9,7 +9,7 @@ import (
 
 // newFleet returns a fleet of n nodes with one drive each, spread over the given number of zones.
 func newFleet(n, zones int, capacity func() int64) *Fleet {
-	f := &Fleet{Places: map[StoreID]Candidate{}}
+	f := &Fleet{Places: map[DriveID]Candidate{}}
 	for i := range n {
 		f.add(i, zones, capacity())
 	}
@@ -17,9 +17,9 @@ func newFleet(n, zones int, capacity func() int64) *Fleet {
 }
 
 func (f *Fleet) add(i, zones int, capacity int64) Candidate {
-	c := Candidate{Store: NewStoreID(), Node: NewNodeID(), Zone: string(rune('a' + i%zones)), CapacityBytes: capacity}
+	c := Candidate{Drive: NewDriveID(), Node: NewNodeID(), Zone: string(rune('a' + i%zones)), CapacityBytes: capacity}
 	f.Takers = append(f.Takers, c)
-	f.Places[c.Store] = c
+	f.Places[c.Drive] = c
 	return c
 }
 
@@ -67,7 +67,7 @@ func TestMovementIsMinimal(t *testing.T) {
 		lost := f.Takers[r.IntN(n)]
 		f.Takers = slices.DeleteFunc(f.Takers, func(c Candidate) bool { return c == lost })
 		for i := range groups {
-			slot := slices.Index(groups[i].Slots, lost.Store)
+			slot := slices.Index(groups[i].Slots, lost.Drive)
 			if slot < 0 {
 				continue
 			}
@@ -81,11 +81,11 @@ func TestMovementIsMinimal(t *testing.T) {
 		f.checkSpread(t, groups, zones)
 		after := Holdings(groups)
 		for _, c := range f.Takers {
-			if after[c.Store] < before[c.Store] {
+			if after[c.Drive] < before[c.Drive] {
 				t.Fatal("a store that was not lost lost a slot")
 			}
 		}
-		if after[lost.Store] != 0 {
+		if after[lost.Drive] != 0 {
 			t.Fatal("the lost store has slots")
 		}
 
@@ -93,10 +93,10 @@ func TestMovementIsMinimal(t *testing.T) {
 		moves, toFresh := 0, 0
 		for c, ok := f.Balance(groups); ok; c, ok = f.Balance(groups) {
 			g := &groups[c.Group.ID]
-			if g.Slots[c.Slot] == fresh.Store {
+			if g.Slots[c.Slot] == fresh.Drive {
 				t.Fatal("the new store gives a slot away")
 			}
-			if moves++; c.To == fresh.Store {
+			if moves++; c.To == fresh.Drive {
 				toFresh++
 			}
 			g.Slots = slices.Clone(g.Slots)
@@ -110,7 +110,7 @@ func TestMovementIsMinimal(t *testing.T) {
 			}
 		}
 		share /= there
-		if held := Holdings(groups)[fresh.Store]; held < share-2 || held > share+1 || held != toFresh {
+		if held := Holdings(groups)[fresh.Drive]; held < share-2 || held > share+1 || held != toFresh {
 			t.Fatalf("the new store has %d slots of a share of %d", held, share)
 		}
 	}
@@ -123,17 +123,17 @@ func TestANodeTakesTwoSlotsOnlyIfItMust(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second := Candidate{Store: NewStoreID(), Node: f.Takers[0].Node, Zone: "a", CapacityBytes: 1 << 40}
-	f.Takers, f.Places[second.Store] = append(f.Takers, second), second
-	of := func(c Candidate) uint8 { return uint8(slices.Index(groups[0].Slots, c.Store)) }
-	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != second.Store {
+	second := Candidate{Drive: NewDriveID(), Node: f.Takers[0].Node, Zone: "a", CapacityBytes: 1 << 40}
+	f.Takers, f.Places[second.Drive] = append(f.Takers, second), second
+	of := func(c Candidate) uint8 { return uint8(slices.Index(groups[0].Slots, c.Drive)) }
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != second.Drive {
 		t.Errorf("a slot goes to %s, %t; there is one store without one", to, ok)
 	}
-	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[0])); !ok || to != second.Store {
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[0])); !ok || to != second.Drive {
 		t.Errorf("the other store of the node does not take its slot: %s, %t", to, ok)
 	}
 	free := f.add(6, 1, 1<<40)
-	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != free.Store {
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != free.Drive {
 		t.Errorf("a slot goes to %s, %t; there is a free node", to, ok)
 	}
 }
@@ -143,12 +143,12 @@ func TestANodeTakesTwoSlotsOnlyIfItMust(t *testing.T) {
 func TestStoresOfANodeShareItsSlots(t *testing.T) {
 	r := testrand.New(t)
 	for range 20 {
-		f := &Fleet{Places: map[StoreID]Candidate{}}
+		f := &Fleet{Places: map[DriveID]Candidate{}}
 		for range 9 + r.IntN(3) { // enough nodes that some can lose their only drive
 			node := NewNodeID()
 			for range 1 + r.IntN(3) {
-				c := Candidate{Store: NewStoreID(), Node: node, Zone: "a", CapacityBytes: 1 << (40 + r.IntN(3))}
-				f.Takers, f.Places[c.Store] = append(f.Takers, c), c
+				c := Candidate{Drive: NewDriveID(), Node: node, Zone: "a", CapacityBytes: 1 << (40 + r.IntN(3))}
+				f.Takers, f.Places[c.Drive] = append(f.Takers, c), c
 			}
 		}
 		groups, err := NewGroups(Scheme{4, 2}, f.Takers, GroupCount(len(f.Takers), 6))
@@ -162,7 +162,7 @@ func TestStoresOfANodeShareItsSlots(t *testing.T) {
 			lost := f.Takers[r.IntN(len(f.Takers))]
 			f.Takers = slices.DeleteFunc(f.Takers, func(c Candidate) bool { return c == lost })
 			for i := range groups {
-				if slot := slices.Index(groups[i].Slots, lost.Store); slot >= 0 {
+				if slot := slices.Index(groups[i].Slots, lost.Drive); slot >= 0 {
 					if to, ok := f.Plan(groups).NextHolder(GroupID(i), uint8(slot)); ok {
 						groups[i].Slots = slices.Clone(groups[i].Slots)
 						groups[i].Slots[slot] = to
@@ -187,9 +187,9 @@ func (f *Fleet) checkShares(t *testing.T, groups []Group) {
 	held := Holdings(groups)
 	for _, a := range f.Takers {
 		for _, b := range f.Takers {
-			removalGain, additionCost := float64(held[a.Store]-1)/weight(a), float64(held[b.Store]+1)/weight(b)
+			removalGain, additionCost := float64(held[a.Drive]-1)/weight(a), float64(held[b.Drive]+1)/weight(b)
 			if a.Node == b.Node && removalGain > additionCost {
-				t.Fatalf("of two stores of a node, one of weight %.0f has %d slots, one of %.0f has %d", weight(a), held[a.Store], weight(b), held[b.Store])
+				t.Fatalf("of two stores of a node, one of weight %.0f has %d slots, one of %.0f has %d", weight(a), held[a.Drive], weight(b), held[b.Drive])
 			}
 		}
 	}
@@ -204,19 +204,19 @@ func TestASlotAvoidsTheFormerNodeOfAMovingSlot(t *testing.T) {
 		t.Fatal(err)
 	}
 	g, former := groups[0], f.Takers[6]
-	second := Candidate{Store: NewStoreID(), Node: former.Node, Zone: "a", CapacityBytes: 1 << 44}
-	f.Places[second.Store] = second
+	second := Candidate{Drive: NewDriveID(), Node: former.Node, Zone: "a", CapacityBytes: 1 << 44}
+	f.Places[second.Drive] = second
 	f.Takers = []Candidate{second, f.Takers[7]}
 	g.Moves = make([]Move, 6)
-	g.Moves[0] = Move{Former: former.Store, Epoch: 2}
-	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != f.Takers[1].Store {
+	g.Moves[0] = Move{Former: former.Drive, Epoch: 2}
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != f.Takers[1].Drive {
 		t.Errorf("slot 1 goes to %s, %t; the other node is free", to, ok)
 	}
-	if to, ok := f.Plan([]Group{g}).NextHolder(0, 0); !ok || to != second.Store {
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 0); !ok || to != second.Drive {
 		t.Errorf("slot 0 goes to %s, %t; its own chunks are there", to, ok)
 	}
 	f.Takers = f.Takers[:1]
-	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != second.Store {
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != second.Drive {
 		t.Errorf("slot 1 goes to %s, %t; there is one node only", to, ok)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // use that space.
 type Forecast struct {
 	Groups []Group           // the groups after all moves have finished
-	Free   map[StoreID]int64 // free bytes after the moves, for each drive that may be given slots (Fleet.Takers)
+	Free   map[DriveID]int64 // free bytes after the moves, for each drive that may be given slots (Fleet.Takers)
 	Steps  []Step            // the moves that have not started yet
 	// Waiting lists the slots that must leave a drive that is out, dead or draining, but that no other drive can
 	// take.
@@ -34,12 +34,12 @@ const forecastRounds = 8
 // that only even out the load of the drives. f.Bytes and f.Pending must be set.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	f = f.withSortedTakers()
-	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
+	v := Forecast{Groups: slices.Clone(groups), Free: map[DriveID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
 	v.rebalance = rebalance
 	v.shared = spacesOf(f.Takers)
 	pending := v.shared.totals(f.Pending)
 	for _, c := range f.Takers {
-		v.Free[c.Store] = c.FreeBytes - pending[c.Store]
+		v.Free[c.Drive] = c.FreeBytes - pending[c.Drive]
 	}
 	var begun []Step // moves in progress; the second and later rounds may use the space that they free
 	for i, g := range groups {
@@ -54,20 +54,20 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
 	for range forecastRounds {
 		for i, c := range next.Takers {
-			next.Takers[i].FreeBytes = v.Free[c.Store]
-			next.Takers[i].Refuses = c.Refuses && v.Free[c.Store] <= c.FreeBytes
+			next.Takers[i].FreeBytes = v.Free[c.Drive]
+			next.Takers[i].Refuses = c.Refuses && v.Free[c.Drive] <= c.FreeBytes
 		}
 		p := next.Plan(v.Groups)
 		s := p.Schedule(rebalance)
 		v.Groups, v.Steps, v.Waiting = p.Groups, append(v.Steps, s.Steps...), s.Waiting
 		v.rounds = append(v.rounds, s.Steps)
-		freed := map[StoreID]int64{}
+		freed := map[DriveID]int64{}
 		for _, step := range append(begun, s.Steps...) {
 			freed[step.From] += f.Bytes[step.Group][step.Slot]
 			freed[step.To] -= f.Bytes[step.Group][step.Slot]
 		}
-		for store, bytes := range v.shared.totals(freed) {
-			v.addFree(store, bytes)
+		for drive, bytes := range v.shared.totals(freed) {
+			v.addFree(drive, bytes)
 		}
 		if len(s.Steps)+len(begun) == 0 {
 			break
@@ -81,21 +81,21 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 // between equally loaded drives by their position, so a forecast needs that order to predict the same moves.
 func (f *Fleet) withSortedTakers() *Fleet {
 	sorted := *f
-	sorted.Takers = slices.SortedFunc(slices.Values(f.Takers), func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
+	sorted.Takers = slices.SortedFunc(slices.Values(f.Takers), func(a, b Candidate) int { return bytes.Compare(a.Drive[:], b.Drive[:]) })
 	return &sorted
 }
 
 func settledMoves(g Group) []Move {
 	moves := slices.Clone(g.Moves)
 	for i := range moves {
-		moves[i].Former = StoreID{}
+		moves[i].Former = DriveID{}
 	}
 	return moves
 }
 
 // addFree adds bytes to the free space of drive s. The result is capped at the free space that the drive has when
 // empty. addFree ignores drives that are not in Fleet.Takers.
-func (v *Forecast) addFree(s StoreID, bytes int64) {
+func (v *Forecast) addFree(s DriveID, bytes int64) {
 	if free, takes := v.Free[s]; takes {
 		capacity := v.fleet.Places[s].CapacityBytes
 		v.Free[s] = min(free+bytes, capacity-FixedReserve(capacity))

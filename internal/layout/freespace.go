@@ -94,7 +94,7 @@ func (p *Plan) countAvailable() {
 		if int(p.spaceAt[i]) == i {
 			p.available[i] = c.FreeBytes - ClientShare(c.CapacityBytes)
 		}
-		p.available[p.spaceAt[i]] -= p.fleet.Pending[c.Store]
+		p.available[p.spaceAt[i]] -= p.fleet.Pending[c.Drive]
 	}
 	if p.fleet.Pending != nil {
 		return
@@ -174,7 +174,7 @@ func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 }
 
 // bytesMovedAfter returns the total size of the unsettled slots that have left their origin after the given time.
-func (p *Plan) bytesMovedAfter(origin StoreID, after RegistryTime) (bytes int64) {
+func (p *Plan) bytesMovedAfter(origin DriveID, after RegistryTime) (bytes int64) {
 	for _, g := range p.Groups {
 		for slot, move := range g.Moves {
 			if move.At > after && g.Slots[slot] != origin && g.Origin(uint8(slot)) == origin {
@@ -187,7 +187,7 @@ func (p *Plan) bytesMovedAfter(origin StoreID, after RegistryTime) (bytes int64)
 
 // Lacks reports whether the taker s has yet to receive data for unsettled slots. It estimates this by comparing
 // the taker's used space with the total size of its slots; see Plan.missed.
-func (p *Plan) Lacks(s StoreID) bool {
+func (p *Plan) Lacks(s DriveID) bool {
 	at, known := p.index[s]
 	if !known || int(at) >= len(p.takers) {
 		return false
@@ -208,7 +208,7 @@ func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	for _, g := range p.Groups {
 		for i, holder := range p.slots[g.ID] {
 			bytes, unsettled := p.bytes[g.ID][i], g.Unsettled(uint8(i))
-			if holder != taker && (!unsettled || g.Origin(uint8(i)) != c.Store) {
+			if holder != taker && (!unsettled || g.Origin(uint8(i)) != c.Drive) {
 				continue
 			}
 			if all += bytes; unsettled {
@@ -221,6 +221,6 @@ func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	}
 	// The controller lowers a taker's free space by the whole size of each slot that has just settled, even if the drive
 	// already had its data. That would hide what the drive lacks, so use the figure that its node reported.
-	used := c.CapacityBytes - FixedReserve(c.CapacityBytes) - p.fleet.Places[c.Store].FreeBytes
+	used := c.CapacityBytes - FixedReserve(c.CapacityBytes) - p.fleet.Places[c.Drive].FreeBytes
 	return min(max(all-used, 0), moving), moving, arriving
 }

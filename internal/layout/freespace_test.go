@@ -10,7 +10,7 @@ func TestASlotThatLeftEarlyReturnsOnlyIfAllThatItMayLackFits(t *testing.T) {
 		f := fleetOfDrives(origin, holder)
 		var groups []Group
 		for id := range GroupID(8) {
-			groups = append(groups, Group{ID: id, Slots: []StoreID{holder.Store}, Moves: []Move{{Former: origin.Store, At: 2}}})
+			groups = append(groups, Group{ID: id, Slots: []DriveID{holder.Drive}, Moves: []Move{{Former: origin.Drive, At: 2}}})
 			f.Bytes = append(f.Bytes, []int64{100 << 20})
 		}
 		groups[0].Moves[0].At = 1

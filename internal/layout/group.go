@@ -11,7 +11,7 @@ import (
 type Group struct {
 	ID    GroupID
 	Epoch uint32    // increases whenever a slot is reassigned or the group is split
-	Slots []StoreID // holder of each slot
+	Slots []DriveID // holder of each slot
 	Moves []Move    // the last reassignment of each slot; nil if there has been none
 	Past  []Past    // earlier holders of slots that were reassigned again before they were settled, oldest first
 	Purpose
@@ -25,7 +25,7 @@ type Group struct {
 
 // HasEmpty reports whether the group has a slot without a drive. Such slots exist in a cluster that started with a
 // single drive.
-func (g Group) HasEmpty() bool { return slices.Contains(g.Slots, StoreID{}) }
+func (g Group) HasEmpty() bool { return slices.Contains(g.Slots, DriveID{}) }
 
 // WriteQuorum returns how many chunks of an attempt with scheme s must be durable before a part record may
 // reference them. Normally that is the scheme's write quorum. However, no chunk can be written to an empty slot.
@@ -68,7 +68,7 @@ func (g Group) Check(l Layout) error {
 // some of the slot's chunks.
 type Past struct {
 	Slot  uint8
-	Store StoreID
+	Store DriveID
 }
 
 // Move describes the last reassignment of a slot.
@@ -79,7 +79,7 @@ type Move struct {
 	//   - If the slot was empty before, Former is the new holder itself.
 	//   - After the registry is restored from a backup, Former may be any drive on which a scan found chunks of
 	//     the slot. The slot may have moved to that drive after the backup was taken.
-	Former StoreID
+	Former DriveID
 	Epoch  uint32       // the group's epoch after the move; 0 if the slot was never reassigned
 	At     RegistryTime // when the slot was reassigned
 	// Settled is when the slot was settled, or 0 if it is still unsettled.
@@ -105,11 +105,11 @@ func (g Group) Filling(slot uint8) bool {
 
 // Formers returns the former holders of a slot: the drives that have held it since it was last settled. They may
 // have chunks that the current holder lacks. Formers returns nil if the slot is settled or was empty before.
-func (g Group) Formers(slot uint8) []StoreID {
+func (g Group) Formers(slot uint8) []DriveID {
 	if !g.Unsettled(slot) || g.Filling(slot) {
 		return nil
 	}
-	formers := []StoreID{g.Move(slot).Former}
+	formers := []DriveID{g.Move(slot).Former}
 	for _, p := range g.Past {
 		if p.Slot == slot && p.Store != g.Slots[slot] && p.Store != formers[0] {
 			formers = append(formers, p.Store)
@@ -121,7 +121,7 @@ func (g Group) Formers(slot uint8) []StoreID {
 // Origin returns the drive that held a slot when the slot was last settled. If that drive is intact, it has all
 // the chunks that were written before the slot moved away from it. The origin is the current holder if the slot is
 // settled, was empty before, or has been moved back.
-func (g Group) Origin(slot uint8) StoreID {
+func (g Group) Origin(slot uint8) DriveID {
 	if !g.Unsettled(slot) {
 		return g.Slots[slot]
 	}

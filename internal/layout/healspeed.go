@@ -37,7 +37,7 @@ func (s Speed) linkRate() float64 { return usedShare * cmp.Or(s.Link, linkSpeed)
 // node's limit on healing bandwidth (Speed.Rebuild and Speed.Copy).
 type resource struct {
 	kind  resourceKind
-	drive StoreID // set if kind is driveTransfer
+	drive DriveID // set if kind is driveTransfer
 	node  NodeID  // set for all other kinds
 }
 
@@ -72,16 +72,16 @@ func (c cost) longestOf(other cost) (seconds float64) {
 // addTransfer adds to c the cost of writing the given number of bytes of a slot of g to the drive `to`. `from` is
 // the drive that had the data before. If that drive is online, the bytes are copied from it. If it is offline, or
 // `from` is the zero ID, they are rebuilt from the other slots of the group.
-func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
+func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to DriveID, bytes float64) {
 	node := w.fleet.Places[to].Node
-	read := func(source StoreID, bytes float64) {
+	read := func(source DriveID, bytes float64) {
 		c[resource{kind: driveTransfer, drive: source}] += bytes / (usedShare * driveSpeed)
 		if other := w.fleet.Places[source].Node; other != node {
 			c[resource{kind: linkSending, node: other}] += bytes / w.speed.linkRate()
 			c[resource{kind: linkReceiving, node: node}] += bytes / w.speed.linkRate()
 		}
 	}
-	online := func(s StoreID) bool { return !s.IsZero() && !w.fleet.Offline[s] }
+	online := func(s DriveID) bool { return !s.IsZero() && !w.fleet.Offline[s] }
 	c[resource{kind: driveTransfer, drive: to}] += bytes / (usedShare * driveSpeed)
 	if online(from) {
 		c[resource{kind: bandwidthLimit, node: node}] += 2 * bytes / w.speed.Copy
@@ -89,7 +89,7 @@ func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, by
 		return
 	}
 	c[resource{kind: bandwidthLimit, node: node}] += float64(g.Scheme.Data+1) * bytes / w.speed.Rebuild
-	var sources []StoreID
+	var sources []DriveID
 	for other := range uint8(len(g.Slots)) {
 		if s := g.Origin(other); other != slot && online(s) {
 			sources = append(sources, s)

@@ -42,8 +42,8 @@ type ClusterID id
 // NodeID identifies a node. It is generated once and kept in the node's data directory.
 type NodeID id
 
-// StoreID identifies a drive. It is generated once and kept in the drive's directory.
-type StoreID id
+// DriveID identifies a drive. It is generated once and kept in the drive's directory.
+type DriveID id
 
 // NewClusterID returns a fresh random ClusterID.
 func NewClusterID() ClusterID { return ClusterID(randomID()) }
@@ -51,8 +51,8 @@ func NewClusterID() ClusterID { return ClusterID(randomID()) }
 // NewNodeID returns a fresh random NodeID.
 func NewNodeID() NodeID { return NodeID(randomID()) }
 
-// NewStoreID returns a fresh random StoreID.
-func NewStoreID() StoreID { return StoreID(randomID()) }
+// NewDriveID returns a fresh random DriveID.
+func NewDriveID() DriveID { return DriveID(randomID()) }
 
 // ParseClusterID reads the text form; errors wrap ErrBadID.
 func ParseClusterID(s string) (ClusterID, error) {
@@ -66,15 +66,15 @@ func ParseNodeID(s string) (NodeID, error) {
 	return NodeID(d), err
 }
 
-// ParseStoreID reads the text form; errors wrap ErrBadID.
-func ParseStoreID(s string) (StoreID, error) {
+// ParseDriveID reads the text form; errors wrap ErrBadID.
+func ParseDriveID(s string) (DriveID, error) {
 	d, err := parseID("store ID", s)
-	return StoreID(d), err
+	return DriveID(d), err
 }
 
 func (d ClusterID) String() string { return id(d).String() }
 func (d NodeID) String() string    { return id(d).String() }
-func (d StoreID) String() string   { return id(d).String() }
+func (d DriveID) String() string   { return id(d).String() }
 
 // IsZero reports whether d is the zero value.
 func (d ClusterID) IsZero() bool { return d == ClusterID{} }
@@ -83,7 +83,7 @@ func (d ClusterID) IsZero() bool { return d == ClusterID{} }
 func (d NodeID) IsZero() bool { return d == NodeID{} }
 
 // IsZero reports whether d is the zero value.
-func (d StoreID) IsZero() bool { return d == StoreID{} }
+func (d DriveID) IsZero() bool { return d == DriveID{} }
 
 // MarshalText implements encoding.TextMarshaler, so that the ID appears as hexadecimal text in JSON and YAML.
 func (d ClusterID) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
@@ -92,7 +92,7 @@ func (d ClusterID) MarshalText() ([]byte, error) { return []byte(d.String()), ni
 func (d NodeID) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
 // MarshalText implements encoding.TextMarshaler.
-func (d StoreID) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
+func (d DriveID) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *ClusterID) UnmarshalText(b []byte) (err error) {
@@ -104,7 +104,7 @@ func (d *ClusterID) UnmarshalText(b []byte) (err error) {
 func (d *NodeID) UnmarshalText(b []byte) (err error) { *d, err = ParseNodeID(string(b)); return err }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (d *StoreID) UnmarshalText(b []byte) (err error) { *d, err = ParseStoreID(string(b)); return err }
+func (d *DriveID) UnmarshalText(b []byte) (err error) { *d, err = ParseDriveID(string(b)); return err }
 
 // UploadID identifies a multipart upload, and later the object that the upload becomes. Its first two bytes are
 // reserved for a partition number, in case the registry is ever partitioned (sharded). They are always zero.

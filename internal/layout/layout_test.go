@@ -41,7 +41,7 @@ func TestWriteQuorumLeavesRedundancy(t *testing.T) {
 }
 
 func TestAGroupRefusesLayoutsThatAreNonsense(t *testing.T) {
-	g := Group{Slots: []StoreID{{1}, {2}, {3}, {4}, {5}, {6}}, Purpose: Purpose{Scheme: Scheme{4, 2}}}
+	g := Group{Slots: []DriveID{{1}, {2}, {3}, {4}, {5}, {6}}, Purpose: Purpose{Scheme: Scheme{4, 2}}}
 	good := Layout{Scheme: Scheme{4, 2}, Size: 10, Slots: []uint8{5, 4, 3, 2, 1, 0}, Durable: 0b011111}
 	if err := g.Check(good); err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestAGroupRefusesLayoutsThatAreNonsense(t *testing.T) {
 
 // A caller that still has a layout in an ended group must not find the group, because it has no slots.
 func TestAViewHasNoGroupThatEnded(t *testing.T) {
-	v := View{Groups: []Group{{Slots: make([]StoreID, 2)}, {ID: 1, Purpose: Purpose{Ended: true}}}}
+	v := View{Groups: []Group{{Slots: make([]DriveID, 2)}, {ID: 1, Purpose: Purpose{Ended: true}}}}
 	for id, want := range []bool{true, false, false} {
 		if _, known := v.Group(GroupID(id)); known != want {
 			t.Errorf("group %d: %t", id, known)
@@ -80,8 +80,8 @@ func TestAViewHasNoGroupThatEnded(t *testing.T) {
 // A group that starts on one drive accepts parts with a single durable chunk until its second slot gets a drive.
 // Attempts that began before then keep the lower write quorum.
 func TestAGroupWithAnEmptySlotTakesLess(t *testing.T) {
-	alone := Group{Slots: []StoreID{{1}, {}}, Purpose: Purpose{Scheme: Scheme{1, 1}}}
-	filled := Group{Slots: []StoreID{{1}, {2}}, Purpose: Purpose{Scheme: Scheme{1, 1}, Filled: 100}}
+	alone := Group{Slots: []DriveID{{1}, {}}, Purpose: Purpose{Scheme: Scheme{1, 1}}}
+	filled := Group{Slots: []DriveID{{1}, {2}}, Purpose: Purpose{Scheme: Scheme{1, 1}, Filled: 100}}
 	for _, tc := range []struct {
 		name  string
 		group Group

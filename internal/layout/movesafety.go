@@ -19,7 +19,7 @@ import (
 // progress. That is a stricter condition, because the chunks of an unsettled slot are divided between its new
 // drive and its former drives, and the failure of any of them can lose some. This second check is skipped while
 // Plan.Schedule runs, because a schedule assumes that the moves in progress have finished.
-func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
+func (p *Plan) Keeps(group GroupID, slot uint8, to DriveID) bool {
 	return p.keeps(group, slot, p.index[to])
 }
 
@@ -55,15 +55,15 @@ func (p *Plan) keepsNodesInTransit(c Change) bool {
 	if !g.AnyUnsettled() {
 		return true
 	}
-	var slots [][]StoreID
+	var slots [][]DriveID
 	for slot, holder := range g.Slots {
 		if slot == int(c.Slot) {
-			slots = append(slots, append(g.storesOf(c.Slot), c.To))
+			slots = append(slots, append(g.drivesOf(c.Slot), c.To))
 		} else if !holder.IsZero() {
-			slots = append(slots, g.storesOf(uint8(slot)))
+			slots = append(slots, g.drivesOf(uint8(slot)))
 		}
 	}
-	byNode := slotsBy(slots, func(s StoreID) int32 { return p.places[p.index[s]].node })
+	byNode := slotsBy(slots, func(s DriveID) int32 { return p.places[p.index[s]].node })
 	return FailuresTolerated(byNode, int(g.Scheme.Parity)) >= p.tolerance(g.ID, 0, p.slots[g.ID][0]).nodes
 }
 

@@ -41,7 +41,7 @@ type workload struct {
 	Forecast
 	speed   Speed
 	busy    cost
-	begun   map[StoreID]cost   // remaining cost of the transfers in progress, by receiving drive
+	begun   map[DriveID]cost   // remaining cost of the transfers in progress, by receiving drive
 	factors map[NodeID]float64 // by node: actual transfer time divided by modelled time; only for nodes with a measured speed
 }
 
@@ -118,7 +118,7 @@ func (w *workload) addPending() {
 // bytes without having an unsettled slot, for example after damage. Those bytes must be rebuilt, and findPending
 // divides them among all slots of the drive.
 func (w *workload) findPending() {
-	arriving, held := map[StoreID][]Step{}, map[StoreID][]Step{}
+	arriving, held := map[DriveID][]Step{}, map[DriveID][]Step{}
 	for _, g := range w.before {
 		for i, to := range g.Slots {
 			if slot := uint8(i); w.fleet.Pending[to] > 0 && g.Unsettled(slot) {
@@ -128,7 +128,7 @@ func (w *workload) findPending() {
 			}
 		}
 	}
-	w.begun = map[StoreID]cost{}
+	w.begun = map[DriveID]cost{}
 	progress := w.rebuildProgress()
 	for to, pending := range w.fleet.Pending {
 		steps, total := arriving[to], 0.0
@@ -157,7 +157,7 @@ func (w *workload) findPending() {
 // then to its current drive, typically a replacement for the lost one. The current drive can copy whatever the
 // temporary drive has rebuilt. rebuiltBy returns the temporary drive. It returns false if the slot has no such
 // drive, or that drive is offline.
-func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
+func (w *workload) rebuiltBy(g Group, slot uint8) (DriveID, bool) {
 	former := g.Move(slot).Former
 	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
 }
@@ -165,8 +165,8 @@ func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
 // rebuildProgress estimates, for each temporary drive (see rebuiltBy), how much it had rebuilt of the slots that
 // have since moved from it to other drives. The result is a fraction of the total size of those slots. The rebuilt
 // bytes are estimated as the drive's used space minus the data of the slots that it still holds.
-func (w *workload) rebuildProgress() map[StoreID]float64 {
-	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
+func (w *workload) rebuildProgress() map[DriveID]float64 {
+	own, handedOver, progress := map[DriveID]int64{}, map[DriveID]int64{}, map[DriveID]float64{}
 	for _, g := range w.before {
 		for slot, s := range g.Slots {
 			own[s] += w.fleet.Bytes[g.ID][slot]
@@ -176,9 +176,9 @@ func (w *workload) rebuildProgress() map[StoreID]float64 {
 		}
 	}
 	for _, c := range w.fleet.Takers {
-		if bytes := handedOver[c.Store]; bytes > 0 {
-			extra := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes - own[c.Store] + w.fleet.Pending[c.Store]
-			progress[c.Store] = min(max(float64(extra)/float64(bytes), 0), 1)
+		if bytes := handedOver[c.Drive]; bytes > 0 {
+			extra := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes - own[c.Drive] + w.fleet.Pending[c.Drive]
+			progress[c.Drive] = min(max(float64(extra)/float64(bytes), 0), 1)
 		}
 	}
 	return progress

@@ -23,7 +23,7 @@ func placeByPace(v *View, attempt AttemptID, size int64, accepted Pace) (Placeme
 		if !v.UsesPace(p, avoided) {
 			continue
 		}
-		other, err := placeOn(v, attempt, size, func(s StoreID) bool { return v.Writable(s) && v.Stores[s].Pace < avoided })
+		other, err := placeOn(v, attempt, size, func(s DriveID) bool { return v.Writable(s) && v.Drives[s].Pace < avoided })
 		// A stalled drive would not store its chunk, so avoiding it is worth a parity shard. A slow drive would.
 		if err == nil && !other.Group.HasEmpty() && (avoided == PaceStalled || other.Scheme.Parity >= p.Scheme.Parity) {
 			p = other
@@ -34,5 +34,5 @@ func placeByPace(v *View, attempt AttemptID, size int64, accepted Pace) (Placeme
 
 // UsesPace reports whether p has a drive with the given pace or a worse one.
 func (v *View) UsesPace(p Placement, pace Pace) bool {
-	return slices.ContainsFunc(p.Slots, func(slot uint8) bool { return v.Stores[p.Group.Slots[slot]].Pace >= pace })
+	return slices.ContainsFunc(p.Slots, func(slot uint8) bool { return v.Drives[p.Group.Slots[slot]].Pace >= pace })
 }

@@ -20,18 +20,18 @@ func TestPaceIsOnlyAPreference(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			v := testView(t, tc.scheme, tc.drives, tc.drives)
-			impaired := map[StoreID]bool{}
+			impaired := map[DriveID]bool{}
 			for _, id := range v.Groups[0].Slots[:tc.impaired] {
-				s := v.Stores[id]
+				s := v.Drives[id]
 				s.Pace = tc.pace
-				v.Stores[id], impaired[id] = s, true
+				v.Drives[id], impaired[id] = s, true
 			}
 			for n := range uint64(100) {
 				attempt := NewAttemptID(1, 1, n)
 				p, err := Place(v, attempt, 5<<20)
 				avoided := true
 				for i := range p.Slots {
-					avoided = avoided && !impaired[p.Store(i)]
+					avoided = avoided && !impaired[p.Drive(i)]
 				}
 				if err != nil || p.Scheme != tc.want || avoided != tc.avoided {
 					t.Fatalf("Place = %s, avoided %t, %v; want %s, avoided %t", p.Scheme, avoided, err, tc.want, tc.avoided)

@@ -27,8 +27,8 @@ type Placement struct {
 	Slots  []uint8 // Slots[i] is the slot that receives chunk i
 }
 
-// Store returns the drive that receives chunk i.
-func (p Placement) Store(i int) StoreID { return p.Group.Slots[p.Slots[i]] }
+// Drive returns the drive that receives chunk i.
+func (p Placement) Drive(i int) DriveID { return p.Group.Slots[p.Slots[i]] }
 
 // WriteQuorum returns how many chunks of the attempt must be durable before the part is committed.
 func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuorum(p.Scheme, attempt) }
@@ -52,7 +52,7 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 }
 
 // placeOn places an attempt on the drives for which the callback `fit` returns true.
-func placeOn(v *View, attempt AttemptID, size int64, fit func(StoreID) bool) (Placement, error) {
+func placeOn(v *View, attempt AttemptID, size int64, fit func(DriveID) bool) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
 	group, slots := chooseGroup(v, seed, fit)
 	scheme, ok := schemeFor(group.Scheme, len(slots), v.copies(size))
@@ -63,7 +63,7 @@ func placeOn(v *View, attempt AttemptID, size int64, fit func(StoreID) bool) (Pl
 			lacks = ErrDrivesFull
 		}
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
-			lacks, len(slots), ifNotFull.Scheme.Total(), ifNotFull.Scheme, ifNotFull.Scheme.FewestStores())
+			lacks, len(slots), ifNotFull.Scheme.Total(), ifNotFull.Scheme, ifNotFull.Scheme.FewestDrives())
 	}
 	start := int(mix(seed) % uint64(len(slots))) // rehash the seed, so that the first slot is independent of the choice of group
 	if coded := group.coded(size); coded.Data < scheme.Data {
@@ -87,7 +87,7 @@ func placeOn(v *View, attempt AttemptID, size int64, fit func(StoreID) bool) (Pl
 // A group without empty slots is thus preferred. That matters when a cluster with one drive gets a second drive,
 // which is assigned to the empty slots one group at a time. In the meantime, new parts go to the groups that
 // already have both drives, and so get two copies.
-func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, bestSlots []uint8) {
+func chooseGroup(v *View, seed uint64, fit func(DriveID) bool) (best Group, bestSlots []uint8) {
 	seed = v.startAt(seed)
 	groups := v.Groups[firstOwnGroup(v.Groups):]
 	for i := range groups {
@@ -96,8 +96,8 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 			continue
 		}
 		slots := make([]uint8, 0, len(g.Slots))
-		for slot, store := range g.Slots {
-			if store.IsZero() || fit(store) { // an empty slot counts as usable, but nothing is written to it
+		for slot, drive := range g.Slots {
+			if drive.IsZero() || fit(drive) { // an empty slot counts as usable, but nothing is written to it
 				slots = append(slots, uint8(slot))
 			}
 		}
@@ -134,29 +134,29 @@ func (v *View) startAt(seed uint64) uint64 {
 // schemeFor returns the scheme for a part. `full` is the group's own scheme, `stores` is the group's number of
 // usable slots, and `copies` says whether the part is to be stored as full copies. ok is false if there are too
 // few usable slots.
-func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
-	if stores < int(full.Data) {
+func schemeFor(full Scheme, drives int, copies bool) (s Scheme, ok bool) {
+	if drives < int(full.Data) {
 		return Scheme{}, false
 	}
-	return narrow(full, stores, copies)
+	return narrow(full, drives, copies)
 }
 
 // narrow reduces the given scheme so that it fits on the given number of drives (`stores`). It drops data shards
 // first, and drops parity shards only when a single data shard is left. If `copies` is true, the result always has
 // one data shard. ok is false if no parity would be left, unless the given scheme is SingleCopy (1+0), which has
 // no parity to begin with.
-func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
+func narrow(full Scheme, drives int, copies bool) (s Scheme, ok bool) {
 	if full == SingleCopy {
-		return full, stores >= 1
+		return full, drives >= 1
 	}
 	data := full.Data
-	switch spare := stores - int(full.Parity); {
+	switch spare := drives - int(full.Parity); {
 	case copies, spare < 1:
 		data = 1
 	case spare < int(data):
 		data = uint8(spare)
 	}
-	parity := min(int(full.Parity), stores-int(data))
+	parity := min(int(full.Parity), drives-int(data))
 	return Scheme{Data: data, Parity: uint8(max(parity, 0))}, parity >= 1
 }
 
@@ -203,7 +203,7 @@ func spread(v *View, g Group, slots []uint8, start int) []uint8 {
 	return out
 }
 
-func (v *View) zone(s StoreID) string { return v.Nodes[v.Stores[s].Node].Zone }
+func (v *View) zone(s DriveID) string { return v.Nodes[v.Drives[s].Node].Zone }
 
 // mix hashes the words by applying the SplitMix64 finaliser to each in turn.
 func mix(words ...uint64) uint64 {

@@ -12,13 +12,13 @@ import (
 // scheme.
 func testView(t *testing.T, scheme Scheme, n, zones int) *View {
 	t.Helper()
-	v := &View{Nodes: map[NodeID]NodeState{}, Stores: map[StoreID]StoreState{}}
+	v := &View{Nodes: map[NodeID]NodeState{}, Drives: map[DriveID]DriveStatus{}}
 	var candidates []Candidate
 	for i := range n {
-		node, store, zone := NewNodeID(), NewStoreID(), string(rune('a'+i%zones))
+		node, drive, zone := NewNodeID(), NewDriveID(), string(rune('a'+i%zones))
 		v.Nodes[node] = NodeState{ID: node, Zone: zone, Alive: true}
-		v.Stores[store] = StoreState{ID: store, Node: node, Alive: true, Writable: true}
-		candidates = append(candidates, Candidate{Store: store, Node: node, Zone: zone, CapacityBytes: 1 << 40})
+		v.Drives[drive] = DriveStatus{ID: drive, Node: node, Alive: true, Writable: true}
+		candidates = append(candidates, Candidate{Drive: drive, Node: node, Zone: zone, CapacityBytes: 1 << 40})
 	}
 	groups, err := NewGroups(scheme, candidates, GroupCount(n, scheme.Total()))
 	if err != nil {
@@ -28,10 +28,10 @@ func testView(t *testing.T, scheme Scheme, n, zones int) *View {
 	return v
 }
 
-func (v *View) setUp(store StoreID, up bool) {
-	s := v.Stores[store]
+func (v *View) setUp(drive DriveID, up bool) {
+	s := v.Drives[drive]
 	s.Writable, s.Alive = up, up
-	v.Stores[store] = s
+	v.Drives[drive] = s
 }
 
 func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
@@ -61,8 +61,8 @@ func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			v := testView(t, tc.scheme, tc.scheme.Total(), 1)
-			for _, store := range v.Groups[0].Slots[:tc.down] {
-				v.setUp(store, false)
+			for _, drive := range v.Groups[0].Slots[:tc.down] {
+				v.setUp(drive, false)
 			}
 			p, err := Place(v, NewAttemptID(1, 2, 3), tc.size)
 			if tc.want == (Scheme{}) {
@@ -94,10 +94,10 @@ func TestFullIsNotDown(t *testing.T) {
 	}
 	for _, tc := range tests {
 		v := testView(t, Scheme{4, 2}, 6, 1)
-		for i, store := range v.Groups[0].Slots[:tc.full+tc.down] {
-			v.setUp(store, false)
+		for i, drive := range v.Groups[0].Slots[:tc.full+tc.down] {
+			v.setUp(drive, false)
 			if i < tc.full {
-				v.Stores[store] = StoreState{ID: store, Node: v.Stores[store].Node, Alive: true, Full: true}
+				v.Drives[drive] = DriveStatus{ID: drive, Node: v.Drives[drive].Node, Alive: true, Full: true}
 			}
 		}
 		for _, size := range []int64{1, 5 << 20, -1} {
@@ -115,7 +115,7 @@ func TestPlaceKeepsItsPromises(t *testing.T) {
 	for range 2000 {
 		scheme := schemes[rnd.IntN(len(schemes))]
 		v := testView(t, scheme, scheme.Total()+rnd.IntN(6), 1+rnd.IntN(4))
-		for id := range v.Stores {
+		for id := range v.Drives {
 			v.setUp(id, rnd.IntN(5) > 0)
 		}
 		attempt := NewAttemptID(Incarnation(rnd.Uint32()), RegistryTime(rnd.Uint64N(1<<40)), rnd.Uint64())
@@ -131,7 +131,7 @@ func TestPlaceKeepsItsPromises(t *testing.T) {
 			t.Fatalf("placement %+v is no layout: %v", p, err)
 		}
 		for i := range p.Slots {
-			if !v.Writable(p.Store(i)) {
+			if !v.Writable(p.Drive(i)) {
 				t.Fatalf("chunk %d goes to a store that is down", i)
 			}
 		}
@@ -189,7 +189,7 @@ func TestPlacePrefersAWholeGroup(t *testing.T) {
 
 func TestPlaceSpreadsOverGroupsAndSlots(t *testing.T) {
 	v := testView(t, Scheme{4, 2}, 6, 3)
-	groups, first := map[GroupID]int{}, map[StoreID]int{}
+	groups, first := map[GroupID]int{}, map[DriveID]int{}
 	const n = 6000
 	for i := range n {
 		p, err := Place(v, NewAttemptID(7, RegistryTime(i/3), uint64(i)), 1<<20)
@@ -197,7 +197,7 @@ func TestPlaceSpreadsOverGroupsAndSlots(t *testing.T) {
 			t.Fatal(err)
 		}
 		groups[p.Group.ID]++
-		first[p.Store(0)]++
+		first[p.Drive(0)]++
 	}
 	for id, count := range groups {
 		if count < n/len(v.Groups)/3 {
@@ -222,7 +222,7 @@ func TestNewGroupsSpreadsOverZonesThenNodes(t *testing.T) {
 		for _, g := range v.Groups {
 			used, seen := map[string]int{}, map[NodeID]bool{}
 			for _, s := range g.Slots {
-				if node := v.Stores[s].Node; seen[node] {
+				if node := v.Drives[s].Node; seen[node] {
 					t.Fatalf("group %d has node %s twice", g.ID, node)
 				} else {
 					seen[node] = true
@@ -243,7 +243,7 @@ func TestSpreadTakesFreshZonesFirst(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		zones := []string{v.zone(p.Store(0)), v.zone(p.Store(1)), v.zone(p.Store(2))}
+		zones := []string{v.zone(p.Drive(0)), v.zone(p.Drive(1)), v.zone(p.Drive(2))}
 		slices.Sort(zones)
 		if len(slices.Compact(zones)) != 3 {
 			t.Fatalf("three copies in zones %v", zones)

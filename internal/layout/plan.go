@@ -24,9 +24,9 @@ type Plan struct {
 	fleet       *Fleet
 	before      []Group // the groups before any change
 	takers      []Candidate
-	nonTakers   []StoreID // the other drives that the groups refer to
+	nonTakers   []DriveID // the other drives that the groups refer to
 	places      []place   // location of each drive; the takers come first
-	index       map[StoreID]int32
+	index       map[DriveID]int32
 	where       places
 	disks       disks
 	slots       [][]int32      // the holder of each slot, by group and slot
@@ -47,7 +47,7 @@ type Plan struct {
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
 	lastStep map[GroupID]int // by group: the index in schedule.Steps of the group's last step
 
-	successorFits map[StoreID]bool // by replaced drive: the result of holdsAllOf before any of its slots moved
+	successorFits map[DriveID]bool // by replaced drive: the result of holdsAllOf before any of its slots moved
 }
 
 // Plan returns a new Plan that starts from the given groups.
@@ -55,11 +55,11 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
 		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
-		where: newPlaces(), index: map[StoreID]int32{{}: emptySlot},
+		where: newPlaces(), index: map[DriveID]int32{{}: emptySlot},
 		disks:         disks{numbers: map[diskKey]int32{}},
-		successorFits: map[StoreID]bool{},
+		successorFits: map[DriveID]bool{},
 	}
-	add := func(s StoreID, c Candidate) int32 {
+	add := func(s DriveID, c Candidate) int32 {
 		i := int32(len(p.places))
 		p.index[s] = i
 		p.places = append(p.places, p.where.of(c))
@@ -67,9 +67,9 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 		return i
 	}
 	for _, c := range f.Takers {
-		add(c.Store, c)
+		add(c.Drive, c)
 	}
-	place := func(s StoreID) int32 {
+	place := func(s DriveID) int32 {
 		if i, ok := p.index[s]; ok {
 			return i
 		}
@@ -109,7 +109,7 @@ func number[K comparable](numbers map[K]int32, k K) int32 {
 }
 
 // Held returns how many slots a taker holds, not counting old groups.
-func (p *Plan) Held(s StoreID) int {
+func (p *Plan) Held(s DriveID) int {
 	if i, ok := p.index[s]; ok && int(i) < len(p.held) {
 		return p.held[i]
 	}
@@ -190,12 +190,12 @@ func (p *Plan) hold(i int32, more int) {
 //   - the drive with the fewest slots for its capacity.
 //
 // ok is false if no drive qualifies.
-func (p *Plan) NextHolder(group GroupID, slot uint8) (to StoreID, ok bool) {
+func (p *Plan) NextHolder(group GroupID, slot uint8) (to DriveID, ok bool) {
 	i, ok := p.nextHolderOf(group, slot)
 	if !ok {
-		return StoreID{}, false
+		return DriveID{}, false
 	}
-	return p.takers[i].Store, true
+	return p.takers[i].Drive, true
 }
 
 func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
@@ -310,7 +310,7 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 // group, so giving it the empty slot would prevent that. For the same reason, Fill skips a group whose drive is
 // draining, out or dead.
 func (p *Plan) Fill() (c Change, ok bool) {
-	mayLeave := func(s StoreID) bool {
+	mayLeave := func(s DriveID) bool {
 		_, departs := p.fleet.Departures[s]
 		return departs || p.fleet.Offline[s]
 	}
@@ -323,7 +323,7 @@ func (p *Plan) Fill() (c Change, ok bool) {
 				continue
 			}
 			if to, ok := p.nextHolderOf(g.ID, uint8(slot)); ok {
-				return Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true
+				return Change{Group: g, Slot: uint8(slot), To: p.takers[to].Drive}, true
 			}
 		}
 	}
@@ -367,7 +367,7 @@ func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 			return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) && p.keepsDisks(id, slot, to)
 		})
 		if found && p.isWider(g, i, s, to) {
-			c, ok, most = Change{Group: g, Slot: slot, To: p.takers[to].Store}, true, load
+			c, ok, most = Change{Group: g, Slot: slot, To: p.takers[to].Drive}, true, load
 		}
 	}
 	return c, ok
@@ -529,7 +529,7 @@ func (p *Plan) initBalance() {
 // being rebuilt. Sending such a slot to `to` instead saves a transfer (see Plan.saving). Ties are broken by
 // rendezvous hashing: the slot with the highest hash of its group ID and the ID of `to` wins.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
-	receiver, most := p.takers[to].Store, uint64(0)
+	receiver, most := p.takers[to].Drive, uint64(0)
 	for _, id := range p.groups[from] {
 		g, slot := &p.Groups[id], slices.Index(p.slots[id], from)
 		score := draw(g.ID, receiver)

@@ -12,8 +12,8 @@ import (
 )
 
 // Holdings returns how many slots each drive holds.
-func Holdings(groups []Group) map[StoreID]int {
-	held := map[StoreID]int{}
+func Holdings(groups []Group) map[DriveID]int {
+	held := map[DriveID]int{}
 	for _, g := range groups {
 		for _, s := range g.Slots {
 			held[s]++
@@ -37,8 +37,8 @@ func (f *Fleet) neighbours(g Group, slot int) (nodes map[NodeID]int, zones map[s
 // slowBalance is a reference implementation of Plan.Balance that computes everything from scratch.
 func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 	held := Holdings(groups)
-	removalGain := func(c Candidate) float64 { return (float64(held[c.Store]) - 0.5) / weight(c) }
-	additionCost := func(c Candidate) float64 { return (float64(held[c.Store]) + 0.5) / weight(c) }
+	removalGain := func(c Candidate) float64 { return (float64(held[c.Drive]) - 0.5) / weight(c) }
+	additionCost := func(c Candidate) float64 { return (float64(held[c.Drive]) + 0.5) / weight(c) }
 	mostLoaded, leastLoaded := slices.Clone(f.Takers), slices.Clone(f.Takers)
 	slices.SortStableFunc(mostLoaded, func(a, b Candidate) int { return cmp.Compare(removalGain(b), removalGain(a)) })
 	slices.SortStableFunc(leastLoaded, func(a, b Candidate) int { return cmp.Compare(additionCost(a), additionCost(b)) })
@@ -49,13 +49,13 @@ func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 			}
 			best, most, ok := Change{}, uint64(0), false
 			for _, g := range groups {
-				slot := slices.Index(g.Slots, from.Store)
-				if slot < 0 || slices.Contains(g.Slots, to.Store) || g.AnyUnsettled() {
+				slot := slices.Index(g.Slots, from.Drive)
+				if slot < 0 || slices.Contains(g.Slots, to.Drive) || g.AnyUnsettled() {
 					continue
 				}
 				nodes, zones := f.neighbours(g, slot)
-				if d := draw(g.ID, to.Store); nodes[to.Node] <= nodes[from.Node] && zones[to.Zone] <= zones[from.Zone] && (!ok || d > most) {
-					best, most, ok = Change{Group: g, Slot: uint8(slot), To: to.Store}, d, true
+				if d := draw(g.ID, to.Drive); nodes[to.Node] <= nodes[from.Node] && zones[to.Zone] <= zones[from.Zone] && (!ok || d > most) {
+					best, most, ok = Change{Group: g, Slot: uint8(slot), To: to.Drive}, d, true
 				}
 			}
 			if ok {
@@ -68,7 +68,7 @@ func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 
 // costs returns the values that Plan.NextHolder minimizes, the most significant first. ok is false if the drive is
 // not eligible for the slot.
-func (f *Fleet) costs(held map[StoreID]int, g Group, slot int, to Candidate) (costs []float64, ok bool) {
+func (f *Fleet) costs(held map[DriveID]int, g Group, slot int, to Candidate) (costs []float64, ok bool) {
 	nodes, zones := f.neighbours(g, slot)
 	formers := 0
 	for i := range g.Moves {
@@ -78,8 +78,8 @@ func (f *Fleet) costs(held map[StoreID]int, g Group, slot int, to Candidate) (co
 			}
 		}
 	}
-	costs = []float64{float64(nodes[to.Node]), float64(formers), float64(zones[to.Zone]), float64(held[to.Store]+1) / weight(to)}
-	return costs, !slices.Contains(g.Slots, to.Store)
+	costs = []float64{float64(nodes[to.Node]), float64(formers), float64(zones[to.Zone]), float64(held[to.Drive]+1) / weight(to)}
+	return costs, !slices.Contains(g.Slots, to.Drive)
 }
 
 func (f *Fleet) checkNextHolder(t *testing.T, p *Plan, group, slot int) Change {
@@ -105,13 +105,13 @@ func (f *Fleet) checkNextHolder(t *testing.T, p *Plan, group, slot int) Change {
 
 // randomFleet returns nodes with one to three drives of different capacities, in zones of different sizes.
 func randomFleet(r *rand.Rand) *Fleet {
-	f := &Fleet{Places: map[StoreID]Candidate{}}
+	f := &Fleet{Places: map[DriveID]Candidate{}}
 	zones := 1 + r.IntN(5)
 	for range 6 + r.IntN(8) {
 		node, zone := NewNodeID(), string(rune('a'+r.IntN(zones)))
 		for range 1 + r.IntN(3) {
-			c := Candidate{Store: NewStoreID(), Node: node, Zone: zone, CapacityBytes: int64(1+r.IntN(4)) << 40}
-			f.Takers, f.Places[c.Store] = append(f.Takers, c), c
+			c := Candidate{Drive: NewDriveID(), Node: node, Zone: zone, CapacityBytes: int64(1+r.IntN(4)) << 40}
+			f.Takers, f.Places[c.Drive] = append(f.Takers, c), c
 		}
 	}
 	return f
@@ -131,9 +131,9 @@ func TestIncrementalPlanMatchesRecomputation(t *testing.T) {
 			if r.IntN(8) == 0 { // one slot of the group is moving
 				slot := r.IntN(len(groups[i].Slots))
 				groups[i].Moves = make([]Move, len(groups[i].Slots))
-				groups[i].Moves[slot] = Move{Former: f.Takers[r.IntN(len(f.Takers))].Store, Epoch: 2}
+				groups[i].Moves[slot] = Move{Former: f.Takers[r.IntN(len(f.Takers))].Drive, Epoch: 2}
 				for range r.IntN(4) { // the slot has had earlier holders too
-					groups[i].Past = append(groups[i].Past, Past{uint8(slot), f.Takers[r.IntN(len(f.Takers))].Store})
+					groups[i].Past = append(groups[i].Past, Past{uint8(slot), f.Takers[r.IntN(len(f.Takers))].Drive})
 				}
 			}
 		}
@@ -162,8 +162,8 @@ func TestIncrementalPlanMatchesRecomputation(t *testing.T) {
 		}
 		held := Holdings(p.Groups)
 		for _, c := range f.Takers {
-			if p.Held(c.Store) != held[c.Store] {
-				t.Fatalf("a store has %d slots, recomputed %d", p.Held(c.Store), held[c.Store])
+			if p.Held(c.Drive) != held[c.Drive] {
+				t.Fatalf("a store has %d slots, recomputed %d", p.Held(c.Drive), held[c.Drive])
 			}
 		}
 	}
@@ -192,21 +192,21 @@ func TestDrawWeightedPicksTheLowestScore(t *testing.T) {
 // gives the same distribution as a single draw among all drives.
 func TestNewGroupsDrawsByCapacity(t *testing.T) {
 	seed := rand.New(rand.NewPCG(1, 2)) // fixed, because the IDs determine the choices of NewGroups
-	var stores []Candidate
+	var drives []Candidate
 	for z := range 8 {
 		for range 3 {
 			var node NodeID
 			fill(seed, node[:])
 			for s := range 2 {
 				c := Candidate{Node: node, Zone: string(rune('a' + z)), CapacityBytes: int64(1+z%2+2*s) << 40}
-				fill(seed, c.Store[:])
-				stores = append(stores, c)
+				fill(seed, c.Drive[:])
+				drives = append(drives, c)
 			}
 		}
 	}
 	const count = 40000
-	first := map[StoreID]int{}
-	groups, err := NewGroups(Scheme{1, 1}, stores, count)
+	first := map[DriveID]int{}
+	groups, err := NewGroups(Scheme{1, 1}, drives, count)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,12 +214,12 @@ func TestNewGroupsDrawsByCapacity(t *testing.T) {
 		first[g.Slots[0]]++
 	}
 	total := 0.0
-	for _, c := range stores {
+	for _, c := range drives {
 		total += weight(c)
 	}
-	for _, c := range stores {
+	for _, c := range drives {
 		want := count * weight(c) / total
-		if got := float64(first[c.Store]); math.Abs(got-want) > 5*math.Sqrt(want) {
+		if got := float64(first[c.Drive]); math.Abs(got-want) > 5*math.Sqrt(want) {
 			t.Errorf("a store of weight %.0f is drawn first %.0f times of %d, want about %.0f", weight(c), got, count, want)
 		}
 	}

@@ -41,20 +41,20 @@ func (v *View) ReachesChunk(g Group, l Layout, i int) bool {
 // is still moving, its former drives.
 func (v *View) reaches(g Group, slot uint8) bool {
 	for _, former := range g.Formers(slot) {
-		if !v.Stores[former].Alive {
+		if !v.Drives[former].Alive {
 			return false
 		}
 	}
-	return v.Stores[g.Slots[slot]].Alive
+	return v.Drives[g.Slots[slot]].Alive
 }
 
 // Unreached counts the drives that may have chunks and are not alive.
 func (v *View) Unreached() int {
-	unreached := map[StoreID]bool{}
+	unreached := map[DriveID]bool{}
 	for _, g := range v.Groups {
 		for slot, holder := range g.Slots {
-			for _, s := range append([]StoreID{holder}, g.Formers(uint8(slot))...) {
-				if !s.IsZero() && !v.Stores[s].Alive {
+			for _, s := range append([]DriveID{holder}, g.Formers(uint8(slot))...) {
+				if !s.IsZero() && !v.Drives[s].Alive {
 					unreached[s] = true
 				}
 			}

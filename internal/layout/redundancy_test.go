@@ -27,11 +27,11 @@ func TestSpareChunksFollowStoresAndSlots(t *testing.T) {
 		{"a slot moves from a lost store", []byte{1, 2, 3, 4}, 5, 1, map[int]int64{2: 1, 1: 2}},
 		{"a slot fills", []byte{1, 2, 3, 4}, 1, 1, map[int]int64{2: 2, 1: 1}},
 	} {
-		g := Group{Purpose: Purpose{Scheme: scheme}, Slots: []StoreID{{1}, {2}, {3}, {4}}, Moves: make([]Move, 4)}
-		g.Moves[0].Former = StoreID{tc.former}
-		v := &View{Groups: []Group{g}, Stores: map[StoreID]StoreState{}}
+		g := Group{Purpose: Purpose{Scheme: scheme}, Slots: []DriveID{{1}, {2}, {3}, {4}}, Moves: make([]Move, 4)}
+		g.Moves[0].Former = DriveID{tc.former}
+		v := &View{Groups: []Group{g}, Drives: map[DriveID]DriveStatus{}}
 		for _, s := range tc.alive {
-			v.Stores[StoreID{s}] = StoreState{Alive: true}
+			v.Drives[DriveID{s}] = DriveStatus{Alive: true}
 		}
 		if groups, parts := v.GroupsBySpare(), census.BySpare(v); groups[tc.group] != 1 || !maps.Equal(parts, tc.parts) {
 			t.Errorf("%s: groups %v, parts %v; want the group at %d, and %v", tc.name, groups, parts, tc.group, tc.parts)

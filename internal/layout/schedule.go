@@ -28,7 +28,7 @@ const (
 type Step struct {
 	Group    GroupID
 	Slot     uint8
-	From, To StoreID
+	From, To DriveID
 	Cause    Cause
 }
 
@@ -129,7 +129,7 @@ func (p *Plan) ScheduleDepartures() (s Schedule) {
 // by urgency: the next slot is always taken from the group that has the most lost slots not yet listed.
 func (p *Plan) departing() (steps []Step) {
 	lacks := map[Step]int{}
-	stays := func(s StoreID) bool { _, departs := p.fleet.Departures[s]; return !departs }
+	stays := func(s DriveID) bool { _, departs := p.fleet.Departures[s]; return !departs }
 	for _, g := range WithoutSecondCopies(p.Groups, stays) {
 		lost := 0
 		for slot, s := range g.Slots {
@@ -154,7 +154,7 @@ func (p *Plan) departing() (steps []Step) {
 // tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with enough space,
 // because rebuilding the slot on a poorly placed drive is better than not rebuilding it. A drive with
 // which the group would survive fewer disk failures is the last resort.
-func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {
+func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (DriveID, bool) {
 	fits := func(to int32) bool { return p.fits(group, slot, to) }
 	fitsAtAll := func(to int32) bool { return fits(to) || p.fitsReplacement(group, slot, to) }
 	choose := func(allowed func(int32) bool) (to int32, ok bool) {
@@ -169,9 +169,9 @@ func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool)
 		to, ok = choose(func(int32) bool { return true })
 	}
 	if !ok {
-		return StoreID{}, false
+		return DriveID{}, false
 	}
-	return p.takers[to].Store, true
+	return p.takers[to].Drive, true
 }
 
 // addStep applies a change and adds it to the schedule. If the group's last step moves the same slot, addStep
@@ -217,7 +217,7 @@ func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 // It returns 2 if the slot has a planned move whose destination can simply be changed. It returns 1 if the slot is
 // being rebuilt and Fleet.Redirects allows the rebuild to continue on the given drive. In all other cases it
 // returns 0.
-func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
+func (p *Plan) saving(g *Group, slot uint8, to DriveID) uint64 {
 	switch {
 	case p.plannedStep(g.ID, slot) != nil:
 		return 2
@@ -231,7 +231,7 @@ func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 // That is the case if the slot's original drive (Group.Origin) is dead, and `to` is on the same node as the drive
 // on which the slot is being rebuilt. The same node then continues the rebuild, so the reassignment does not delay
 // it. Typically, `to` was installed to replace the dead drive.
-func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
+func (f *Fleet) Redirects(g Group, slot uint8, to DriveID) bool {
 	if !g.Unsettled(slot) {
 		return false
 	}

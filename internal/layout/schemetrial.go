@@ -12,7 +12,7 @@ import (
 // cluster is the set of drives for which a scheme is being chosen.
 type cluster struct {
 	drives  []Candidate
-	places  map[StoreID]place
+	places  map[DriveID]place
 	nodes   []nodeDrives // indexed by place.node
 	domains [domainKinds]map[int32][]Candidate
 }
@@ -33,10 +33,10 @@ const (
 func (p place) domains() [domainKinds]int32 { return [...]int32{p.node, p.rack, p.zone} }
 
 func newCluster(drives []Candidate) cluster {
-	c, all := cluster{drives: drives, places: map[StoreID]place{}, domains: [...]map[int32][]Candidate{{}, {}, {}}}, newPlaces()
+	c, all := cluster{drives: drives, places: map[DriveID]place{}, domains: [...]map[int32][]Candidate{{}, {}, {}}}, newPlaces()
 	for _, d := range drives {
 		at := all.of(d)
-		if c.places[d.Store] = at; int(at.node) == len(c.nodes) {
+		if c.places[d.Drive] = at; int(at.node) == len(c.nodes) {
 			c.nodes = append(c.nodes, nodeDrives{place: at})
 		}
 		c.nodes[at.node].drives++
@@ -114,7 +114,7 @@ func (c cluster) fillable(t trial) float64 {
 }
 
 // fits reports whether x meets the constraints of fillable.
-func (t trial) fits(x float64, zones []zoneStores, shares []share) bool {
+func (t trial) fits(x float64, zones []zoneDrives, shares []share) bool {
 	const rounding = 1 - 1e-9 // allows for floating-point error
 	for _, s := range shares {
 		if drivesHold(s.drives, x) < s.slots*x*rounding {
@@ -129,12 +129,12 @@ func (t trial) fits(x float64, zones []zoneStores, shares []share) bool {
 }
 
 // zoneHolds returns how much data a zone can hold if a slot holds x, given the limits on its nodes, its racks and itself.
-func (t trial) zoneHolds(zone zoneStores, x float64) float64 {
+func (t trial) zoneHolds(zone zoneDrives, x float64) float64 {
 	var inZone float64
 	for _, rack := range zone.racks {
 		var inRack float64
 		for _, node := range rack.nodes {
-			inRack += min(drivesHold(node.stores, x), float64(t.most[nodeDomain])*x)
+			inRack += min(drivesHold(node.drives, x), float64(t.most[nodeDomain])*x)
 		}
 		inZone += min(inRack, float64(t.most[rackDomain])*x)
 	}

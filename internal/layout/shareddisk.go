@@ -14,10 +14,10 @@ type disks struct {
 // diskKey identifies a disk by its name. A drive whose disk is unknown counts as a disk of its own.
 type diskKey struct {
 	name  string
-	drive StoreID
+	drive DriveID
 }
 
-func (d *disks) add(drive StoreID, name string) {
+func (d *disks) add(drive DriveID, name string) {
 	key := diskKey{name: name}
 	if name == "" {
 		key.drive = drive

@@ -17,11 +17,11 @@ func drivesOnDisks(letters string) (drives []Candidate) {
 }
 
 func disksThatMayFail(f *Fleet, g Group) int {
-	var slots [][]StoreID
+	var slots [][]DriveID
 	for _, s := range g.Slots {
-		slots = append(slots, []StoreID{s})
+		slots = append(slots, []DriveID{s})
 	}
-	return FailuresTolerated(slotsBy(slots, func(s StoreID) string { return f.Places[s].Disk }), int(g.Scheme.Parity))
+	return FailuresTolerated(slotsBy(slots, func(s DriveID) string { return f.Places[s].Disk }), int(g.Scheme.Parity))
 }
 
 func TestNoMoveLowersTheDisksThatAGroupSurvives(t *testing.T) {
@@ -38,7 +38,7 @@ func TestNoMoveLowersTheDisksThatAGroupSurvives(t *testing.T) {
 		groups := groupsOn(t, scheme, drives[:scheme.Total()]...)
 		f := fleetOfDrives(drives...)
 		if seed%2 == 0 {
-			f.Takers, f.Departures = drives[1:], map[StoreID]Departure{drives[0].Store: {}}
+			f.Takers, f.Departures = drives[1:], map[DriveID]Departure{drives[0].Drive: {}}
 		}
 		for _, s := range f.Plan(groups).Schedule(true).Steps {
 			g := groups[s.Group]
@@ -74,8 +74,8 @@ func TestMovesAmongSharedDisks(t *testing.T) {
 			drives, mirror := drivesOnDisks(tc.disks), Scheme{1, 1}
 			f := fleetOfDrives(drives...)
 			if tc.first != nil {
-				f.Takers, f.Departures = drives[1:], map[StoreID]Departure{drives[0].Store: *tc.first}
-				f.Offline = map[StoreID]bool{drives[0].Store: tc.first.Lost}
+				f.Takers, f.Departures = drives[1:], map[DriveID]Departure{drives[0].Drive: *tc.first}
+				f.Offline = map[DriveID]bool{drives[0].Drive: tc.first.Lost}
 			}
 			p := f.Plan(groupsOn(t, mirror, drives[:2]...))
 			s := p.Schedule(tc.first == nil)
@@ -92,7 +92,7 @@ func TestAnEmptySlotGoesToAnotherDisk(t *testing.T) {
 	for c, ok := p.Fill(); ok; c, ok = p.Fill() {
 		p.Apply(c)
 	}
-	if got := p.Held(drives[2].Store); got != len(p.Groups) {
+	if got := p.Held(drives[2].Drive); got != len(p.Groups) {
 		t.Errorf("the second disk has %d slots of %d groups", got, len(p.Groups))
 	}
 }

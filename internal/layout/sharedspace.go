@@ -5,13 +5,13 @@ package layout
 // counted only once. A "taker" is a drive in Fleet.Takers, which may be given slots.
 
 // sharedSpaces maps each drive to its Candidate.Space. It omits drives whose Space is empty.
-type sharedSpaces map[StoreID]string
+type sharedSpaces map[DriveID]string
 
-func spacesOf(stores []Candidate) sharedSpaces {
+func spacesOf(drives []Candidate) sharedSpaces {
 	spaces := sharedSpaces{}
-	for _, c := range stores {
+	for _, c := range drives {
 		if c.Space != "" {
-			spaces[c.Store] = c.Space
+			spaces[c.Drive] = c.Space
 		}
 	}
 	return spaces
@@ -20,11 +20,11 @@ func spacesOf(stores []Candidate) sharedSpaces {
 // totals converts the number of bytes that each drive writes or frees into the amount by which its free space
 // changes. For a drive that shares its space, that is the sum over all drives that share it. For any other drive,
 // it is the drive's own number.
-func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
+func (spaces sharedSpaces) totals(bytes map[DriveID]int64) map[DriveID]int64 {
 	if len(spaces) == 0 {
 		return bytes
 	}
-	totals, bySpace := map[StoreID]int64{}, map[string]int64{}
+	totals, bySpace := map[DriveID]int64{}, map[string]int64{}
 	for s, n := range bytes {
 		totals[s] = n
 		bySpace[spaces[s]] += n
@@ -38,15 +38,15 @@ func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 // BySpace converts the number of bytes that each drive writes or frees into the amount by which its free space
 // changes. For a taker that shares its space, that is the sum over all takers that share it. For any other drive,
 // it is the drive's own number.
-func (f *Fleet) BySpace(bytes map[StoreID]int64) map[StoreID]int64 {
+func (f *Fleet) BySpace(bytes map[DriveID]int64) map[DriveID]int64 {
 	return spacesOf(f.Takers).totals(bytes)
 }
 
 // firstOfSpace returns, for each drive, the index of the first drive with the same Space. A drive that does not
 // share its space gets its own index.
-func firstOfSpace(stores []Candidate) []int32 {
-	indexes, first := make([]int32, len(stores)), map[string]int32{}
-	for i, c := range stores {
+func firstOfSpace(drives []Candidate) []int32 {
+	indexes, first := make([]int32, len(drives)), map[string]int32{}
+	for i, c := range drives {
 		at, found := first[c.Space]
 		if !found || c.Space == "" {
 			at = int32(i)
@@ -69,11 +69,11 @@ func (f *Fleet) FreeBytes() (bytes int64) {
 
 // UsableAfter estimates how much data would fit in the groups if each drive s gained freed[s] bytes of free space.
 // It treats the 5% of each drive that slot moves leave free (ClientShare) as unavailable.
-func (f *Fleet) UsableAfter(groups []Group, freed map[StoreID]int64) Usable {
-	spaces, space := spacesOf(f.Takers), map[StoreID]int64{}
+func (f *Fleet) UsableAfter(groups []Group, freed map[DriveID]int64) Usable {
+	spaces, space := spacesOf(f.Takers), map[DriveID]int64{}
 	freed = spaces.totals(freed)
 	for _, c := range f.Takers {
-		space[c.Store] = c.FreeBytes - ClientShare(c.CapacityBytes) + freed[c.Store]
+		space[c.Drive] = c.FreeBytes - ClientShare(c.CapacityBytes) + freed[c.Drive]
 	}
 	return fillGroups(groups, space, spaces, unlimited).Usable
 }

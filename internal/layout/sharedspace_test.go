@@ -6,11 +6,11 @@ import "testing"
 // the first drives, whose number is holders.
 func emptyFleet(t *testing.T, scheme Scheme, holders int, spaces ...string) (*Fleet, []Group) {
 	t.Helper()
-	f := &Fleet{Places: map[StoreID]Candidate{}, Pending: map[StoreID]int64{}}
+	f := &Fleet{Places: map[DriveID]Candidate{}, Pending: map[DriveID]int64{}}
 	for i, space := range spaces {
 		id := byte(i + 1)
-		c := Candidate{Store: StoreID{id}, Node: NodeID{id}, CapacityBytes: 1 << 40, FreeBytes: 1<<40 - FixedReserve(1<<40), Space: space}
-		f.Takers, f.Places[c.Store] = append(f.Takers, c), c
+		c := Candidate{Drive: DriveID{id}, Node: NodeID{id}, CapacityBytes: 1 << 40, FreeBytes: 1<<40 - FixedReserve(1<<40), Space: space}
+		f.Takers, f.Places[c.Drive] = append(f.Takers, c), c
 	}
 	groups, err := NewGroups(scheme, f.Takers[:holders], 32)
 	if err != nil {
@@ -57,8 +57,8 @@ func TestMovesFitInSharedSpaceOnlyOnce(t *testing.T) {
 		for g := range f.Bytes {
 			f.Bytes[g] = []int64{600 << 30 / 32, 600 << 30 / 32}
 		}
-		f.Takers, f.Departures = f.Takers[1:], map[StoreID]Departure{{1}: {}}
-		if forecast := f.Forecast(groups, false); (len(forecast.Waiting) == 0) != fits || len(forecast.Steps) == 0 || forecast.Free[StoreID{3}] < 0 {
+		f.Takers, f.Departures = f.Takers[1:], map[DriveID]Departure{{1}: {}}
+		if forecast := f.Forecast(groups, false); (len(forecast.Waiting) == 0) != fits || len(forecast.Steps) == 0 || forecast.Free[DriveID{3}] < 0 {
 			t.Errorf("space %q: %d slots move, %d wait, %v free", space, len(forecast.Steps), len(forecast.Waiting), forecast.Free)
 		}
 	}

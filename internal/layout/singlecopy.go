@@ -41,11 +41,11 @@ func IsSingleCopy(groups []Group) bool {
 //   - The other slot is settled, so that its drive has all the chunks.
 //
 // Use the result to decide which drives are needed, never to locate chunks.
-func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
+func WithoutSecondCopies(groups []Group, isIn func(DriveID) bool) []Group {
 	if !IsSingleCopy(groups) {
 		return groups
 	}
-	stays := map[StoreID]bool{}
+	stays := map[DriveID]bool{}
 	for _, g := range groups {
 		if g.Scheme == SingleCopy && !g.Old && !g.Ended {
 			stays[g.Slots[0]] = isIn(g.Slots[0])
@@ -58,7 +58,7 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 		}
 		for kept := range uint8(2) {
 			if stays[g.Slots[kept]] && !g.Unsettled(kept) && !stays[g.Slots[1-kept]] {
-				groups[i].Slots, groups[i].Moves, groups[i].Past = make([]StoreID, 2), nil, nil
+				groups[i].Slots, groups[i].Moves, groups[i].Past = make([]DriveID, 2), nil, nil
 				groups[i].Slots[kept], groups[i].Survives = g.Slots[kept], LevelNone
 			}
 		}

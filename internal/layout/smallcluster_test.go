@@ -7,13 +7,13 @@ import (
 
 // drive returns a drive with ID i on the given node, with a size in MiB.
 func drive(i, node byte, mib int64) Candidate {
-	return Candidate{Store: StoreID{i}, Node: NodeID{node}, Zone: string('a' + rune(node)), CapacityBytes: mib << 20, FreeBytes: mib << 20}
+	return Candidate{Drive: DriveID{i}, Node: NodeID{node}, Zone: string('a' + rune(node)), CapacityBytes: mib << 20, FreeBytes: mib << 20}
 }
 
 func fleetOfDrives(drives ...Candidate) *Fleet {
-	f := &Fleet{Takers: drives, Places: map[StoreID]Candidate{}}
+	f := &Fleet{Takers: drives, Places: map[DriveID]Candidate{}}
 	for _, c := range drives {
-		f.Places[c.Store] = c
+		f.Places[c.Drive] = c
 	}
 	return f
 }
@@ -52,8 +52,8 @@ func TestUsableCapacity(t *testing.T) {
 func TestSingleCopyStaysOnOneNodeInProportion(t *testing.T) {
 	big, small, joined := drive(1, 1, 2048), drive(2, 1, 100), drive(3, 2, 1<<20)
 	p := fleetOfDrives(big, small, joined).Plan(groupsOn(t, SingleCopy, big, small))
-	if p.Held(big.Store) != 61 || p.Held(small.Store) != 3 {
-		t.Errorf("2048 MiB have %d slots, and 100 MiB have %d", p.Held(big.Store), p.Held(small.Store))
+	if p.Held(big.Drive) != 61 || p.Held(small.Drive) != 3 {
+		t.Errorf("2048 MiB have %d slots, and 100 MiB have %d", p.Held(big.Drive), p.Held(small.Drive))
 	}
 	for _, next := range []func() (Change, bool){p.Balance, p.Spread, p.Fill} {
 		if c, ok := next(); ok {
@@ -61,7 +61,7 @@ func TestSingleCopyStaysOnOneNodeInProportion(t *testing.T) {
 		}
 	}
 	for _, g := range p.Groups {
-		if to, ok := p.NextHolder(g.ID, 0); !ok || to == joined.Store || g.Survives != LevelNone {
+		if to, ok := p.NextHolder(g.ID, 0); !ok || to == joined.Drive || g.Survives != LevelNone {
 			t.Fatalf("group %d survives %s, and its next holder is %s", g.ID, g.Survives, to)
 		}
 	}
@@ -79,12 +79,12 @@ func TestOnlyAGroupOfSingleCopyTakesOneCopy(t *testing.T) {
 }
 
 func TestASecondCopyIsNeededUnlessTheOtherStays(t *testing.T) {
-	a, b := StoreID{1}, StoreID{2}
-	current := Group{ID: 1, Slots: []StoreID{a}, Purpose: Purpose{Scheme: SingleCopy}}
+	a, b := DriveID{1}, DriveID{2}
+	current := Group{ID: 1, Slots: []DriveID{a}, Purpose: Purpose{Scheme: SingleCopy}}
 	for name, tc := range map[string]struct {
 		scheme   Scheme
 		moves    []Move
-		draining StoreID
+		draining DriveID
 		needed   bool
 	}{
 		"the first copy stays":         {scheme: Scheme{1, 1}},
@@ -93,8 +93,8 @@ func TestASecondCopyIsNeededUnlessTheOtherStays(t *testing.T) {
 		"the first drive is draining":  {scheme: Scheme{1, 1}, draining: a, needed: true},
 		"the chunks are not all alike": {scheme: Scheme{2, 1}, needed: true},
 	} {
-		old := Group{Slots: []StoreID{a, b}, Moves: tc.moves, Purpose: Purpose{Scheme: tc.scheme}, Old: true}
-		got := WithoutSecondCopies([]Group{old, current}, func(s StoreID) bool { return s != tc.draining })[0]
+		old := Group{Slots: []DriveID{a, b}, Moves: tc.moves, Purpose: Purpose{Scheme: tc.scheme}, Old: true}
+		got := WithoutSecondCopies([]Group{old, current}, func(s DriveID) bool { return s != tc.draining })[0]
 		if got.Slots[0] != a || (got.Slots[1] == b) != tc.needed || old.Slots[1] != b {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -105,7 +105,7 @@ func TestRescue(t *testing.T) {
 	a1, a2, b, c := drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 100), drive(4, 3, 100)
 	for name, tc := range map[string]struct {
 		spare Candidate
-		use   StoreUse // the state of drive b
+		use   DriveUse // the state of drive b
 		bytes int64    // in each slot
 		moves bool
 	}{
@@ -116,9 +116,9 @@ func TestRescue(t *testing.T) {
 		"down, and no space for the slots": {c, UseDown, 1 << 30, false},
 	} {
 		groups := groupsOn(t, Scheme{1, 1}, a1, b)
-		use := func(s StoreID) StoreUse { return map[StoreID]StoreUse{b.Store: tc.use}[s] }
+		use := func(s DriveID) DriveUse { return map[DriveID]DriveUse{b.Drive: tc.use}[s] }
 		f := fleetOfDrives(a1, tc.spare)
-		f.Places[b.Store], f.Bytes = b, NewSlotBytes(groups)
+		f.Places[b.Drive], f.Bytes = b, NewSlotBytes(groups)
 		for id := range f.Bytes {
 			f.Bytes[id] = []int64{2 * tc.bytes, 2 * tc.bytes}
 		}
@@ -140,19 +140,19 @@ func TestRescue(t *testing.T) {
 // While slot 0 leaves node 1, a second slot that arrives there would make that node cost two slots.
 func TestARescueWaitsIfTwoMovesWouldCostANodeFailure(t *testing.T) {
 	former, spare, holder := drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 100)
-	g := Group{Purpose: Purpose{Scheme: Scheme{2, 2}, Survives: LevelNode}, Slots: []StoreID{holder.Store}}
+	g := Group{Purpose: Purpose{Scheme: Scheme{2, 2}, Survives: LevelNode}, Slots: []DriveID{holder.Drive}}
 	f := fleetOfDrives(spare, holder)
-	f.Places[former.Store] = former
+	f.Places[former.Drive] = former
 	for _, full := range []Candidate{drive(4, 3, 100), drive(5, 4, 100), drive(6, 5, 100)} {
-		g.Slots, f.Places[full.Store] = append(g.Slots, full.Store), full
+		g.Slots, f.Places[full.Drive] = append(g.Slots, full.Drive), full
 	}
-	use := func(s StoreID) StoreUse {
-		if s == holder.Store || s == spare.Store {
+	use := func(s DriveID) DriveUse {
+		if s == holder.Drive || s == spare.Drive {
 			return UseWritable
 		}
 		return UseFull
 	}
-	for _, moves := range [][]Move{nil, {{Former: former.Store, Epoch: 1}, {}, {}, {}}} {
+	for _, moves := range [][]Move{nil, {{Former: former.Drive, Epoch: 1}, {}, {}, {}}} {
 		g.Moves = moves
 		f.Bytes = NewSlotBytes([]Group{g})
 		if _, ok := f.Plan([]Group{g}).Rescue(use); ok == g.AnyUnsettled() {
@@ -176,8 +176,8 @@ func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
 
 func TestNewPartsGetTwoCopiesAsSoonAsOneGroupHasTwoDrives(t *testing.T) {
 	a, b := drive(1, 1, 100), drive(2, 2, 100)
-	v := &View{Groups: groupsOn(t, Scheme{1, 1}, a), Stores: map[StoreID]StoreState{a.Store: {Writable: true}, b.Store: {Writable: true}}}
-	v.Groups[9].Slots[1] = b.Store
+	v := &View{Groups: groupsOn(t, Scheme{1, 1}, a), Drives: map[DriveID]DriveStatus{a.Drive: {Writable: true}, b.Drive: {Writable: true}}}
+	v.Groups[9].Slots[1] = b.Drive
 	for i := range byte(50) {
 		if p, err := Place(v, AttemptID{i}, -1); err != nil || p.Group.ID != 9 {
 			t.Fatalf("placed in %+v: %v", p.Group, err)

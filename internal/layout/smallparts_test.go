@@ -22,8 +22,8 @@ func TestTheCopyLimitChoosesTheFormOfASmallPart(t *testing.T) {
 	} {
 		v := testView(t, tc.scheme, tc.scheme.Total(), 1)
 		v.CopyLimit = limit
-		for _, store := range v.Groups[0].Slots[:tc.down] {
-			v.setUp(store, false)
+		for _, drive := range v.Groups[0].Slots[:tc.down] {
+			v.setUp(drive, false)
 		}
 		attempt := NewAttemptID(1, 1, 1)
 		place, err := Place(v, attempt, tc.size)

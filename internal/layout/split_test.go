@@ -27,11 +27,11 @@ func TestTheSplitHashIsStable(t *testing.T) {
 // Parts from before, between and after splits all spread evenly, and stay on their drives.
 func TestSplitsShareThePartsEvenly(t *testing.T) {
 	const parts, splits = 40_000, 3
-	v := &View{Stores: map[StoreID]StoreState{}}
+	v := &View{Drives: map[DriveID]DriveStatus{}}
 	var drives []Candidate
 	for i := range byte(8) {
-		drives = append(drives, Candidate{Store: StoreID{1 + i}, Node: NodeID{1 + i}})
-		v.Stores[drives[i].Store] = StoreState{Alive: true, Writable: true}
+		drives = append(drives, Candidate{Drive: DriveID{1 + i}, Node: NodeID{1 + i}})
+		v.Drives[drives[i].Drive] = DriveStatus{Alive: true, Writable: true}
 	}
 	var err error
 	if v.Groups, err = NewGroups(Scheme{4, 2}, drives, 4); err != nil {
@@ -88,16 +88,16 @@ func TestNeedsSplit(t *testing.T) {
 		"single copies, drives on its node": {SingleCopy, 32, 3, 1, true},
 		"single copies, drives elsewhere":   {SingleCopy, 32, 3, 3, false},
 	} {
-		f := Fleet{Places: map[StoreID]Candidate{}}
+		f := Fleet{Places: map[DriveID]Candidate{}}
 		for i := range c.drives {
-			drive := Candidate{Store: StoreID{1, byte(i), byte(i >> 8)}, Node: NodeID{1, byte(i % c.nodes)}}
-			f.Takers, f.Places[drive.Store] = append(f.Takers, drive), drive
+			drive := Candidate{Drive: DriveID{1, byte(i), byte(i >> 8)}, Node: NodeID{1, byte(i % c.nodes)}}
+			f.Takers, f.Places[drive.Drive] = append(f.Takers, drive), drive
 		}
 		groups, err := NewGroups(c.scheme, f.Takers[:c.scheme.Total()], c.groups)
 		if err != nil {
 			t.Fatal(err)
 		}
-		groups = append(groups, Group{Old: true, Slots: make([]StoreID, 100)})
+		groups = append(groups, Group{Old: true, Slots: make([]DriveID, 100)})
 		if got := f.NeedsSplit(groups); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}

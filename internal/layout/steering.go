@@ -27,7 +27,7 @@ func (s Steering) accepts(g GroupID, seed uint64) bool {
 
 // Steer returns the Steering for groups whose slots have the given sizes. It is nil if the drives are evenly filled.
 func Steer(groups []Group, bytes SlotBytes, drives []Candidate) Steering {
-	stored := map[StoreID]int64{}
+	stored := map[DriveID]int64{}
 	for _, g := range groups {
 		for slot, s := range g.Slots {
 			if !g.Old {
@@ -35,10 +35,10 @@ func Steer(groups []Group, bytes SlotBytes, drives []Candidate) Steering {
 			}
 		}
 	}
-	fills := map[StoreID]float64{}
+	fills := map[DriveID]float64{}
 	for _, d := range drives {
-		if bytes, holds := stored[d.Store]; holds && d.CapacityBytes > 0 {
-			fills[d.Store] = float64(bytes) / chunkSpace(d)
+		if bytes, holds := stored[d.Drive]; holds && d.CapacityBytes > 0 {
+			fills[d.Drive] = float64(bytes) / chunkSpace(d)
 		}
 	}
 	if isEven(slices.Collect(maps.Values(fills))) {

@@ -7,15 +7,15 @@ import (
 )
 
 func TestSteeringPrefersAnEmptyDriveWithoutAHotSpot(t *testing.T) {
-	v := &View{Stores: map[StoreID]StoreState{}}
+	v := &View{Drives: map[DriveID]DriveStatus{}}
 	var drives []Candidate
 	for i := range byte(24) {
 		d := drive(i+1, i, 1000)
 		drives = append(drives, d)
-		v.Stores[d.Store] = StoreState{Writable: true}
+		v.Drives[d.Drive] = DriveStatus{Writable: true}
 	}
 	v.Groups = groupsOn(t, Scheme{2, 1}, drives...)
-	empty := drives[0].Store
+	empty := drives[0].Drive
 	bytes := NewSlotBytes(v.Groups)
 	chunksIfItHas := func(bytesPerSlot int64) (chunks float64) {
 		for _, g := range v.Groups {

@@ -13,12 +13,12 @@ import (
 const ReplacedBy = "replaced by drive "
 
 // SuccessorIn returns the successor that the reason for a drive's state names, or zero.
-func SuccessorIn(reason string) StoreID {
+func SuccessorIn(reason string) DriveID {
 	rest, replaced := strings.CutPrefix(reason, ReplacedBy)
 	name, _, _ := strings.Cut(rest, ":")
-	successor, err := ParseStoreID(name)
+	successor, err := ParseDriveID(name)
 	if !replaced || err != nil {
-		return StoreID{}
+		return DriveID{}
 	}
 	return successor
 }
@@ -44,7 +44,7 @@ func (p *Plan) HandsOver(s Step) bool {
 // holdsAllOf reports whether a taker has space for all remaining slots of the drive old, if it uses its
 // ClientShare too. It ignores Candidate.Refuses, because a drive refuses uploads in order to keep space for the
 // slots that are arriving.
-func (p *Plan) holdsAllOf(taker int32, old StoreID) bool {
+func (p *Plan) holdsAllOf(taker int32, old DriveID) bool {
 	if p.bytes == nil {
 		return true
 	}
@@ -55,11 +55,11 @@ func (p *Plan) holdsAllOf(taker int32, old StoreID) bool {
 	// The sizes of slots are estimates, and add up to more than a full drive holds. Its used space is exact.
 	used := from.CapacityBytes - FixedReserve(from.CapacityBytes) - from.FreeBytes
 	tolerance := HealReserve(to.CapacityBytes) / 2 // even a new drive is not quite empty
-	return weight(to) >= weight(from) && used-p.bytesOn(to.Store) <= to.FreeBytes+tolerance
+	return weight(to) >= weight(from) && used-p.bytesOn(to.Drive) <= to.FreeBytes+tolerance
 }
 
 // bytesOn returns the total size of a drive's slots.
-func (p *Plan) bytesOn(s StoreID) (bytes int64) {
+func (p *Plan) bytesOn(s DriveID) (bytes int64) {
 	for _, g := range p.Groups {
 		if slot := slices.Index(g.Slots, s); slot >= 0 {
 			bytes += p.bytes[g.ID][slot]

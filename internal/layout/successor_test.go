@@ -3,8 +3,8 @@ package layout
 import "testing"
 
 func TestSuccessorIn(t *testing.T) {
-	id := NewStoreID()
-	for reason, want := range map[string]StoreID{
+	id := NewDriveID()
+	for reason, want := range map[string]DriveID{
 		ReplacedBy + id.String():                  id,
 		ReplacedBy + id.String() + ": bay 3: old": id,
 		ReplacedBy + "7":                          {},
@@ -34,9 +34,9 @@ func TestASuccessorTakesAllSlotsOfAFullDrive(t *testing.T) {
 			old.FreeBytes, successor.FreeBytes = 10<<20, tc.freeMiB<<20
 			f := fleetOfDrives(old, other, third, successor)
 			f.Takers = f.Takers[2:]
-			f.Departures = map[StoreID]Departure{old.Store: {Successor: successor.Store}}
+			f.Departures = map[DriveID]Departure{old.Drive: {Successor: successor.Drive}}
 			if tc.anotherIsLost {
-				f.Departures[other.Store] = Departure{Lost: true}
+				f.Departures[other.Drive] = Departure{Lost: true}
 			}
 			f.Bytes = NewSlotBytes(groups)
 			for _, slots := range f.Bytes {
@@ -46,7 +46,7 @@ func TestASuccessorTakesAllSlotsOfAFullDrive(t *testing.T) {
 			}
 			moved := 0
 			for _, s := range f.Plan(groups).Schedule(true).Steps {
-				if s.From == old.Store && f.Plan(groups).Allows(s) {
+				if s.From == old.Drive && f.Plan(groups).Allows(s) {
 					moved++
 				}
 			}

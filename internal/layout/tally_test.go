@@ -8,7 +8,7 @@ import (
 // splitTwice returns a view in which group 0 is split into 1 and 2, and group 2 into 3 and 4. The drive in slot s
 // of group i has the ID {i, s}.
 func splitTwice() *View {
-	v := &View{Groups: make([]Group, 5), Stores: map[StoreID]StoreState{}}
+	v := &View{Groups: make([]Group, 5), Drives: map[DriveID]DriveStatus{}}
 	for i := range v.Groups {
 		g := &v.Groups[i]
 		g.ID, g.Scheme = GroupID(i), Scheme{Data: 1, Parity: 1}
@@ -17,8 +17,8 @@ func splitTwice() *View {
 			continue
 		}
 		for slot := range byte(2) {
-			g.Slots = append(g.Slots, StoreID{byte(i), slot})
-			v.Stores[g.Slots[slot]] = StoreState{Alive: true}
+			g.Slots = append(g.Slots, DriveID{byte(i), slot})
+			v.Drives[g.Slots[slot]] = DriveStatus{Alive: true}
 		}
 	}
 	return v
@@ -26,7 +26,7 @@ func splitTwice() *View {
 
 func TestTalliesFollowSplits(t *testing.T) {
 	v := splitTwice()
-	delete(v.Stores, StoreID{3, 0})
+	delete(v.Drives, DriveID{3, 0})
 	l := Layout{Scheme: Scheme{Data: 1, Parity: 1}, Slots: []uint8{0, 1}, Durable: 0b11}
 	for parts, want := range map[int64]map[int]int64{1: {0: 1}, 400: {0: 100, 1: 300}, 403: {0: 102, 1: 301}} {
 		tally := Tally{Layout: l, Parts: parts, Bytes: 10 * parts, ChunkBytes: 10 * parts}

@@ -10,7 +10,7 @@ import (
 // known. Drives on the same disk fail together, and so do nodes on the same host. In the zero value, nothing is
 // shared.
 type Hardware struct {
-	Disks map[StoreID]string
+	Disks map[DriveID]string
 	Hosts map[NodeID]string
 }
 
@@ -21,9 +21,9 @@ type Hardware struct {
 //
 // It counts failures of the whole disks and hosts in h.
 func (v *View) Tolerance(h Hardware, limit int) (drives, nodes int) {
-	disk := func(s StoreID) string { return cmp.Or(h.Disks[s], string(s[:])) }
-	host := func(s StoreID) string {
-		node := v.Stores[s].Node
+	disk := func(s DriveID) string { return cmp.Or(h.Disks[s], string(s[:])) }
+	host := func(s DriveID) string {
+		node := v.Drives[s].Node
 		return cmp.Or(h.Hosts[node], string(node[:]))
 	}
 	counted := false
@@ -45,24 +45,24 @@ func (v *View) Tolerance(h Hardware, limit int) (drives, nodes int) {
 // completeSlots returns one element for each slot of g whose chunks can all be read now. The element lists the
 // drives that the slot depends on. A moving slot has its older chunks on its former drives and the newer ones on
 // its current drive, so it depends on all of them.
-func (v *View) completeSlots(g Group) (slots [][]StoreID) {
+func (v *View) completeSlots(g Group) (slots [][]DriveID) {
 	for slot := range uint8(len(g.Slots)) {
 		if v.reaches(g, slot) && !g.Filling(slot) {
-			slots = append(slots, g.storesOf(slot))
+			slots = append(slots, g.drivesOf(slot))
 		}
 	}
 	return slots
 }
 
-func (g Group) storesOf(slot uint8) []StoreID { return append(g.Formers(slot), g.Slots[slot]) }
+func (g Group) drivesOf(slot uint8) []DriveID { return append(g.Formers(slot), g.Slots[slot]) }
 
 // slotsBy returns, in no particular order, how many slots the failure of each domain would affect. The callback
 // maps a drive to its failure domain.
-func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
+func slotsBy[K comparable](slots [][]DriveID, domain func(DriveID) K) []int {
 	counts := map[K]int{}
-	for _, stores := range slots {
-		for i, s := range stores {
-			if in := domain(s); !slices.ContainsFunc(stores[:i], func(other StoreID) bool { return domain(other) == in }) {
+	for _, drives := range slots {
+		for i, s := range drives {
+			if in := domain(s); !slices.ContainsFunc(drives[:i], func(other DriveID) bool { return domain(other) == in }) {
 				counts[in]++
 			}
 		}
@@ -87,26 +87,26 @@ func FailuresTolerated(held []int, spare int) (domains int) {
 // levelOfSlots returns the largest kind of failure domain (drive, node, rack or zone) such that enough slots stay
 // intact after the failure of any one domain of that kind. `needed` is the number of slots that must stay intact.
 // Each element of `slots` lists the drives that one slot depends on.
-func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) Level {
+func levelOfSlots(slots [][]DriveID, needed int, where func(DriveID) Candidate) Level {
 	spare := len(slots) - needed
-	if spare < 1 || slices.Max(slotsBy(slots, func(s StoreID) StoreID { return s })) > spare {
+	if spare < 1 || slices.Max(slotsBy(slots, func(s DriveID) DriveID { return s })) > spare {
 		return LevelNone
 	}
 	return domainCounts{
-		node: slices.Max(slotsBy(slots, func(s StoreID) NodeID { return where(s).Node })),
-		rack: slices.Max(slotsBy(slots, func(s StoreID) string { return where(s).Zone })),
-		zone: slices.Max(slotsBy(slots, func(s StoreID) string { return zoneOf(where(s).Zone) })),
+		node: slices.Max(slotsBy(slots, func(s DriveID) NodeID { return where(s).Node })),
+		rack: slices.Max(slotsBy(slots, func(s DriveID) string { return where(s).Zone })),
+		zone: slices.Max(slotsBy(slots, func(s DriveID) string { return zoneOf(where(s).Zone) })),
 	}.level(spare)
 }
 
 // Level returns the largest kind of failure domain whose loss g survives. A moving slot counts as intact if all
 // its former drives are online. Group.Level, in contrast, returns LevelNone for any group with a moving slot.
 func (f *Fleet) Level(g Group) Level {
-	var slots [][]StoreID
+	var slots [][]DriveID
 	for slot := range uint8(len(g.Slots)) {
-		if !g.Slots[slot].IsZero() && !g.Filling(slot) && !slices.ContainsFunc(g.Formers(slot), func(s StoreID) bool { return f.Offline[s] }) {
-			slots = append(slots, g.storesOf(slot))
+		if !g.Slots[slot].IsZero() && !g.Filling(slot) && !slices.ContainsFunc(g.Formers(slot), func(s DriveID) bool { return f.Offline[s] }) {
+			slots = append(slots, g.drivesOf(slot))
 		}
 	}
-	return levelOfSlots(slots, int(g.Scheme.Data), func(s StoreID) Candidate { return f.Places[s] })
+	return levelOfSlots(slots, int(g.Scheme.Data), func(s DriveID) Candidate { return f.Places[s] })
 }

@@ -19,12 +19,12 @@ func TestAMovingSlotNeedsItsOldAndItsNewDrive(t *testing.T) {
 		{"the old one holds another slot", 2, 0, LevelNone, 0, 0},
 		{"no drive had it", 1, 0, LevelNone, 0, 0},
 	} {
-		g := Group{Slots: []StoreID{{1}, {2}, {3}}, Moves: []Move{{Former: StoreID{tc.former}, Epoch: 2}}, Purpose: Purpose{Scheme: Scheme{2, 1}}}
-		v := &View{Groups: []Group{g}, Stores: map[StoreID]StoreState{}}
-		f := &Fleet{Places: map[StoreID]Candidate{}, Offline: map[StoreID]bool{{tc.offline}: true}}
+		g := Group{Slots: []DriveID{{1}, {2}, {3}}, Moves: []Move{{Former: DriveID{tc.former}, Epoch: 2}}, Purpose: Purpose{Scheme: Scheme{2, 1}}}
+		v := &View{Groups: []Group{g}, Drives: map[DriveID]DriveStatus{}}
+		f := &Fleet{Places: map[DriveID]Candidate{}, Offline: map[DriveID]bool{{tc.offline}: true}}
 		for id, node := range map[byte]byte{1: 1, 2: 2, 3: 3, 4: 4, 5: 2} {
-			v.Stores[StoreID{id}] = StoreState{Node: NodeID{node}, Alive: id != tc.offline}
-			f.Places[StoreID{id}] = Candidate{Node: NodeID{node}}
+			v.Drives[DriveID{id}] = DriveStatus{Node: NodeID{node}, Alive: id != tc.offline}
+			f.Places[DriveID{id}] = Candidate{Node: NodeID{node}}
 		}
 		if drives, nodes := v.Tolerance(Hardware{}, math.MaxInt); drives != tc.drives || nodes != tc.nodes || v.Survives() != tc.level || f.Level(g) != tc.level {
 			t.Errorf("%s: %d drives, %d nodes, level %s in the view and %s in the fleet", tc.name, drives, nodes, v.Survives(), f.Level(g))

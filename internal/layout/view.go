@@ -9,9 +9,9 @@ type NodeState struct {
 	Alive bool
 }
 
-// StoreState is what one node believes about a drive at one moment. Like NodeState, it is only a hint.
-type StoreState struct {
-	ID    StoreID
+// DriveStatus is what one node believes about a drive at one moment. Like NodeState, it is only a hint.
+type DriveStatus struct {
+	ID    DriveID
 	Node  NodeID
 	Alive bool // its node appears to be up, and the drive is present and working; reads prefer such drives
 	// Writable is true if the drive accepts new chunks. A drive that is alive but neither Writable nor Full is
@@ -26,7 +26,7 @@ type StoreState struct {
 type View struct {
 	Self   NodeID
 	Nodes  map[NodeID]NodeState
-	Stores map[StoreID]StoreState
+	Drives map[DriveID]DriveStatus
 	Groups []Group // indexed by group ID
 
 	Steering Steering // which groups new parts prefer
@@ -49,11 +49,11 @@ func (v *View) Group(id GroupID) (Group, bool) {
 
 // Holding counts the nodes whose drives hold slots.
 func (v *View) Holding() int {
-	return Holding(v.Groups, func(s StoreID) NodeID { return v.Stores[s].Node })
+	return Holding(v.Groups, func(s DriveID) NodeID { return v.Drives[s].Node })
 }
 
 // Holding counts the nodes whose drives hold slots of the given groups.
-func Holding(groups []Group, nodeOf func(StoreID) NodeID) int {
+func Holding(groups []Group, nodeOf func(DriveID) NodeID) int {
 	nodes := map[NodeID]bool{}
 	for _, g := range groups {
 		for _, s := range g.Slots {
@@ -66,7 +66,7 @@ func Holding(groups []Group, nodeOf func(StoreID) NodeID) int {
 }
 
 // Writable reports whether the drive accepts new chunks, according to the view.
-func (v *View) Writable(s StoreID) bool { return v.Stores[s].Writable }
+func (v *View) Writable(s DriveID) bool { return v.Drives[s].Writable }
 
 // writableOrFull reports whether the drive would accept new chunks if it had free space.
-func (v *View) writableOrFull(s StoreID) bool { return v.Stores[s].Writable || v.Stores[s].Full }
+func (v *View) writableOrFull(s DriveID) bool { return v.Drives[s].Writable || v.Drives[s].Full }

@@ -107,11 +107,11 @@ func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 			nodes = append(nodes, fmt.Sprint("z", i%zones, " ", most+r.IntN(3)))
 		}
 		f, unequal := fleetOf(nodes...), 1+r.IntN(3)
-		v := &View{Nodes: map[NodeID]NodeState{}, Stores: map[StoreID]StoreState{}}
+		v := &View{Nodes: map[NodeID]NodeState{}, Drives: map[DriveID]DriveStatus{}}
 		for i := range f.Takers {
 			d := &f.Takers[i]
 			d.CapacityBytes *= int64(2 + r.IntN(unequal))
-			v.Nodes[d.Node], v.Stores[d.Store] = NodeState{Zone: d.Zone}, StoreState{Node: d.Node, Alive: true}
+			v.Nodes[d.Node], v.Drives[d.Drive] = NodeState{Zone: d.Zone}, DriveStatus{Node: d.Node, Alive: true}
 		}
 		s := AutoScheme(f.Takers)
 		if s.Total() <= BaseScheme.Total() {

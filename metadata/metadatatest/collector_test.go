@@ -31,17 +31,17 @@ type collected struct {
 }
 
 var (
-	onlyDrive  = layout.StoreID{1}
+	onlyDrive  = layout.DriveID{1}
 	twoPlusOne = layout.Scheme{Data: 2, Parity: 1}
 )
 
 func newCollected(t *testing.T) *collected {
 	c := &collected{Registry: New(t, metadata.Version7), t: t, chunks: map[layout.AttemptID]layout.UploadID{}}
-	c.collector = repair.NewCollector(repair.CollectorConfig{Queue: c.Registry, Stores: c, Logger: slog.New(slog.DiscardHandler)})
+	c.collector = repair.NewCollector(repair.CollectorConfig{Queue: c.Registry, Drives: c, Logger: slog.New(slog.DiscardHandler)})
 	node, group := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}, layout.Group{Epoch: 1}
 	for i := range byte(3) {
-		node.Stores = append(node.Stores, metadata.Store{ID: layout.StoreID{i + 1}, CapacityBytes: 1 << 40})
-		group.Slots = append(group.Slots, layout.StoreID{i + 1})
+		node.Stores = append(node.Stores, metadata.Drive{ID: layout.DriveID{i + 1}, CapacityBytes: 1 << 40})
+		group.Slots = append(group.Slots, layout.DriveID{i + 1})
 	}
 	var err error
 	c.incarnation, err = c.StartNode(t.Context(), node)
@@ -75,9 +75,9 @@ func (c *collected) must(err error) {
 	}
 }
 
-func (*collected) Holder(layout.Layout, int) (layout.StoreID, bool) { return onlyDrive, true }
+func (*collected) Holder(layout.Layout, int) (layout.DriveID, bool) { return onlyDrive, true }
 
-func (c *collected) Drop(_ context.Context, _ layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
+func (c *collected) Drop(_ context.Context, _ layout.DriveID, chunks []repair.Chunk) ([]bool, error) {
 	for _, chunk := range chunks {
 		delete(c.chunks, chunk.ID.Attempt)
 	}
@@ -221,7 +221,7 @@ func TestGarbageMetricsReadOnlyASample(t *testing.T) {
 		v, err := c.collector.RecentSurvey()
 		c.must(err)
 		if exact.Entries != entries || v.Entries != entries || v.Waiting != exact.Waiting || v.Due != exact.Due ||
-			*v.Stores[onlyDrive] != *exact.Stores[onlyDrive] || queries > entries/2 {
+			*v.Drives[onlyDrive] != *exact.Drives[onlyDrive] || queries > entries/2 {
 			c.t.Errorf("%d queries give the estimate %+v; exact: %+v", queries, v, exact)
 		}
 	})

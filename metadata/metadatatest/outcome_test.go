@@ -103,15 +103,15 @@ func TestAPartWhoseSlotHasMovedIsPlacedAgain(t *testing.T) {
 		ctx, r, u := t.Context(), metadatatest.New(t, version), upload("b")
 		node := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}
 		for i := range byte(4) {
-			node.Stores = append(node.Stores, metadata.Store{ID: layout.StoreID{i + 1}, CapacityBytes: 1 << 40})
+			node.Stores = append(node.Stores, metadata.Drive{ID: layout.DriveID{i + 1}, CapacityBytes: 1 << 40})
 		}
 		incarnation, err := r.StartNode(ctx, node)
 		must(t, err)
 		scheme := layout.Scheme{Data: 2, Parity: 1}
-		must(t, r.CreateGroups(ctx, scheme, []layout.Group{{Epoch: 1, Slots: []layout.StoreID{{1}, {2}, {3}}}}))
+		must(t, r.CreateGroups(ctx, scheme, []layout.Group{{Epoch: 1, Slots: []layout.DriveID{{1}, {2}, {3}}}}))
 		must(t, r.CreateBucket(ctx, metadata.Bucket{Name: "b"}))
 		must(t, r.CreateUpload(ctx, u))
-		must(t, r.MoveSlot(ctx, metadata.MoveSlot{Epoch: 1, To: layout.StoreID{4}}))
+		must(t, r.MoveSlot(ctx, metadata.MoveSlot{Epoch: 1, To: layout.DriveID{4}}))
 
 		p := metadata.Part{Size: 10, Layout: layout.Layout{
 			Attempt: layout.NewAttemptID(incarnation, 0, 1), Scheme: scheme, Size: 10, Slots: []uint8{0, 1, 2}, Durable: 7,

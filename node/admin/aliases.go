@@ -9,7 +9,7 @@ type (
 	NodeID = layout.NodeID
 
 	// StoreID identifies a drive.
-	StoreID = layout.StoreID
+	StoreID = layout.DriveID
 
 	// UploadID identifies a multipart upload.
 	UploadID = layout.UploadID

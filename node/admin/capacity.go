@@ -36,10 +36,10 @@ const strandedShare = 5
 // FleetOf returns the drives of the nodes. Its takers are those that new objects can use, or could if
 // they were online.
 func FleetOf(nodes []Node, scheme layout.Scheme) *layout.Fleet {
-	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
+	f := &layout.Fleet{Places: map[layout.DriveID]layout.Candidate{}, Offline: map[layout.DriveID]bool{}}
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			c := layout.Candidate{Store: s.ID, Node: n.ID, Zone: n.Zone, CapacityBytes: s.CapacityBytes, Refuses: s.Full || s.State != StoreUp, Space: s.Volume.Space, Disk: s.Volume.Disk}
+			c := layout.Candidate{Drive: s.ID, Node: n.ID, Zone: n.Zone, CapacityBytes: s.CapacityBytes, Refuses: s.Full || s.State != StoreUp, Space: s.Volume.Space, Disk: s.Volume.Disk}
 			if s.State == StoreUp {
 				c.FreeBytes = max(s.FreeBytes, 0)
 			}

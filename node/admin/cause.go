@@ -14,7 +14,7 @@ type Cause struct {
 	Detail   string     `json:"detail,omitempty"` // such as the drive's error
 
 	Node   NodeRef          `json:"node,omitzero"` // set if the whole node has the fault
-	Drives []layout.StoreID `json:"drives,omitempty"`
+	Drives []layout.DriveID `json:"drives,omitempty"`
 
 	// Findings has the codes of all findings that follow from the cause, including those in the Effects of another.
 	Findings []string `json:"findings,omitempty"`

@@ -17,7 +17,7 @@ type DriveAddition struct {
 // AddedDrive is the response to a DriveAddition.
 type AddedDrive struct {
 	Done          bool           `json:"done"`        // false after a dry run
-	ID            layout.StoreID `json:"id,omitzero"` // absent after the dry run for a new drive
+	ID            layout.DriveID `json:"id,omitzero"` // absent after the dry run for a new drive
 	Node          NodeRef        `json:"node"`
 	Dir           string         `json:"dir"`
 	CapacityBytes int64          `json:"capacity_bytes"`
@@ -29,7 +29,7 @@ type AddedDrive struct {
 
 // DriveReplacement replaces a drive with a directory of the same node.
 type DriveReplacement struct {
-	Store          layout.StoreID `query:"store,required"`
+	Store          layout.DriveID `query:"store,required"`
 	Path           string         `query:"path,required"`
 	Reason         string         `query:"reason"`
 	AllowUnmounted bool           `query:"allow_unmounted"`
@@ -48,7 +48,7 @@ type ReplacedDrive struct {
 
 // DriveRemoval retires a drive without a replacement.
 type DriveRemoval struct {
-	Store  layout.StoreID `query:"store,required"`
+	Store  layout.DriveID `query:"store,required"`
 	Reason string         `query:"reason"`
 	NoRoom bool           `query:"no_room"` // skip the checks of redundancy and free space
 	DryRun bool           `query:"dry_run"`

@@ -18,7 +18,7 @@ type Event struct {
 	RegistryMillis uint64          `json:"registry_ms"`              // time of the registry
 	Kind           string          `json:"kind"`
 	Node           *NodeRef        `json:"node"`  // null unless the event concerns a node
-	Store          *layout.StoreID `json:"store"` // null unless the event concerns a drive
+	Store          *layout.DriveID `json:"store"` // null unless the event concerns a drive
 	Reason         string          `json:"reason"`
 
 	// Text is the event as a sentence. It is set in an Overview, and by DescribeEvents.

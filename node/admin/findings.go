@@ -127,7 +127,7 @@ const (
 
 // StoreRef names a store.
 type StoreRef struct {
-	ID   layout.StoreID `json:"id"`
+	ID   layout.DriveID `json:"id"`
 	Node NodeRef        `json:"node"`
 	Dir  string         `json:"dir,omitempty"` // "" if the node could not be asked
 }

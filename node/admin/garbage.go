@@ -29,7 +29,7 @@ type GarbageStatus struct {
 
 // GarbageShare is one store's share.
 type GarbageShare struct {
-	Store   layout.StoreID `json:"store"`
+	Store   layout.DriveID `json:"store"`
 	Node    NodeRef        `json:"node"`
 	Waiting Amount         `json:"waiting"`
 	Freed   *Amount        `json:"freed"` // since the node started; null if it could not be asked

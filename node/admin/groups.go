@@ -28,11 +28,11 @@ func CountGroups(v *layout.View) GroupCounts {
 			if len(holders) > 1 {
 				c.Moving++
 			}
-			if slices.ContainsFunc(holders, func(s layout.StoreID) bool { return !v.Stores[s].Alive }) {
+			if slices.ContainsFunc(holders, func(s layout.DriveID) bool { return !v.Drives[s].Alive }) {
 				continue // the slot is complete only if all its holders are up
 			}
 			readable++
-			if len(holders) > 1 || v.Stores[s].Writable || v.Stores[s].Full {
+			if len(holders) > 1 || v.Drives[s].Writable || v.Drives[s].Full {
 				up++
 			}
 		}

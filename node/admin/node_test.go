@@ -10,8 +10,8 @@ import (
 // still be needed, or may come back, are listed.
 func TestReplacedIsNotPresent(t *testing.T) {
 	const capacity = 1 << 30
-	up := Store{ID: layout.StoreID{1}, State: StoreUp, Duty: "in", Slots: 9, CapacityBytes: capacity, FreeBytes: capacity}
-	gone := Store{ID: layout.StoreID{2}, State: StoreDown, Duty: "dead", CapacityBytes: capacity, FreeBytes: -1}
+	up := Store{ID: layout.DriveID{1}, State: StoreUp, Duty: "in", Slots: 9, CapacityBytes: capacity, FreeBytes: capacity}
+	gone := Store{ID: layout.DriveID{2}, State: StoreDown, Duty: "dead", CapacityBytes: capacity, FreeBytes: -1}
 	leaving, away, there := gone, gone, gone
 	leaving.Leaving, away.Duty, there.State = 1, "out", StoreUp
 	tests := []struct {

@@ -51,7 +51,7 @@ type BackupNode struct {
 
 // BackupDrive is a drive of a node.
 type BackupDrive struct {
-	ID  layout.StoreID `json:"id"`
+	ID  layout.DriveID `json:"id"`
 	Dir string         `json:"dir"`
 	// Mount is its mount point, unless it shares the file system of the data directory or of the root directory.
 	Mount string `json:"mount,omitempty"`

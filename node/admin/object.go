@@ -61,7 +61,7 @@ const (
 type ChunkReport struct {
 	Index  int            `json:"index"`
 	Slot   int            `json:"slot"`
-	Store  layout.StoreID `json:"store"`
+	Store  layout.DriveID `json:"store"`
 	Node   NodeRef        `json:"node"`
 	State  ChunkState     `json:"state"`
 	Detail string         `json:"detail,omitempty"` // the error behind a state other than ok

@@ -21,8 +21,8 @@ func validQuery(r *Route) url.Values {
 		reflect.TypeFor[time.Time]():        "2030-01-31T12:00:00.5+01:00",
 		reflect.TypeFor[layout.Scheme]():    "4+2",
 		reflect.TypeFor[layout.NodeID]():    layout.NewNodeID().String(),
-		reflect.TypeFor[layout.StoreID]():   layout.NewStoreID().String(),
-		reflect.TypeFor[[]layout.StoreID](): layout.NewStoreID().String(),
+		reflect.TypeFor[layout.DriveID]():   layout.NewDriveID().String(),
+		reflect.TypeFor[[]layout.DriveID](): layout.NewDriveID().String(),
 		reflect.TypeFor[layout.UploadID]():  layout.NewUploadID().String(),
 	}
 	query := url.Values{}

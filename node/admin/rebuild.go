@@ -12,7 +12,7 @@ import (
 // Rebuild is the progress of a drive that is receiving data, or is about to.
 type Rebuild struct {
 	Node  NodeRef        `json:"node"`
-	Store layout.StoreID `json:"store"`
+	Store layout.DriveID `json:"store"`
 	Dir   string         `json:"dir,omitempty"` // "" if the node could not be asked
 
 	TotalBytes  int64   `json:"total_bytes"`

@@ -19,9 +19,9 @@ type Scrub struct {
 	PeriodSeconds float64 `json:"period_seconds,omitempty"`
 }
 
-var RunScrub = changes[layout.StoreID, None]("POST /v1/scrub/run", NoEvent, "scrub", "store").parameter("store,required")
+var RunScrub = changes[layout.DriveID, None]("POST /v1/scrub/run", NoEvent, "scrub", "store").parameter("store,required")
 
 // RunScrub starts a scrub of a drive now.
-func (c *Client) RunScrub(ctx context.Context, store layout.StoreID) error {
+func (c *Client) RunScrub(ctx context.Context, store layout.DriveID) error {
 	return RunScrub.do(ctx, c, store)
 }

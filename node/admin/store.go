@@ -29,7 +29,7 @@ const (
 
 // Store describes one store of a node.
 type Store struct {
-	ID            layout.StoreID `json:"id"`
+	ID            layout.DriveID `json:"id"`
 	State         StoreState     `json:"state"`
 	CapacityBytes int64          `json:"capacity_bytes"`
 	FreeBytes     int64          `json:"free_bytes"` // that chunks may take; -1 if unknown
@@ -55,7 +55,7 @@ type Store struct {
 	// Setting is empty if no setting of the node refers to the drive.
 	Setting DriveSetting `json:"setting,omitempty"`
 	// Replaces is the drive that this one was added to replace.
-	Replaces layout.StoreID `json:"replaces,omitzero"`
+	Replaces layout.DriveID `json:"replaces,omitzero"`
 	// Retiring says that the drive is being replaced or removed, and is marked dead once it is empty.
 	Retiring bool `json:"retiring,omitempty"`
 	// Closing says that the node has stopped using the drive, but still has files open on it.
@@ -130,14 +130,14 @@ var ErrMargin = errors.New("not enough redundancy or free space")
 
 // StoreDecision is an operator's request to change the state of a drive.
 type StoreDecision struct {
-	Store   layout.StoreID `query:"store,required"`
+	Store   layout.DriveID `query:"store,required"`
 	Duty    string         `query:"duty"` // drive state: in, draining, out or dead
 	Reason  string         `query:"reason"`
 	DryRun  bool           `query:"dry_run,required"` // only return the plan
 	NoRoom  bool           `query:"no_room,required"` // skip the checks of redundancy and free space
 	Version uint64         `query:"version,required"`
 	// Besides lists other drives that are removed at the same time, and so cannot take over any slots.
-	Besides []layout.StoreID `query:"besides"`
+	Besides []layout.DriveID `query:"besides"`
 }
 
 // StorePlan describes the effects of a StoreDecision.

@@ -24,7 +24,7 @@ func (u UnreadFiles) String() string {
 
 // UnreadDiscard gives up the data that a drive cannot read.
 type UnreadDiscard struct {
-	Store         layout.StoreID `query:"store,required" json:"store"`
+	Store         layout.DriveID `query:"store,required" json:"store"`
 	AllowDataLoss bool           `query:"allow_data_loss" json:"allow_data_loss"`
 }
 

@@ -21,23 +21,23 @@ import (
 // if that drive hangs, but they do not access any other drive. The node lists its drives and their directories in
 // node.json, the identity file in its data directory.
 
-func (cfg StoresConfig) opener() *opener {
-	return &opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
+func (cfg DrivesConfig) opener() *opener {
+	return &opener{DrivesConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.DriveID]string{}}
 }
 
 // Identify returns which of the node's drives is in dir, without opening the drive. If dir holds no drive at all,
 // the Err field of the result matches fs.ErrNotExist.
-func (cfg StoresConfig) Identify(dir string) Store {
-	s := Store{Dir: dir}
+func (cfg DrivesConfig) Identify(dir string) Drive {
+	s := Drive{Dir: dir}
 	cfg.opener().identify(&s)
 	return s
 }
 
 // Open opens a drive that Identify has found, and records the drive's directory in node.json.
-func (cfg StoresConfig) Open(s Store) Store { return cfg.opener().openOne(s, false) }
+func (cfg DrivesConfig) Open(s Drive) Drive { return cfg.opener().openOne(s, false) }
 
-func (o *opener) openOne(s Store, makeIt bool) Store {
-	if s.Disk, s.Err = o.disk(s.Dir, s.ID, makeIt); s.Err != nil || s.ID == o.Identity.Store {
+func (o *opener) openOne(s Drive, makeIt bool) Drive {
+	if s.Disk, s.Err = o.disk(s.Dir, s.ID, makeIt); s.Err != nil || s.ID == o.Identity.Drive {
 		return s
 	}
 	known := o.Identity.Known(s.ID)
@@ -46,11 +46,11 @@ func (o *opener) openOne(s Store, makeIt bool) Store {
 		return s
 	}
 	err := o.Change(func(id *Identity) {
-		if id.NewStore == s.ID {
+		if id.NewDrive == s.ID {
 			id.Remember(s.ID, false)
-			id.NewStore = layout.StoreID{}
+			id.NewDrive = layout.DriveID{}
 		}
-		id.edit(s.ID, func(k KnownStore) KnownStore { now.Store, now.Dead = k.Store, k.Dead; return now })
+		id.edit(s.ID, func(k KnownDrive) KnownDrive { now.Drive, now.Dead = k.Drive, k.Dead; return now })
 	})
 	// treat the drive as not opened, because the next start might not find it without the record in node.json
 	if err != nil {
@@ -61,11 +61,11 @@ func (o *opener) openOne(s Store, makeIt bool) Store {
 
 // Create creates and opens a drive in a directory that CheckNew has accepted. It first records the drive's ID and
 // directory in node.json, so that a crash leaves either no drive, or a drive that the next start opens.
-func (cfg StoresConfig) Create(dir string, replaces layout.StoreID) Store {
-	o, s := cfg.opener(), Store{ID: layout.NewStoreID(), Dir: dir}
+func (cfg DrivesConfig) Create(dir string, replaces layout.DriveID) Drive {
+	o, s := cfg.opener(), Drive{ID: layout.NewDriveID(), Dir: dir}
 	s.Err = o.change(func(id *Identity) {
-		id.Stores = slices.DeleteFunc(slices.Clone(id.Stores), func(k KnownStore) bool { return k.Creating && k.Dir == dir })
-		id.Stores = append(id.Stores, KnownStore{Store: s.ID, Dir: dir, Added: true, Creating: true, Replaces: replaces})
+		id.Drives = slices.DeleteFunc(slices.Clone(id.Drives), func(k KnownDrive) bool { return k.Creating && k.Dir == dir })
+		id.Drives = append(id.Drives, KnownDrive{Drive: s.ID, Dir: dir, Added: true, Creating: true, Replaces: replaces})
 	})
 	if s.Err != nil {
 		return s
@@ -76,14 +76,14 @@ func (cfg StoresConfig) Create(dir string, replaces layout.StoreID) Store {
 // NewDrive describes a directory that an operator wants to add as a drive.
 type NewDrive struct {
 	Dir      string         // an absolute, clean path
-	Replaces layout.StoreID // the drive that the new drive replaces, or zero
+	Replaces layout.DriveID // the drive that the new drive replaces, or zero
 	Others   []string       // the paths of the node's open drives, with symbolic links resolved
 	// AllowUnmounted accepts a directory that looks like a mount point on which nothing is mounted.
 	AllowUnmounted bool
 }
 
 // CheckNew returns an error if no drive should be created in d.Dir. It changes nothing.
-func (cfg StoresConfig) CheckNew(d NewDrive) error {
+func (cfg DrivesConfig) CheckNew(d NewDrive) error {
 	resolved := vfs.Resolve(d.Dir)
 	if err := cfg.checkNoOverlap(d, resolved); err != nil {
 		return err
@@ -99,11 +99,11 @@ func (cfg StoresConfig) CheckNew(d NewDrive) error {
 
 // HoldsEmptyDrive reports whether dir, where a drive is missing, is empty and does not look like a mount point
 // without its drive. It writes nothing.
-func (cfg StoresConfig) HoldsEmptyDrive(dir string) bool {
+func (cfg DrivesConfig) HoldsEmptyDrive(dir string) bool {
 	d := NewDrive{Dir: dir}
-	for _, k := range cfg.Identity.Stores {
+	for _, k := range cfg.Identity.Drives {
 		if SameDir(k.Dir, dir) && !k.Dead {
-			d.Replaces = k.Store
+			d.Replaces = k.Drive
 		}
 	}
 	return chunkstore.CheckEmpty(vfs.OS{}, dir) == nil && cfg.checkMounted(d, vfs.Resolve(dir)) == nil
@@ -111,7 +111,7 @@ func (cfg StoresConfig) HoldsEmptyDrive(dir string) bool {
 
 // checkNoOverlap rejects a directory that is inside a drive or data directory of any node, or that contains a
 // drive or the data directory of this node. The argument `resolved` is d.Dir with symbolic links resolved.
-func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {
+func (cfg DrivesConfig) checkNoOverlap(d NewDrive, resolved string) error {
 	for at := resolved; ; at = filepath.Dir(at) {
 		if holdsNode(at) {
 			return fmt.Errorf("it is inside the data directory %s; mount the drive elsewhere, for example below /mnt", at)
@@ -136,15 +136,15 @@ var mountAreas = []string{"/mnt", "/srv", "/media"}
 
 // checkMounted rejects a directory that may be a mount point on which nothing is mounted. Chunks written there
 // would fill the parent file system, usually the root file system, instead of the intended drive.
-func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
+func (cfg DrivesConfig) checkMounted(d NewDrive, resolved string) error {
 	if at := Unmounted(d.Dir); at != "" {
 		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount the drive first", at)
 	}
 	const advice = "; mount the drive first, or add --allow-unmounted to use the directory as it is"
-	for _, k := range cfg.Identity.Stores {
-		if SameDir(k.Dir, d.Dir) && !k.Dead && !k.Creating && k.Store != d.Replaces {
+	for _, k := range cfg.Identity.Drives {
+		if SameDir(k.Dir, d.Dir) && !k.Dead && !k.Creating && k.Drive != d.Replaces {
 			return fmt.Errorf("drive %s was there, and %w. Mount it again, or if it is lost, run: partctl drive replace %[1]s --with %[3]s",
-				k.Store, chunkstore.ErrMissing, terminal.Word(d.Dir))
+				k.Drive, chunkstore.ErrMissing, terminal.Word(d.Dir))
 		}
 		if !d.AllowUnmounted && k.unmountedFrom(d.Dir) {
 			return fmt.Errorf("a drive was mounted at %s, but none is now"+advice, k.Mount)

@@ -12,10 +12,10 @@ import (
 
 // create adds a drive in dir. It simulates a crash by failing the failAt-th change of node.json, counted from 1.
 // If failAt is 0, no change fails.
-func (d *testNode) create(dir string, failAt int) Store {
+func (d *testNode) create(dir string, failAt int) Drive {
 	d.mkdir(dir)
 	changes := 0
-	s := StoresConfig{
+	s := DrivesConfig{
 		DataDir: d.path("data"), Identity: d.id, Logger: slog.New(slog.DiscardHandler),
 		Change: func(change func(*Identity)) error {
 			if changes++; changes == failAt {
@@ -24,7 +24,7 @@ func (d *testNode) create(dir string, failAt int) Store {
 			change(&d.id)
 			return Save(d.path("data"), d.id)
 		},
-	}.Create(d.path(dir), layout.StoreID{})
+	}.Create(d.path(dir), layout.DriveID{})
 	d.close(s)
 	return s
 }
@@ -33,14 +33,14 @@ func TestAnInterruptedAdditionLeavesNoMissingDrive(t *testing.T) {
 	for failAt, want := range map[int]int{1: 3, 2: 4, 3: 4} {
 		d := newTestNode(t)
 		d.create("c", failAt)
-		stores := d.open("a", "b")
-		for _, s := range stores {
+		drives := d.open("a", "b")
+		for _, s := range drives {
 			if d.close(s); s.Err != nil {
 				t.Errorf("cut at change %d: %s: %v", failAt, s.Dir, s.Err)
 			}
 		}
-		if len(stores) != want {
-			t.Errorf("cut at change %d: %d drives, want %d", failAt, len(stores), want)
+		if len(drives) != want {
+			t.Errorf("cut at change %d: %d drives, want %d", failAt, len(drives), want)
 		}
 	}
 }

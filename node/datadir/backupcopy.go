@@ -72,7 +72,7 @@ func readSavedNode(dir string) (saved savedNode, err error) {
 // savedOn returns the intact copies of the files of the node that owns a drive.
 func savedOn(drive UsedDrive) (all []savedNode) {
 	for _, name := range []string{MirrorDir, BackupCopyDir} {
-		if saved, err := readSavedNode(filepath.Join(drive.Dir, name)); err == nil && saved.id.owns(drive.Store) {
+		if saved, err := readSavedNode(filepath.Join(drive.Dir, name)); err == nil && saved.id.owns(drive.Drive) {
 			all = append(all, saved)
 		}
 	}

@@ -25,51 +25,51 @@ import (
 // DriveDirs returns storeDirs, followed by the directories of the added drives of the node whose data directory is
 // dir.
 func DriveDirs(dir string, storeDirs []string) []string {
-	return withAdded(storeDirs, addedStores(dir))
+	return withAdded(storeDirs, addedDrives(dir))
 }
 
-func addedStores(dir string) []KnownStore {
+func addedDrives(dir string) []KnownDrive {
 	if dir == "" {
 		return nil
 	}
 	if id, err := read(dir); err == nil {
-		return id.AddedStores()
+		return id.AddedDrives()
 	}
 	t, _, _ := nearestTrace(dir) // ignore the error; it is reported elsewhere if the node needs the trace file
 	return t.Added
 }
 
-// AddedStores returns the added drives, whose directories the node uses even if store_dirs does not list them.
-func (id Identity) AddedStores() []KnownStore {
-	return slices.DeleteFunc(slices.Clone(id.Stores), func(k KnownStore) bool { return !k.Added })
+// AddedDrives returns the added drives, whose directories the node uses even if store_dirs does not list them.
+func (id Identity) AddedDrives() []KnownDrive {
+	return slices.DeleteFunc(slices.Clone(id.Drives), func(k KnownDrive) bool { return !k.Added })
 }
 
 // IsDead reports whether id.Stores records the given drive as marked dead.
-func (id Identity) IsDead(store layout.StoreID) bool { return id.Known(store).Dead }
+func (id Identity) IsDead(drive layout.DriveID) bool { return id.Known(drive).Dead }
 
 // Known returns the entry of id.Stores for store, or the zero value if there is no such entry.
-func (id Identity) Known(store layout.StoreID) KnownStore {
-	if i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store }); i >= 0 {
-		return id.Stores[i]
+func (id Identity) Known(drive layout.DriveID) KnownDrive {
+	if i := slices.IndexFunc(id.Drives, func(k KnownDrive) bool { return k.Drive == drive }); i >= 0 {
+		return id.Drives[i]
 	}
-	return KnownStore{}
+	return KnownDrive{}
 }
 
 // Forget clears the Added flag of store, so that later starts no longer search its directory.
-func (id *Identity) Forget(store layout.StoreID) {
-	id.edit(store, func(k KnownStore) KnownStore { k.Added = false; return k })
+func (id *Identity) Forget(drive layout.DriveID) {
+	id.edit(drive, func(k KnownDrive) KnownDrive { k.Added = false; return k })
 }
 
-func (id *Identity) edit(store layout.StoreID, change func(KnownStore) KnownStore) {
-	id.Stores = slices.Clone(id.Stores) // copies of the Identity may share the slice
-	for i, k := range id.Stores {
-		if k.Store == store {
-			id.Stores[i] = change(k)
+func (id *Identity) edit(drive layout.DriveID, change func(KnownDrive) KnownDrive) {
+	id.Drives = slices.Clone(id.Drives) // copies of the Identity may share the slice
+	for i, k := range id.Drives {
+		if k.Drive == drive {
+			id.Drives[i] = change(k)
 		}
 	}
 }
 
-func withAdded(dirs []string, known []KnownStore) []string {
+func withAdded(dirs []string, known []KnownDrive) []string {
 	dirs = slices.Clone(dirs)
 	for _, k := range known {
 		if k.Added && !containsDir(dirs, k.Dir) {
@@ -97,11 +97,11 @@ func absolute(dir string) string {
 }
 
 // Directories returns all directories that the node searches for its drives.
-func (cfg StoresConfig) Directories() (dirs []string) {
-	if !cfg.NoOwnStore {
+func (cfg DrivesConfig) Directories() (dirs []string) {
+	if !cfg.NoOwnDrive {
 		dirs = append(dirs, filepath.Join(cfg.DataDir, StoreDir))
 	}
-	for _, dir := range withAdded(cfg.Dirs, cfg.Identity.Stores) {
+	for _, dir := range withAdded(cfg.Dirs, cfg.Identity.Drives) {
 		dirs = append(dirs, filepath.Clean(dir))
 	}
 	return dirs
@@ -110,7 +110,7 @@ func (cfg StoresConfig) Directories() (dirs []string) {
 func (o *opener) isAdded(dir string) bool { return dir != o.own && !containsDir(o.Dirs, dir) }
 
 // foundIn returns k, updated to record that the drive was found in dir.
-func (o *opener) foundIn(k KnownStore, dir string) KnownStore {
+func (o *opener) foundIn(k KnownDrive, dir string) KnownDrive {
 	k.Dir, k.Added, k.Creating, k.Mount = dir, dir != o.own && (k.Added || o.isAdded(dir)), false, o.separateMount(dir)
 	if k.Added {
 		k.Dir = absolute(dir)
@@ -138,7 +138,7 @@ func mountOf(dir string) string {
 
 // unmountedFrom reports whether dir is at or below the drive's recorded mount point, and nothing is mounted there
 // now.
-func (k KnownStore) unmountedFrom(dir string) bool {
+func (k KnownDrive) unmountedFrom(dir string) bool {
 	return k.Mount != "" && vfs.Within(vfs.Resolve(absolute(dir)), k.Mount) && !vfs.Within(mountOf(dir), k.Mount)
 }
 
@@ -150,15 +150,15 @@ func (k KnownStore) unmountedFrom(dir string) bool {
 //     directory.
 //
 // In both cases, a new drive in dir could fill the root file system.
-func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
-	for _, k := range o.Identity.Stores {
+func (o *opener) vacatedBy(dir string) (former layout.DriveID, found bool) {
+	for _, k := range o.Identity.Drives {
 		switch {
 		case dir == o.own || !SameDir(k.Dir, dir) || k.Creating:
 		case !k.Dead:
 			return former, false
 		default: // if several dead drives have used dir, the result is based on the last of them in the list
-			replaced := slices.ContainsFunc(o.Identity.Stores, func(other KnownStore) bool { return other.Replaces == k.Store && !other.Creating })
-			former, found = k.Store, k.unmountedFrom(dir) || mountOf(dir) == "" || replaced && o.separateMount(dir) == ""
+			replaced := slices.ContainsFunc(o.Identity.Drives, func(other KnownDrive) bool { return other.Replaces == k.Drive && !other.Creating })
+			former, found = k.Drive, k.unmountedFrom(dir) || mountOf(dir) == "" || replaced && o.separateMount(dir) == ""
 		}
 	}
 	_, elsewhere := o.found[former]
@@ -169,12 +169,12 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 // list. It removes an entry that has no drive ID, because no drive of this node is in that directory or is
 // expected there. If a drive is expected but the directory has none, it sets the entry's error to
 // chunkstore.ErrMissing.
-func (o *opener) explainAdded(stores []Store) []Store {
-	stores = slices.DeleteFunc(stores, func(s Store) bool { return s.ID.IsZero() && o.isAdded(s.Dir) })
-	for i, s := range stores {
+func (o *opener) explainAdded(drives []Drive) []Drive {
+	drives = slices.DeleteFunc(drives, func(s Drive) bool { return s.ID.IsZero() && o.isAdded(s.Dir) })
+	for i, s := range drives {
 		if s.Disk == nil && o.isAdded(s.Dir) && errors.Is(s.Err, fs.ErrNotExist) {
-			stores[i].Err = fmt.Errorf("drive %s %w", s.ID, chunkstore.ErrMissing)
+			drives[i].Err = fmt.Errorf("drive %s %w", s.ID, chunkstore.ErrMissing)
 		}
 	}
-	return stores
+	return drives
 }

@@ -125,13 +125,13 @@ func surveyDrives(path string, storeDirs []string, backup metadata.BackupNodes, 
 	trace, _, _ := nearestTrace(path) // it is only a hint
 	dirs := slices.Concat(withAdded(storeDirs, trace.Added), trace.Dirs, []string{filepath.Join(path, StoreDir)})
 	for _, drive := range FindUsedDrives(path, dirs) {
-		isListed := slices.ContainsFunc(s.drives, func(d UsedDrive) bool { return d.Store == drive.Store })
-		if isListed || current.owns(drive.Store) {
+		isListed := slices.ContainsFunc(s.drives, func(d UsedDrive) bool { return d.Drive == drive.Drive })
+		if isListed || current.owns(drive.Drive) {
 			continue
 		}
 		// A drive may have the label of an earlier restore of the same cluster.
 		saved := slices.DeleteFunc(savedOn(drive), func(n savedNode) bool { return !n.id.descendsFrom(backup.Cluster) })
-		if _, registered := backup.Store(drive.Store); registered || drive.Cluster == backup.Cluster || len(saved) > 0 {
+		if _, registered := backup.Store(drive.Drive); registered || drive.Cluster == backup.Cluster || len(saved) > 0 {
 			s.drives = append(s.drives, drive)
 			s.saved = append(s.saved, saved...)
 		}
@@ -147,11 +147,11 @@ func (s *driveSurvey) owner() (owner metadata.Member, _ error) {
 		switch node := s.ownerOf(drive); {
 		case node.ID.IsZero():
 		case slices.Contains(s.backup.Removed, node.ID):
-			return owner, fmt.Errorf("%w: %s belongs to node %q, which was removed from the cluster; unmount it", errStore, drive.Dir, node.Name)
-		case s.backup.Duty(drive.Store).State == metadata.DutyDead: // it may have been moved to this machine since
+			return owner, fmt.Errorf("%w: %s belongs to node %q, which was removed from the cluster; unmount it", errDrive, drive.Dir, node.Name)
+		case s.backup.Duty(drive.Drive).State == metadata.DutyDead: // it may have been moved to this machine since
 		case !owner.ID.IsZero() && owner.ID != node.ID:
 			return owner, fmt.Errorf("%w: %s belongs to node %q, but %s to node %q; mount the drives of only one node",
-				errStore, ownerDir, owner.Name, drive.Dir, node.Name)
+				errDrive, ownerDir, owner.Name, drive.Dir, node.Name)
 		default:
 			owner, ownerDir = node, drive.Dir
 		}
@@ -160,14 +160,14 @@ func (s *driveSurvey) owner() (owner metadata.Member, _ error) {
 }
 
 func (s *driveSurvey) ownerOf(drive UsedDrive) metadata.Member {
-	registered, _ := s.backup.Store(drive.Store)
+	registered, _ := s.backup.Store(drive.Drive)
 	for _, m := range s.backup.Members {
 		if m.ID == registered.Node {
 			return m
 		}
 	}
 	for _, saved := range s.saved {
-		if saved.id.owns(drive.Store) {
+		if saved.id.owns(drive.Drive) {
 			return metadata.Member{ID: saved.id.Node, Name: saved.id.Name}
 		}
 	}
@@ -214,14 +214,14 @@ func (s *driveSurvey) restore(owner metadata.Member, current Identity) *formerNo
 	}
 	id.inheritAdded(s.path)
 	for _, drive := range s.drives {
-		if registered, ok := s.backup.Store(drive.Store); !ok || registered.Node == owner.ID {
+		if registered, ok := s.backup.Store(drive.Drive); !ok || registered.Node == owner.ID {
 			s.addFound(id, drive)
 			node.Dirs = append(node.Dirs, drive.Dir)
 		}
 	}
 	for _, drive := range s.backup.Stores {
 		if drive.Node == owner.ID {
-			id.addStores(KnownStore{Store: drive.ID, Dead: s.backup.Duty(drive.ID).State == metadata.DutyDead})
+			id.addDrives(KnownDrive{Drive: drive.ID, Dead: s.backup.Duty(drive.ID).State == metadata.DutyDead})
 		}
 	}
 	return node
@@ -230,12 +230,12 @@ func (s *driveSurvey) restore(owner metadata.Member, current Identity) *formerNo
 func (s *driveSurvey) addFound(id *Identity, drive UsedDrive) {
 	id.addPredecessors(drive.Cluster) // so that the drive is relabelled
 	if SameDir(drive.Dir, filepath.Join(s.path, StoreDir)) {
-		id.Store, id.Cluster = drive.Store, drive.Cluster
-		id.Stores = slices.DeleteFunc(id.Stores, func(k KnownStore) bool { return k.Store == drive.Store })
+		id.Drive, id.Cluster = drive.Drive, drive.Cluster
+		id.Drives = slices.DeleteFunc(id.Drives, func(k KnownDrive) bool { return k.Drive == drive.Drive })
 		return
 	}
-	id.addStores(KnownStore{Store: drive.Store, Added: true}) // the node's settings may not list it
-	id.edit(drive.Store, func(k KnownStore) KnownStore { k.Dir = absolute(drive.Dir); return k })
+	id.addDrives(KnownDrive{Drive: drive.Drive, Added: true}) // the node's settings may not list it
+	id.edit(drive.Drive, func(k KnownDrive) KnownDrive { k.Dir = absolute(drive.Dir); return k })
 }
 
 // inherit takes over what a copy of the lost node.json of the data directory dir knows.
@@ -245,8 +245,8 @@ func (id *Identity) inherit(saved Identity, dir string) {
 	id.LeftBehind = saved.LeftBehind
 	id.addPredecessors(saved.Predecessors...)
 	id.addPredecessors(saved.Cluster)
-	id.addStores(saved.Stores...)
-	id.addStores(KnownStore{Store: saved.Store, Dir: filepath.Join(dir, StoreDir)})
+	id.addDrives(saved.Drives...)
+	id.addDrives(KnownDrive{Drive: saved.Drive, Dir: filepath.Join(dir, StoreDir)})
 }
 
 func (id *Identity) addPredecessors(clusters ...layout.ClusterID) {

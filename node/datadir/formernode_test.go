@@ -30,14 +30,14 @@ func newLostMachine(t *testing.T, was Identity, backup []byte) *lostMachine {
 	m := &lostMachine{t: t, dir: filepath.Join(t.TempDir(), "data"), drives: []string{t.TempDir(), t.TempDir()}, was: was, backup: backup}
 	for i, dir := range m.drives {
 		disk := m.openDrive(i)
-		m.was.Stores = append(m.was.Stores, KnownStore{Store: disk.ID(), Dir: dir})
+		m.was.Drives = append(m.was.Drives, KnownDrive{Drive: disk.ID(), Dir: dir})
 		m.must(disk.Close())
 	}
 	saved := filepath.Join(m.drives[1], BackupCopyDir)
 	m.must(errors.Join(os.Mkdir(saved, 0o700), Save(saved, m.was), SaveSecrets(saved, Secrets{SealingKeys: "generated"})))
 	m.nodes.Cluster = was.Cluster
 	m.nodes.Members = []metadata.Member{{ID: was.Node, Name: was.Name}, {ID: layout.NodeID{2}, Name: "node2"}}
-	m.nodes.Stores = []metadata.Store{{ID: m.was.Stores[0].Store, Node: was.Node}, {ID: was.Store, Node: was.Node}}
+	m.nodes.Stores = []metadata.Drive{{ID: m.was.Drives[0].Drive, Node: was.Node}, {ID: was.Drive, Node: was.Node}}
 	return m
 }
 
@@ -85,12 +85,12 @@ func (m *lostMachine) checkRestored() {
 	if secrets, _ := LoadSecrets(m.dir); id.Node != m.was.Node || !id.RestoreHold || secrets.SealingKeys != "generated" {
 		m.t.Fatalf("restored as %+v with %+v", id, secrets)
 	}
-	stores, err := OpenStores(StoresConfig{
+	drives, err := OpenDrives(DrivesConfig{
 		DataDir: m.dir, Dirs: m.drives, Identity: id, Logger: slog.New(slog.DiscardHandler),
 		Change: func(change func(*Identity)) error { change(&id); return Save(m.dir, id) },
 	})
 	m.must(err)
-	for _, s := range stores[:3] { // the first is a new drive in the data directory
+	for _, s := range drives[:3] { // the first is a new drive in the data directory
 		m.must(s.Err)
 		m.must(s.Disk.Close())
 	}

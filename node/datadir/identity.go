@@ -48,16 +48,16 @@ type Identity struct {
 	Promised []layout.NodeID `json:"promised,omitempty"`
 	// Bootstrapped is set only on the proposer. It is true once the proposer has given Raft the initial voters.
 	Bootstrapped bool `json:"bootstrapped,omitempty"`
-	// Store is the drive inside the data directory. It is set during the node's first start. If it is zero in a
+	// Drive is the drive inside the data directory. It is set during the node's first start. If it is zero in a
 	// node that has completed its first start, the data directory has no drive and stores no chunks.
-	Store layout.StoreID `json:"store"`
+	Drive layout.DriveID `json:"store"`
 	// Retired is set to the value of Store while that drive is marked dead and no placement group uses it.
 	// Otherwise it is zero.
-	Retired layout.StoreID `json:"retired_store,omitzero"`
-	// Stores lists the node's drives other than Store; see OpenStores.
-	Stores []KnownStore `json:"stores,omitempty"`
-	// NewStore is the ID of a drive that is being created and is not yet recorded in Store or Stores.
-	NewStore layout.StoreID `json:"new_store,omitzero"`
+	Retired layout.DriveID `json:"retired_store,omitzero"`
+	// Drives lists the node's drives other than Store; see OpenDrives.
+	Drives []KnownDrive `json:"stores,omitempty"`
+	// NewDrive is the ID of a drive that is being created and is not yet recorded in Store or Stores.
+	NewDrive layout.DriveID `json:"new_store,omitzero"`
 	// Generation numbers the successive copies of the registry that the node has had. When a copy is damaged, the
 	// node discards it, increments Generation, and resyncs a new copy from the other nodes. Generation thus
 	// identifies the current copy, or the copy that the node is about to create. Both 0 and 1 mean the first copy.
@@ -129,7 +129,7 @@ func (id Identity) CurrentGeneration() metadata.Generation { return max(1, id.Ge
 // Made reports whether the registry of the current generation has been created.
 func (id Identity) Made() bool {
 	if id.Registry == 0 && id.CurrentGeneration() == 1 {
-		return !id.Store.IsZero() // older releases did not set id.Registry, but set id.Store only after creating the registry
+		return !id.Drive.IsZero() // older releases did not set id.Registry, but set id.Store only after creating the registry
 	}
 	return id.Registry == id.CurrentGeneration()
 }

@@ -44,7 +44,7 @@ func (c RegistryCopy) Secrets() Secrets {
 // mirrors, and what an earlier or an interrupted restore has moved aside.
 func FindRegistryCopies(dataDir string, drives []string) (copies []RegistryCopy) {
 	id, _ := read(dataDir) // a damaged node must be replaceable
-	for _, store := range id.Stores {
+	for _, store := range id.Drives {
 		if !slices.Contains(drives, store.Dir) {
 			drives = append(slices.Clip(drives), store.Dir)
 		}

@@ -78,8 +78,8 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 // Recovered is the result of Mirror.Recover.
 type Recovered struct {
 	Registry metadata.SurvivorReport
-	Lost     layout.StoreID // the drive that was lost with the data directory, or zero
-	Store    layout.StoreID // the new, empty drive that replaces Lost, or zero
+	Lost     layout.DriveID // the drive that was lost with the data directory, or zero
+	Drive    layout.DriveID // the new, empty drive that replaces Lost, or zero
 }
 
 // Recover recreates the data directory from m in dir, which must be empty. As an exception, dir may hold the same
@@ -159,7 +159,7 @@ func clearRecovery(dir string) error {
 // build performs step 1. It creates the future contents of the data directory dir in the directory staging.
 func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, err error) {
 	id := m.Identity
-	r.Lost = id.Store
+	r.Lost = id.Drive
 	secrets, err := m.Secrets()
 	if err != nil {
 		return r, err
@@ -173,19 +173,19 @@ func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, er
 	if err := secrets.CopyTo(staging); err != nil {
 		return r, err
 	}
-	if id.lacksOwnStore() {
+	if id.lacksOwnDrive() {
 		return r, Save(staging, m.recoveredIdentity(id))
 	}
-	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(staging, StoreDir), Cluster: m.Cluster})
+	drive, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(staging, StoreDir), Cluster: m.Cluster})
 	if err != nil {
 		return r, err
 	}
-	if err := errors.Join(store.Close(), store.Fenced()); err != nil {
+	if err := errors.Join(drive.Close(), drive.Fenced()); err != nil {
 		return r, err
 	}
-	r.Store = store.ID()
-	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
-	id.Store = r.Store
+	r.Drive = drive.ID()
+	id.Drives = append(slices.Clone(id.Drives), KnownDrive{Drive: id.Drive, Dir: filepath.Join(dir, StoreDir)})
+	id.Drive = r.Drive
 	return r, Save(staging, m.recoveredIdentity(id))
 }
 

@@ -110,8 +110,8 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 			t.Fatalf("after crash %d: %v", crash, err)
 		}
 		id := checkRecovered(t, dir, old)
-		if done.Lost != old.Store || done.Store != id.Store || id.Store == old.Store || !slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == old.Store }) {
-			t.Errorf("stores %+v, recovered %+v; lost %s", id, done, old.Store)
+		if done.Lost != old.Drive || done.Drive != id.Drive || id.Drive == old.Drive || !slices.ContainsFunc(id.Drives, func(k KnownDrive) bool { return k.Drive == old.Drive }) {
+			t.Errorf("stores %+v, recovered %+v; lost %s", id, done, old.Drive)
 		}
 	}
 	before := tree(t, lost)
@@ -175,7 +175,7 @@ func TestADamagedRegistryIsRecoveredFromItsMirror(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id := checkRecovered(t, dir, old); id.Store != old.Store || id.Damage != "" || !done.Lost.IsZero() {
+	if id := checkRecovered(t, dir, old); id.Drive != old.Drive || id.Damage != "" || !done.Lost.IsZero() {
 		t.Errorf("identity %+v, recovered %+v", id, done)
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, StoreDir, "store")); err != nil || bytes.Equal(b, nil) {

@@ -22,14 +22,14 @@ type testNode struct {
 	t    *testing.T
 	root string
 	id   Identity
-	had  map[string]layout.StoreID // the ID of each drive, by the name of its original directory
+	had  map[string]layout.DriveID // the ID of each drive, by the name of its original directory
 
-	noOwnStore bool
+	noOwnDrive bool
 	change     func() error // called before each change of node.json; an error prevents the change
 }
 
 func newTestNode(t *testing.T) *testNode {
-	d := &testNode{t: t, root: t.TempDir(), had: map[string]layout.StoreID{}, change: func() error { return nil }}
+	d := &testNode{t: t, root: t.TempDir(), had: map[string]layout.DriveID{}, change: func() error { return nil }}
 	for _, dir := range []string{"data", "a", "b"} {
 		d.mkdir(dir)
 	}
@@ -49,7 +49,7 @@ func newTestNode(t *testing.T) *testNode {
 		}
 		d.close(s)
 	}
-	d.id.Store, d.id.Registry = d.had[StoreDir], 1 // a real node sets these once it has created its registry
+	d.id.Drive, d.id.Registry = d.had[StoreDir], 1 // a real node sets these once it has created its registry
 	d.save()
 	return d
 }
@@ -77,7 +77,7 @@ func (d *testNode) save() {
 	}
 }
 
-func (d *testNode) close(s Store) {
+func (d *testNode) close(s Drive) {
 	d.t.Helper()
 	if s.Disk == nil {
 		return
@@ -88,18 +88,18 @@ func (d *testNode) close(s Store) {
 }
 
 // tryOpen reloads node.json and opens the drives in dirs, as a starting node does.
-func (d *testNode) tryOpen(dirs ...string) ([]Store, error) {
+func (d *testNode) tryOpen(dirs ...string) ([]Drive, error) {
 	d.t.Helper()
 	for i := range dirs {
 		dirs[i] = d.path(dirs[i])
 	}
-	if _, err := os.Stat(d.path("data/" + IdentityFile)); err == nil && !d.id.Store.IsZero() {
+	if _, err := os.Stat(d.path("data/" + IdentityFile)); err == nil && !d.id.Drive.IsZero() {
 		if d.id, err = Load(d.path("data"), "node1"); err != nil {
 			d.t.Fatal(err)
 		}
 	}
-	return OpenStores(StoresConfig{
-		DataDir: d.path("data"), Dirs: dirs, NoOwnStore: d.noOwnStore, Identity: d.id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.StoreID, error) {},
+	return OpenDrives(DrivesConfig{
+		DataDir: d.path("data"), Dirs: dirs, NoOwnDrive: d.noOwnDrive, Identity: d.id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.DriveID, error) {},
 		Change: func(change func(*Identity)) error {
 			if err := d.change(); err != nil {
 				return err
@@ -110,13 +110,13 @@ func (d *testNode) tryOpen(dirs ...string) ([]Store, error) {
 	})
 }
 
-func (d *testNode) open(dirs ...string) []Store {
+func (d *testNode) open(dirs ...string) []Drive {
 	d.t.Helper()
-	stores, err := d.tryOpen(dirs...)
+	drives, err := d.tryOpen(dirs...)
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	return stores
+	return drives
 }
 
 // check opens the drives in dirs and compares the results with want. Each element of want is "directory: drive",
@@ -125,8 +125,8 @@ func (d *testNode) open(dirs ...string) []Store {
 func (d *testNode) check(dirs []string, want ...string) {
 	d.t.Helper()
 	var got []string
-	stores := d.open(dirs...)
-	for _, s := range stores {
+	drives := d.open(dirs...)
+	for _, s := range drives {
 		name := "none"
 		for dir, id := range d.had {
 			if id == s.ID {
@@ -216,7 +216,7 @@ func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 		"a missing drive that is marked dead": {func(d *testNode) { d.rename("b", "x"); d.remember("b", true) }, []string{"a"}, []string{"store: store", "a: a"}},
 		"a drive that is marked dead, and is present": {func(d *testNode) { d.remember("b", true) }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b"}},
-		"a drive that was forgotten, and remembered": {func(d *testNode) { d.id.Stores = d.id.Stores[:1]; d.remember("b", false) }, []string{"a", "b"},
+		"a drive that was forgotten, and remembered": {func(d *testNode) { d.id.Drives = d.id.Drives[:1]; d.remember("b", false) }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b"}},
 		"a drive that was taken back, and is gone": {func(d *testNode) { d.rename("b", "x"); d.mkdir("b"); d.remember("b", true); d.remember("b", false) },
 			[]string{"a", "b"}, []string{"store: store", "a: a", "b: b: missing"}},
@@ -230,7 +230,7 @@ func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 			d.check(slices.Clone(tc.dirs), tc.want...)
 			for i, line := range tc.want { // at the second start, a new drive must be known to the node
 				if dir, isNew := strings.CutSuffix(line, ": new"); isNew {
-					d.had[dir], tc.want[i] = d.id.Stores[len(d.id.Stores)-1].Store, dir+": "+dir
+					d.had[dir], tc.want[i] = d.id.Drives[len(d.id.Drives)-1].Drive, dir+": "+dir
 				}
 			}
 			d.check(slices.Clone(tc.dirs), tc.want...)
@@ -280,8 +280,8 @@ func TestNoStoreLeftIsAnError(t *testing.T) {
 	}
 	d.mkdir("a")
 	d.mkdir("b")
-	if stores, err := d.tryOpen("a", "b"); err == nil || strings.Count(err.Error(), "is its drive mounted?") != 3 {
-		t.Errorf("OpenStores = %+v, %v; want an error that names all three", stores, err)
+	if drives, err := d.tryOpen("a", "b"); err == nil || strings.Count(err.Error(), "is its drive mounted?") != 3 {
+		t.Errorf("OpenStores = %+v, %v; want an error that names all three", drives, err)
 	}
 	for _, dir := range []string{"a", "b"} {
 		if entries, err := os.ReadDir(d.path(dir)); err != nil || len(entries) > 0 {
@@ -313,8 +313,8 @@ func TestMakingAStoreSurvivesACrashAtEachStep(t *testing.T) {
 		}
 		d.change = func() error { return nil }
 		d.check([]string{"a", "b", "c"}, "store: store", "a: a", "b: b", "c: new")
-		if len(d.id.Stores) != 3 || !d.id.NewStore.IsZero() {
-			t.Errorf("step %d: stores %v, one being made: %s", crash, d.id.Stores, d.id.NewStore)
+		if len(d.id.Drives) != 3 || !d.id.NewDrive.IsZero() {
+			t.Errorf("step %d: stores %v, one being made: %s", crash, d.id.Drives, d.id.NewDrive)
 		}
 	}
 }
@@ -351,17 +351,17 @@ func TestAReturningDriveJoinsTheRestoredCluster(t *testing.T) {
 func TestASingleStoreIsOpenedUnchanged(t *testing.T) {
 	dir, id, _ := oneNode(t)
 	before := tree(t, dir)
-	stores, err := OpenStores(StoresConfig{
-		DataDir: dir, Identity: id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.StoreID, error) {},
+	drives, err := OpenDrives(DrivesConfig{
+		DataDir: dir, Identity: id, Logger: slog.New(slog.DiscardHandler), OnFence: func(layout.DriveID, error) {},
 		Change: func(func(*Identity)) error { return errors.New("no change is due") },
 	})
-	if err != nil || len(stores) != 1 || stores[0].ID != id.Store {
-		t.Fatalf("OpenStores = %+v, %v", stores, err)
+	if err != nil || len(drives) != 1 || drives[0].ID != id.Drive {
+		t.Fatalf("OpenStores = %+v, %v", drives, err)
 	}
-	if got, err := chunkstoretest.Read(t.Context(), stores[0].Disk, chunk, 0, -1); err != nil || string(got) != string(content) {
+	if got, err := chunkstoretest.Read(t.Context(), drives[0].Disk, chunk, 0, -1); err != nil || string(got) != string(content) {
 		t.Errorf("chunk = %q, %v", got, err)
 	}
-	if err := stores[0].Disk.Close(); err != nil {
+	if err := drives[0].Disk.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if was, is := fileOf(before, IdentityFile), fileOf(tree(t, dir), IdentityFile); was != is {

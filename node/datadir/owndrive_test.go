@@ -19,12 +19,12 @@ func TestChunksInTheDataDirectoryAreNeverAbandoned(t *testing.T) {
 	} {
 		d := newTestNode(t)
 		change(d)
-		d.noOwnStore = true
-		if _, err := d.tryOpen("a", "b", "c"); err == nil || !strings.Contains(err.Error(), want) || d.id.Store != d.had[StoreDir] {
+		d.noOwnDrive = true
+		if _, err := d.tryOpen("a", "b", "c"); err == nil || !strings.Contains(err.Error(), want) || d.id.Drive != d.had[StoreDir] {
 			t.Errorf("OpenStores = %v, want %q and no change", err, want)
 		}
 	}
-	if CheckNoOwnStore(t.TempDir(), nil) == nil {
+	if CheckNoOwnDrive(t.TempDir(), nil) == nil {
 		t.Error("a node without any drive was accepted")
 	}
 }
@@ -34,9 +34,9 @@ func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
 	d.id.Registry = 0 // early releases did not set Registry
 	d.save()
 	d.rename("data/store", "c")
-	d.noOwnStore = true
+	d.noOwnDrive = true
 	d.check([]string{"a", "b", "c"}, "a: a", "b: b", "c: store")
-	if !d.id.lacksOwnStore() || !d.id.Made() {
+	if !d.id.lacksOwnDrive() || !d.id.Made() {
 		t.Errorf("after the move: %+v", d.id)
 	}
 	d.check([]string{"a", "b"}, "a: a", "b: b", "c: store: missing")
@@ -44,9 +44,9 @@ func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
 		t.Errorf("without any drive: %v", err)
 	}
 	d.rename("c", "data/store")
-	d.noOwnStore = false
+	d.noOwnDrive = false
 	d.check([]string{"a", "b"}, "store: store", "a: a", "b: b")
-	if d.id.Store != d.had[StoreDir] || len(d.id.Stores) != 2 {
+	if d.id.Drive != d.had[StoreDir] || len(d.id.Drives) != 2 {
 		t.Errorf("after the move back: %+v", d.id)
 	}
 }
@@ -54,11 +54,11 @@ func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
 func TestAnInterruptedStartStillGetsANewOwnStore(t *testing.T) {
 	for writes := range 3 {
 		d := newTestNode(t)
-		d.id.Retired, d.noOwnStore = d.id.Store, true
+		d.id.Retired, d.noOwnDrive = d.id.Drive, true
 		d.save()
 		d.check([]string{"a", "b"}, "a: a", "b: b")
 		d.rename("data/store", "old")
-		d.noOwnStore = false
+		d.noOwnDrive = false
 		d.change = func() error {
 			if writes--; writes == -1 {
 				return os.ErrClosed
@@ -69,7 +69,7 @@ func TestAnInterruptedStartStillGetsANewOwnStore(t *testing.T) {
 			t.Fatalf("the start was not interrupted: %v", err)
 		}
 		d.check([]string{"a", "b"}, "store: new", "a: a", "b: b")
-		if d.id.Store.IsZero() || len(d.id.Stores) != 3 {
+		if d.id.Drive.IsZero() || len(d.id.Drives) != 3 {
 			t.Errorf("%+v", d.id)
 		}
 	}

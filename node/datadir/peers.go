@@ -35,7 +35,7 @@ type Peer struct {
 
 // PeerDrive is a drive of another node.
 type PeerDrive struct {
-	ID  layout.StoreID `json:"id"`
+	ID  layout.DriveID `json:"id"`
 	Dir string         `json:"dir"`
 }
 

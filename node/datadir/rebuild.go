@@ -75,8 +75,8 @@ func SalvageSources(dir string, id Identity, backupDir string) metadata.SalvageS
 	if backupDir != "" && filepath.Clean(backupDir) != s.BackupDirs[0] {
 		s.BackupDirs = append(s.BackupDirs, backupDir)
 	}
-	for _, store := range id.Stores {
-		s.Mirrors = append(s.Mirrors, filepath.Join(store.Dir, MirrorDir))
+	for _, drive := range id.Drives {
+		s.Mirrors = append(s.Mirrors, filepath.Join(drive.Dir, MirrorDir))
 	}
 	return s
 }

@@ -17,7 +17,7 @@ import (
 
 // UsedDrive is a directory that a node has already initialized as a drive.
 type UsedDrive struct {
-	Store   layout.StoreID
+	Drive   layout.DriveID
 	Cluster layout.ClusterID
 	Dir     string
 }
@@ -26,8 +26,8 @@ type UsedDrive struct {
 // drive inside the data directory dir, if there is one. It changes nothing.
 func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	add := func(dir string) {
-		if store, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
-			used = append(used, UsedDrive{store, cluster, filepath.Clean(dir)})
+		if drive, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
+			used = append(used, UsedDrive{drive, cluster, filepath.Clean(dir)})
 		}
 	}
 	for _, d := range storeDirs {
@@ -45,13 +45,13 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 // Every registered drive is added. If such a drive was not found, the node will report it as missing. A drive that
 // was found but is not registered is not added, unless the node's trace file lists it. The running node may still
 // accept it; see UnlistedError.
-func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDrive) {
-	added := addedStores(dir)
+func (id *Identity) Reclaim(dir string, registered []KnownDrive, found []UsedDrive) {
+	added := addedDrives(dir)
 	for _, k := range registered {
-		if i := slices.IndexFunc(added, func(a KnownStore) bool { return a.Store == k.Store }); i >= 0 {
+		if i := slices.IndexFunc(added, func(a KnownDrive) bool { return a.Drive == k.Drive }); i >= 0 {
 			k.Dir, k.Added, k.Replaces, k.Mount = added[i].Dir, true, added[i].Replaces, added[i].Mount
 		}
-		if i := slices.IndexFunc(found, func(d UsedDrive) bool { return d.Store == k.Store }); i >= 0 {
+		if i := slices.IndexFunc(found, func(d UsedDrive) bool { return d.Drive == k.Drive }); i >= 0 {
 			k.Dir = found[i].Dir
 			// A cluster gets a new ID when its registry is restored, so a drive with another cluster ID was last
 			// used before a restore. The restored registry may be too old to reference all chunks on that drive.
@@ -59,9 +59,9 @@ func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDri
 			id.RestoreHold = id.RestoreHold || found[i].Cluster != id.Cluster
 		}
 		if k.Dir == filepath.Join(dir, StoreDir) {
-			id.Store = k.Store
+			id.Drive = k.Drive
 		} else {
-			id.Stores = append(id.Stores, k)
+			id.Drives = append(id.Drives, k)
 		}
 	}
 	id.inheritAdded(dir)

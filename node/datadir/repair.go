@@ -47,8 +47,8 @@ func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	if err != nil {
 		return restored, err
 	}
-	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
-		file, err := repairStore(storeDir, id)
+	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Drives)...) {
+		file, err := repairDrive(storeDir, id)
 		if err != nil {
 			return restored, err
 		}
@@ -59,20 +59,20 @@ func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	return restored, nil
 }
 
-// repairStore repairs the drive in dir, if the drive belongs to the node. It returns the restored path, or "" if
+// repairDrive repairs the drive in dir, if the drive belongs to the node. It returns the restored path, or "" if
 // it restored nothing.
-func repairStore(dir string, id Identity) (string, error) {
-	if store, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && id.owns(store) && chunkstore.LostSegments(vfs.OS{}, dir) {
+func repairDrive(dir string, id Identity) (string, error) {
+	if drive, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && id.owns(drive) && chunkstore.LostSegments(vfs.OS{}, dir) {
 		return chunkstore.RestoreSegments(vfs.OS{}, dir)
 	}
 	return restoreIdentity(dir, id)
 }
 
-// RestoreStoreIdentities restores the lost identity files of the node's drives. A starting node runs this part of
+// RestoreDriveIdentities restores the lost identity files of the node's drives. A starting node runs this part of
 // Repair automatically, which is safe because the segment headers contain the drive's ID. Errors are ignored here,
-// because the drive then fails to open, and OpenStores reports that.
-func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
-	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
+// because the drive then fails to open, and OpenDrives reports that.
+func RestoreDriveIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
+	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Drives)...) {
 		if file, err := restoreIdentity(storeDir, id); err == nil && file != "" {
 			log.Warn("restored the damaged or missing identity file of a drive; check the drive for errors", "file", file)
 		}
@@ -80,20 +80,20 @@ func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *sl
 }
 
 func restoreIdentity(dir string, id Identity) (string, error) {
-	store, err := chunkstore.LostIdentity(vfs.OS{}, dir)
-	if err != nil || !id.owns(store) {
+	drive, err := chunkstore.LostIdentity(vfs.OS{}, dir)
+	if err != nil || !id.owns(drive) {
 		return "", err
 	}
-	return chunkstore.RestoreIdentity(vfs.OS{}, dir, store, id.Cluster)
+	return chunkstore.RestoreIdentity(vfs.OS{}, dir, drive, id.Cluster)
 }
 
-// ReplaceStore creates an empty drive in place of the missing drive in the data directory, and returns the ID of
+// ReplaceDrive creates an empty drive in place of the missing drive in the data directory, and returns the ID of
 // the missing drive. The missing drive stays listed in node.json, so the node uses it again if it later appears in
 // storeDirs.
 //
-// If the node keeps no drive in its data directory and has lost all its drives, ReplaceStore creates the new drive
+// If the node keeps no drive in its data directory and has lost all its drives, ReplaceDrive creates the new drive
 // in the first of storeDirs instead. The node must not be running.
-func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err error) {
+func ReplaceDrive(dir string, storeDirs []string) (lost layout.DriveID, err error) {
 	lock, err := lockAsOwner(dir)
 	if err != nil {
 		return lost, err
@@ -106,40 +106,40 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	if err != nil {
 		return lost, err
 	}
-	storeDirs = withAdded(storeDirs, id.Stores)
-	if id.lacksOwnStore() {
-		return replaceLastStore(dir, storeDirs, id)
+	storeDirs = withAdded(storeDirs, id.Drives)
+	if id.lacksOwnDrive() {
+		return replaceLastDrive(dir, storeDirs, id)
 	}
-	if storeDir := findStore(id.Store, storeDirs); storeDir != "" {
-		return lost, fmt.Errorf("drive %s is not lost: it was found in %s, so it needs no replacement", id.Store, storeDir)
+	if storeDir := findDrive(id.Drive, storeDirs); storeDir != "" {
+		return lost, fmt.Errorf("drive %s is not lost: it was found in %s, so it needs no replacement", id.Drive, storeDir)
 	}
 	own := filepath.Join(dir, StoreDir)
-	store, err := createStore(dir, own, id)
+	drive, err := createDrive(dir, own, id)
 	if err != nil {
 		return lost, err
 	}
-	lost, id.Store, id.NewStore = id.Store, store, layout.StoreID{}
-	id.Stores = append(id.Stores, KnownStore{Store: lost, Dir: own})
+	lost, id.Drive, id.NewDrive = id.Drive, drive, layout.DriveID{}
+	id.Drives = append(id.Drives, KnownDrive{Drive: lost, Dir: own})
 	return lost, Save(dir, id)
 }
 
-// ErrAllDrivesDead reports that ReplaceStore has no drive to replace.
+// ErrAllDrivesDead reports that ReplaceDrive has no drive to replace.
 var ErrAllDrivesDead = errors.New("all drives of this node are already marked dead; start the node with an empty drive in store_dirs")
 
-// replaceLastStore creates a drive in the first of storeDirs, for a node that has lost all its drives. Normally a
+// replaceLastDrive creates a drive in the first of storeDirs, for a node that has lost all its drives. Normally a
 // node creates a new drive by itself, once it learns from the cluster that the lost drives are marked dead. A node
 // without any drive cannot start, however, and so never learns that.
-func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.StoreID, err error) {
+func replaceLastDrive(dir string, storeDirs []string, id Identity) (lost layout.DriveID, err error) {
 	if len(storeDirs) == 0 {
 		return lost, errors.New("this node stores no chunks in its data directory; name the new drive with --store-dirs")
 	}
 	target := filepath.Clean(storeDirs[0])
-	for _, k := range id.Stores {
-		if at := findStore(k.Store, append([]string{k.Dir}, storeDirs...)); at != "" && !k.Dead {
-			return layout.StoreID{}, fmt.Errorf("drive %s is not lost: it was found in %s; start the node, and replace other drives with \"partctl drive replace\"", k.Store, at)
+	for _, k := range id.Drives {
+		if at := findDrive(k.Drive, append([]string{k.Dir}, storeDirs...)); at != "" && !k.Dead {
+			return layout.DriveID{}, fmt.Errorf("drive %s is not lost: it was found in %s; start the node, and replace other drives with \"partctl drive replace\"", k.Drive, at)
 		}
 		if !k.Dead && (lost.IsZero() || k.Dir == target) {
-			lost = k.Store
+			lost = k.Drive
 		}
 	}
 	if lost.IsZero() {
@@ -148,26 +148,26 @@ func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.
 	if _, err := os.Stat(target); err != nil || Unmounted(target) != "" {
 		return lost, fmt.Errorf("%s does not exist or is not mounted; mount an empty drive there first", target)
 	}
-	_, err = createStore(dir, target, id) // the next start adds the drive to Identity.Stores
+	_, err = createDrive(dir, target, id) // the next start adds the drive to Identity.Stores
 	return lost, err
 }
 
-// createStore creates an empty drive in storeDir, and saves its ID as Identity.NewStore.
-func createStore(dir, storeDir string, id Identity) (store layout.StoreID, err error) {
+// createDrive creates an empty drive in storeDir, and saves its ID as Identity.NewStore.
+func createDrive(dir, storeDir string, id Identity) (drive layout.DriveID, err error) {
 	if _, _, err := chunkstore.Identify(vfs.OS{}, storeDir); !errors.Is(err, fs.ErrNotExist) {
-		return store, fmt.Errorf("%s still holds drive data; to replace it, move the directory away first", storeDir)
+		return drive, fmt.Errorf("%s still holds drive data; to replace it, move the directory away first", storeDir)
 	}
 	// Save the ID before creating the drive. Otherwise a crash could leave a drive that the node does not
 	// recognize as its own.
-	id.NewStore = layout.NewStoreID()
+	id.NewDrive = layout.NewDriveID()
 	if err := Save(dir, id); err != nil {
-		return store, err
+		return drive, err
 	}
-	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: storeDir, ID: id.NewStore, Make: true, Cluster: id.Cluster})
+	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: storeDir, ID: id.NewDrive, Make: true, Cluster: id.Cluster})
 	if err != nil {
-		return store, err
+		return drive, err
 	}
-	return id.NewStore, disk.Close()
+	return id.NewDrive, disk.Close()
 }
 
 // repairFile restores the named file from its copy, if the file is missing or damaged. A damaged file is kept with

@@ -135,15 +135,15 @@ func TestRepairLetsAStoreOpenWithoutItsSegments(t *testing.T) {
 
 func TestOnlyALostStoreIsReplaced(t *testing.T) {
 	d := newCopied(t)
-	if _, err := ReplaceStore(d.path("data"), nil); err == nil {
+	if _, err := ReplaceDrive(d.path("data"), nil); err == nil {
 		t.Fatal("replaced a store that is there")
 	}
 	d.rename("data/store", "moved")
-	if _, err := ReplaceStore(d.path("data"), []string{d.path("moved")}); err == nil {
+	if _, err := ReplaceDrive(d.path("data"), []string{d.path("moved")}); err == nil {
 		t.Fatal("replaced a store that is in another directory")
 	}
 	d.check([]string{"a", "b"}, "store: store: --new-drive", "a: a", "b: b")
-	if lost, err := ReplaceStore(d.path("data"), nil); err != nil || lost != d.had[StoreDir] {
+	if lost, err := ReplaceDrive(d.path("data"), nil); err != nil || lost != d.had[StoreDir] {
 		t.Fatalf("ReplaceStore = %v, %v", lost, err)
 	}
 	d.check([]string{"a", "b", "moved"}, "store: new", "a: a", "b: b", "moved: store")
@@ -153,6 +153,6 @@ func TestAStartingNodeRestoresStoreIdentities(t *testing.T) {
 	d := newCopied(t)
 	d.write("data/store/store", "damaged")
 	d.rename("b/store", "elsewhere")
-	RestoreStoreIdentities(d.path("data"), []string{d.path("a"), d.path("b")}, d.id, slog.New(slog.DiscardHandler))
+	RestoreDriveIdentities(d.path("data"), []string{d.path("a"), d.path("b")}, d.id, slog.New(slog.DiscardHandler))
 	d.check([]string{"a", "b"}, "store: store", "a: a", "b: b")
 }

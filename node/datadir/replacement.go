@@ -22,7 +22,7 @@ const ReplacementFile = "replacement.json"
 // A node that finds it never bootstraps a cluster, and does not wait for an offline node of its name.
 type Replacement struct {
 	Former layout.NodeID  `json:"former,omitzero"` // the node that had the old disk; zero if no trace file names it
-	Drive  layout.StoreID `json:"drive,omitzero"`  // the drive on the old disk; zero if no trace file names it
+	Drive  layout.DriveID `json:"drive,omitzero"`  // the drive on the old disk; zero if no trace file names it
 }
 
 // SaveReplacement durably writes r to dir.

@@ -53,7 +53,7 @@ func TestAnEmptiedDirectoryIsForgottenUnlessItsDataMayExist(t *testing.T) {
 }
 
 func TestAnEmptiedDirectoryIsNotForgottenIfDrivesWereAdded(t *testing.T) {
-	dir, trace := filepath.Join(t.TempDir(), "data"), traceFile{Trace: aTrace(), Added: []KnownStore{{Dir: "/mnt/drive2", Added: true}}}
+	dir, trace := filepath.Join(t.TempDir(), "data"), traceFile{Trace: aTrace(), Added: []KnownDrive{{Dir: "/mnt/drive2", Added: true}}}
 	trace.Standalone = true
 	if err := errors.Join(os.Mkdir(dir, 0o700), writeTrace(traceOf(dir, dir), trace)); err != nil {
 		t.Fatal(err)

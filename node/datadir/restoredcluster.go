@@ -79,7 +79,7 @@ var (
 	// ErrNotNode reports that a directory is not the data directory of the expected node.
 	ErrNotNode = errors.New("not the data directory of a node")
 
-	errStore         = errors.New("wrong or missing drive")
+	errDrive         = errors.New("wrong or missing drive")
 	errAnotherBackup = errors.New("the backup file changed after it was verified; run the restore again")
 )
 
@@ -307,7 +307,7 @@ func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Suc
 // and then performs the remaining steps.
 func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error) (*Successor, error) {
 	to.Cluster = to.Predecessor.NewSuccessor()
-	if err := d.checkStore(to); err != nil {
+	if err := d.checkDrive(to); err != nil {
 		return nil, err
 	}
 	dir := d.newRegistryPath()
@@ -331,7 +331,7 @@ func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
 	if d.id.Cluster != from {
 		return nil, fmt.Errorf("%w: the data directory belongs to cluster %s, not to %s", ErrWrongCluster, d.id.Cluster, from)
 	}
-	if err := errors.Join(d.checkFormed(), d.checkStore(*s)); err != nil {
+	if err := errors.Join(d.checkFormed(), d.checkDrive(*s)); err != nil {
 		return nil, err
 	}
 	return s, d.begin(*s)
@@ -389,7 +389,7 @@ func (d *Directory) begin(s Successor) error {
 
 // finish performs steps 3 to 6.
 func (d *Directory) finish() error {
-	for _, step := range []func() error{d.relabelStore, d.quarantineRegistry, d.installRegistry, d.commitIdentity} {
+	for _, step := range []func() error{d.relabelDrive, d.quarantineRegistry, d.installRegistry, d.commitIdentity} {
 		if err := d.step(step); err != nil {
 			return err
 		}
@@ -407,56 +407,56 @@ func (d *Directory) set(change func(*Identity)) error {
 	return nil
 }
 
-func (d *Directory) storePath() string       { return filepath.Join(d.path, StoreDir) }
+func (d *Directory) drivePath() string       { return filepath.Join(d.path, StoreDir) }
 func (d *Directory) newRegistryPath() string { return filepath.Join(d.path, newRegistryDir) }
 
-// checkStore returns an error if relabelStore would find the wrong drive, or no drive, in the data directory.
-func (d *Directory) checkStore(to Successor) error {
-	if d.id.lacksOwnStore() {
+// checkDrive returns an error if relabelStore would find the wrong drive, or no drive, in the data directory.
+func (d *Directory) checkDrive(to Successor) error {
+	if d.id.lacksOwnDrive() {
 		return nil
 	}
-	store, cluster, err := chunkstore.Identify(vfs.OS{}, d.storePath())
+	drive, cluster, err := chunkstore.Identify(vfs.OS{}, d.drivePath())
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && d.id.Store.IsZero():
+	case errors.Is(err, fs.ErrNotExist) && d.id.Drive.IsZero():
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: drive %s of node %q is not in %s; check that it is mounted", errStore, d.id.Store, d.id.Name, d.storePath())
+		return fmt.Errorf("%w: drive %s of node %q is not in %s; check that it is mounted", errDrive, d.id.Drive, d.id.Name, d.drivePath())
 	case err != nil:
-		return fmt.Errorf("drive %s: %w", d.storePath(), err)
-	case !d.id.Store.IsZero() && store != d.id.Store:
-		return fmt.Errorf("%w: found drive %s in %s, but expected drive %s", errStore, store, d.storePath(), d.id.Store)
+		return fmt.Errorf("drive %s: %w", d.drivePath(), err)
+	case !d.id.Drive.IsZero() && drive != d.id.Drive:
+		return fmt.Errorf("%w: found drive %s in %s, but expected drive %s", errDrive, drive, d.drivePath(), d.id.Drive)
 	case cluster != d.id.Cluster && cluster != to.Cluster:
-		return fmt.Errorf("%w: drive %s belongs to cluster %s, but the node belongs to cluster %s", ErrWrongCluster, store, cluster, d.id.Cluster)
+		return fmt.Errorf("%w: drive %s belongs to cluster %s, but the node belongs to cluster %s", ErrWrongCluster, drive, cluster, d.id.Cluster)
 	}
 	return nil
 }
 
-// relabelStore performs step 3. For a new node, it creates the drive instead, and records the drive in node.json
+// relabelDrive performs step 3. For a new node, it creates the drive instead, and records the drive in node.json
 // so that later starts notice if the drive is missing.
-func (d *Directory) relabelStore() error {
-	if d.id.lacksOwnStore() {
-		return nil // the node's drives are all outside the data directory, and OpenStores relabels them at the next start
+func (d *Directory) relabelDrive() error {
+	if d.id.lacksOwnDrive() {
+		return nil // the node's drives are all outside the data directory, and OpenDrives relabels them at the next start
 	}
 	to := d.id.Successor.Cluster
-	if err := d.checkStore(*d.id.Successor); err != nil {
+	if err := d.checkDrive(*d.id.Successor); err != nil {
 		return err
 	}
-	store, _, err := chunkstore.Identify(vfs.OS{}, d.storePath())
+	drive, _, err := chunkstore.Identify(vfs.OS{}, d.drivePath())
 	if errors.Is(err, fs.ErrNotExist) {
-		disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: d.storePath(), Cluster: to})
+		disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: d.drivePath(), Cluster: to})
 		if err != nil {
 			return err
 		}
-		store, err = disk.ID(), disk.Close()
+		drive, err = disk.ID(), disk.Close()
 		if err != nil {
 			return err
 		}
 	} else if err != nil {
 		return err
-	} else if err := chunkstore.Relabel(vfs.OS{}, d.storePath(), d.id.Cluster, to); err != nil {
+	} else if err := chunkstore.Relabel(vfs.OS{}, d.drivePath(), d.id.Cluster, to); err != nil {
 		return err
 	}
-	return d.set(func(id *Identity) { id.Store = store })
+	return d.set(func(id *Identity) { id.Drive = drive })
 }
 
 // quarantineRegistry performs step 4, unless the new registry has already been moved into place.

@@ -70,7 +70,7 @@ func oneNode(t *testing.T) (dir string, id Identity, backup []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	id.Store, id.Registry = disk.ID(), 1
+	id.Drive, id.Registry = disk.ID(), 1
 	if err := errors.Join(chunkstoretest.Write(t.Context(), disk, chunk, nil, content), disk.Close(), Save(dir, id)); err != nil {
 		t.Fatal(err)
 	}
@@ -220,14 +220,14 @@ func checkMoved(t *testing.T, dir string, old Identity, by Takeover) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id.Node != old.Node || id.Store != old.Store || !id.Formed || id.CurrentGeneration() != 2 || id.Predecessor() != old.Cluster ||
+	if id.Node != old.Node || id.Drive != old.Drive || !id.Formed || id.CurrentGeneration() != 2 || id.Predecessor() != old.Cluster ||
 		id.Cluster == old.Cluster || id.Successor != nil || id.Bootstrapped || id.Made() != (by != ByAdopt) {
 		t.Errorf("identity %+v after %+v", id, old)
 	}
 	if _, err := os.Stat(filepath.Join(dir, QuarantinedPrefix+"1", "vote")); err != nil {
 		t.Errorf("the old registry: %v", err)
 	}
-	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(dir, StoreDir), ID: old.Store, Cluster: id.Cluster})
+	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(dir, StoreDir), ID: old.Drive, Cluster: id.Cluster})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -328,7 +328,7 @@ func TestTakeoverRefuses(t *testing.T) {
 			_, err := d.Restore(before, bytes.NewReader(backup), metadata.Credentials{}, quiet)
 			return err
 		}, errAnotherBackup},
-		{"store of another node", change(func(id *Identity) { id.Store = layout.NewStoreID() }), restore, errStore},
+		{"store of another node", change(func(id *Identity) { id.Drive = layout.NewDriveID() }), restore, errDrive},
 		{"store of another cluster", func(*testing.T) { relabel(id.Cluster, other) }, func(d *Directory) error {
 			err := restore(d)
 			relabel(other, id.Cluster)
@@ -412,12 +412,12 @@ func TestRestoreIntoAnEmptyDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	id, err := Load(dir, "node1")
-	if err != nil || id.Node == old.Node || id.Store.IsZero() || id.Predecessor() != old.Cluster || !id.Made() {
+	if err != nil || id.Node == old.Node || id.Drive.IsZero() || id.Predecessor() != old.Cluster || !id.Made() {
 		t.Fatalf("identity %+v, %v", id, err)
 	}
-	store, cluster, err := chunkstore.Identify(vfs.OS{}, filepath.Join(dir, StoreDir))
-	if err != nil || store != id.Store || cluster != id.Cluster {
-		t.Errorf("store %s of cluster %s, %v; want %s of %s", store, cluster, err, id.Store, id.Cluster)
+	drive, cluster, err := chunkstore.Identify(vfs.OS{}, filepath.Join(dir, StoreDir))
+	if err != nil || drive != id.Drive || cluster != id.Cluster {
+		t.Errorf("store %s of cluster %s, %v; want %s of %s", drive, cluster, err, id.Drive, id.Cluster)
 	}
 	r := openRegistry(t, dir, id)
 	if _, err := r.Bucket(t.Context(), "kept"); err != nil {
@@ -456,7 +456,7 @@ func running(t *testing.T, cluster func() layout.ClusterID, calls map[string]pee
 	p := Peer{Node: layout.NewNodeID(), Name: "node3", Addr: l.Addr().String(), TLS: true}
 	server, err := peer.NewServer(peer.ServerConfig{
 		Self: p.Node, Cluster: cluster, Secret: secret, TLS: p.TLS, Calls: calls,
-		Stores: func(layout.StoreID) (chunkstore.Store, bool) { return nil, false },
+		Drives: func(layout.DriveID) (chunkstore.Store, bool) { return nil, false },
 	})
 	if err != nil {
 		t.Fatal(err)

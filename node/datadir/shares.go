@@ -31,7 +31,7 @@ type Share struct {
 	Split   string                 `json:"split"` // random
 	Node    layout.NodeID          `json:"node"`
 	Made    time.Time              `json:"made"`
-	Holders map[layout.StoreID]int `json:"holders"`  // the drives that get a share, each with the number of its disk
+	Holders map[layout.DriveID]int `json:"holders"`  // the drives that get a share, each with the number of its disk
 	HasKeys bool                   `json:"has_keys"` // the secrets are more than the admin token, which a node can generate again
 
 	Disk  int            `json:"disk"`
@@ -40,7 +40,7 @@ type Share struct {
 }
 
 // Split returns the shares of a new split, by the disk numbers in holders.
-func (f SecretFiles) Split(node layout.NodeID, holders map[layout.StoreID]int) (map[int]Share, error) {
+func (f SecretFiles) Split(node layout.NodeID, holders map[layout.DriveID]int) (map[int]Share, error) {
 	text, err := json.Marshal(f)
 	if err != nil {
 		return nil, err

@@ -29,9 +29,9 @@ func secretFilesOf(t *testing.T, s Secrets) SecretFiles {
 // splitAmong makes a split with one disk for each drive, and writes the shares of the first `written` drives.
 func splitAmong(t *testing.T, files SecretFiles, node layout.NodeID, drives []string, written int) map[int]Share {
 	t.Helper()
-	holders := map[layout.StoreID]int{}
+	holders := map[layout.DriveID]int{}
 	for i := range drives {
-		holders[layout.NewStoreID()] = i
+		holders[layout.NewDriveID()] = i
 	}
 	shares, err := files.Split(node, holders)
 	for i, drive := range drives[:written] {

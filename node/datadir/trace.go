@@ -33,7 +33,7 @@ type Trace struct {
 	// because the cluster may have grown while its drive was missing. If Vote is "", LeaveTrace keeps the recorded value.
 	Vote Vote `json:"vote,omitempty"`
 	// Drive is the drive in the data directory. LeaveTrace sets it.
-	Drive layout.StoreID `json:"drive,omitzero"`
+	Drive layout.DriveID `json:"drive,omitzero"`
 }
 
 // Vote says which nodes were voters of the registry. It is "" if that is unknown.
@@ -50,7 +50,7 @@ type traceFile struct {
 	Trace
 	// Added lists the drives that an operator added to the running node, and that are therefore not in its
 	// settings. If the data directory is lost, only this list says where those drives are.
-	Added []KnownStore `json:"added_drives,omitempty"`
+	Added []KnownDrive `json:"added_drives,omitempty"`
 	// Dirs lists the directories of all drives outside the data directory, for commands that lack the node's settings.
 	Dirs []string `json:"drive_dirs,omitempty"`
 }
@@ -70,15 +70,15 @@ func leaveTrace(dir string, trace Trace, mountOf func(dir string) (string, error
 	if vfs.Inconclusive(err) {
 		return err
 	}
-	trace.Drive = id.Store
-	t := traceFile{Trace: trace, Added: id.AddedStores()}
+	trace.Drive = id.Drive
+	t := traceFile{Trace: trace, Added: id.AddedDrives()}
 	if err != nil {
-		t.Added = addedStores(dir)
+		t.Added = addedDrives(dir)
 	}
 	if old, _, _ := nearestTrace(dir); t.Vote == "" && old.Node == t.Node && old.Cluster == t.Cluster {
 		t.Vote = old.Vote
 	}
-	for _, k := range id.Stores {
+	for _, k := range id.Drives {
 		if k.Dir != "" && !k.Dead {
 			t.Dirs = append(t.Dirs, absolute(k.Dir))
 		}

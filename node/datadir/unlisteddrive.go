@@ -15,7 +15,7 @@ import (
 type UnlistedError struct{ UsedDrive }
 
 func (e UnlistedError) Error() string {
-	return fmt.Sprintf("cannot use drive %s: %v, or was added after a backup that has been restored; do not erase it", e.Store, errForeign)
+	return fmt.Sprintf("cannot use drive %s: %v, or was added after a backup that has been restored; do not erase it", e.Drive, errForeign)
 }
 
 // descendsFrom reports whether the node's cluster is c, or has taken over the drives of c.
@@ -30,14 +30,14 @@ func (id Identity) whyUnlisted(drive UsedDrive) error {
 	}
 	return fmt.Errorf("cannot use drive %s: %w, in cluster %s. Return it there, or restore a registry backup of that cluster. "+
 		"To delete its data permanently and use the drive here, stop the node and run: %s",
-		drive.Store, errForeign, drive.Cluster, emptyCommand(drive.Dir))
+		drive.Drive, errForeign, drive.Cluster, emptyCommand(drive.Dir))
 }
 
-// addStores lists those of the drives that the node does not own yet.
-func (id *Identity) addStores(drives ...KnownStore) {
+// addDrives lists those of the drives that the node does not own yet.
+func (id *Identity) addDrives(drives ...KnownDrive) {
 	for _, k := range drives {
-		if !k.Store.IsZero() && !id.owns(k.Store) {
-			id.Stores = append(slices.Clip(id.Stores), k)
+		if !k.Drive.IsZero() && !id.owns(k.Drive) {
+			id.Drives = append(slices.Clip(id.Drives), k)
 		}
 	}
 }
@@ -46,21 +46,21 @@ func (id *Identity) addStores(drives ...KnownStore) {
 // be newer than the registry, and not be mounted yet.
 func (id *Identity) inheritAdded(dir string) {
 	if trace, _, _ := nearestTrace(dir); trace.Node == id.Node {
-		id.addStores(trace.Added...)
+		id.addDrives(trace.Added...)
 	}
 }
 
 // Accept makes an unlisted drive one of the node's, and returns it as Identify does. It starts the restore hold,
 // because the registry may not reference all chunks that are needed from the drive.
-func (cfg StoresConfig) Accept(drive UsedDrive) Store {
+func (cfg DrivesConfig) Accept(drive UsedDrive) Drive {
 	o := cfg.opener()
-	s := Store{Dir: drive.Dir}
+	s := Drive{Dir: drive.Dir}
 	if s.Err = drive.checkUnused(); s.Err != nil {
 		return s
 	}
-	known := o.foundIn(KnownStore{Store: drive.Store}, drive.Dir)
+	known := o.foundIn(KnownDrive{Drive: drive.Drive}, drive.Dir)
 	s.Err = o.change(func(id *Identity) {
-		id.addStores(known)
+		id.addDrives(known)
 		id.RestoreHold = true
 	})
 	if s.Err == nil {

@@ -20,7 +20,7 @@ import (
 // every request. Run tests each avoided drive periodically with a trial, such as TrialWrite or TrialRead. A drive
 // is avoided until it passes a trial.
 type Avoidance struct {
-	trial   func(ctx context.Context, id layout.StoreID) error
+	trial   func(ctx context.Context, id layout.DriveID) error
 	changed func() // called when a drive is added or removed
 	log     *slog.Logger
 
@@ -28,7 +28,7 @@ type Avoidance struct {
 	due  *time.Timer   // fires for the next round; stopped while no drive is avoided
 
 	mu     sync.Mutex
-	stores map[layout.StoreID]*avoided
+	drives map[layout.DriveID]*avoided
 	round  chan struct{} // closed when the current round of trials ends; between rounds, it is the channel of the next round
 }
 
@@ -42,13 +42,13 @@ type avoided struct {
 
 // NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
 // starts or stops avoiding a drive.
-func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed func(), log *slog.Logger) *Avoidance {
+func NewAvoidance(trial func(context.Context, layout.DriveID) error, changed func(), log *slog.Logger) *Avoidance {
 	if changed == nil {
 		changed = func() {}
 	}
 	a := &Avoidance{
 		trial: trial, changed: changed, log: log,
-		wake: make(chan struct{}, 1), due: time.NewTimer(trialInterval), stores: make(map[layout.StoreID]*avoided), round: make(chan struct{}),
+		wake: make(chan struct{}, 1), due: time.NewTimer(trialInterval), drives: make(map[layout.DriveID]*avoided), round: make(chan struct{}),
 	}
 	a.due.Stop()
 	return a
@@ -70,16 +70,16 @@ const (
 )
 
 // Add starts to avoid a drive that has failed, and records the error.
-func (a *Avoidance) Add(id layout.StoreID, why error) {
+func (a *Avoidance) Add(id layout.DriveID, why error) {
 	a.mu.Lock()
-	fresh := a.stores[id] == nil
-	if len(a.stores) == 0 {
+	fresh := a.drives[id] == nil
+	if len(a.drives) == 0 {
 		a.due.Reset(trialInterval)
 	}
 	if fresh {
-		a.stores[id] = &avoided{since: time.Now(), shortTrial: semaphore.NewWeighted(1), slowTrial: semaphore.NewWeighted(1)}
+		a.drives[id] = &avoided{since: time.Now(), shortTrial: semaphore.NewWeighted(1), slowTrial: semaphore.NewWeighted(1)}
 	}
-	a.stores[id].why = why
+	a.drives[id].why = why
 	a.mu.Unlock()
 	if fresh {
 		a.log.Info("avoiding a drive until it responds again", "store", id, "err", why)
@@ -87,19 +87,19 @@ func (a *Avoidance) Add(id layout.StoreID, why error) {
 	}
 }
 
-func (a *Avoidance) has(id layout.StoreID) bool { return a.Why(id) != nil }
+func (a *Avoidance) has(id layout.DriveID) bool { return a.Why(id) != nil }
 
 // Why returns the latest error of an avoided drive, or nil if the drive is not avoided.
-func (a *Avoidance) Why(id layout.StoreID) error {
+func (a *Avoidance) Why(id layout.DriveID) error {
 	_, why := a.Since(id)
 	return why
 }
 
 // Since is like Why, and also returns the time since which the drive has been avoided.
-func (a *Avoidance) Since(id layout.StoreID) (since time.Time, why error) {
+func (a *Avoidance) Since(id layout.DriveID) (since time.Time, why error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if d := a.stores[id]; d != nil {
+	if d := a.drives[id]; d != nil {
 		return d.since, d.why
 	}
 	return time.Time{}, nil
@@ -120,7 +120,7 @@ func (a *Avoidance) Run(ctx context.Context) error {
 		a.due.Reset(trialInterval)
 		a.retry(ctx, timeout)
 		a.mu.Lock()
-		if len(a.stores) == 0 {
+		if len(a.drives) == 0 {
 			a.due.Stop()
 		}
 		close(a.round)
@@ -145,7 +145,7 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 // retry runs one round of trials. It returns within the timeout, even if a trial is blocked on a local drive.
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	a.mu.Lock()
-	drives := maps.Clone(a.stores)
+	drives := maps.Clone(a.drives)
 	a.mu.Unlock()
 	var wg sync.WaitGroup
 	for id, d := range drives {
@@ -169,7 +169,7 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 }
 
 // runShortTrial tests a drive once the trial of the previous round has returned. The timeout includes that wait.
-func (a *Avoidance) runShortTrial(ctx context.Context, id layout.StoreID, d *avoided, timeout time.Duration) error {
+func (a *Avoidance) runShortTrial(ctx context.Context, id layout.DriveID, d *avoided, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := d.shortTrial.Acquire(ctx, 1); err != nil {
@@ -189,7 +189,7 @@ func (a *Avoidance) runShortTrial(ctx context.Context, id layout.StoreID, d *avo
 }
 
 // startSlowTrial tests a drive in the background with slowTrialTimeout, unless such a trial is running.
-func (a *Avoidance) startSlowTrial(ctx context.Context, id layout.StoreID, d *avoided) {
+func (a *Avoidance) startSlowTrial(ctx context.Context, id layout.DriveID, d *avoided) {
 	if !d.slowTrial.TryAcquire(1) {
 		return
 	}
@@ -202,14 +202,14 @@ func (a *Avoidance) startSlowTrial(ctx context.Context, id layout.StoreID, d *av
 }
 
 // readmitIfWorking runs a trial, and stops avoiding the drive if it passes. It blocks for as long as a local drive hangs.
-func (a *Avoidance) readmitIfWorking(ctx context.Context, id layout.StoreID, d *avoided) error {
+func (a *Avoidance) readmitIfWorking(ctx context.Context, id layout.DriveID, d *avoided) error {
 	if err := a.trial(ctx, id); err != nil {
 		return err
 	}
 	a.mu.Lock()
-	readmitted := a.stores[id] == d // otherwise another trial has passed, and the drive may have failed again since
+	readmitted := a.drives[id] == d // otherwise another trial has passed, and the drive may have failed again since
 	if readmitted {
-		delete(a.stores, id)
+		delete(a.drives, id)
 	}
 	a.mu.Unlock()
 	if readmitted {

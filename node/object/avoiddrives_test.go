@@ -19,7 +19,7 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 		var broken atomic.Bool
 		var changes atomic.Int32
 		broken.Store(true)
-		a := NewAvoidance(func(ctx context.Context, _ layout.StoreID) error {
+		a := NewAvoidance(func(ctx context.Context, _ layout.DriveID) error {
 			if broken.Load() {
 				<-ctx.Done()                 // a frozen peer
 				time.Sleep(time.Millisecond) // a call takes a moment to end
@@ -31,7 +31,7 @@ func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- a.Run(ctx) }()
 
-		id := layout.NewStoreID()
+		id := layout.NewDriveID()
 		a.Add(id, errors.New("write failed"))
 		a.Add(id, errors.New("write failed"))
 		if changes.Load() != 1 {
@@ -59,7 +59,7 @@ func TestRecheckTestsADriveWhosePreviousTrialReturnsLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const late = 300 * time.Millisecond
 		recovery := time.Now().Add(trialInterval + trialTimeout + late/3)
-		a := NewAvoidance(func(ctx context.Context, _ layout.StoreID) error {
+		a := NewAvoidance(func(ctx context.Context, _ layout.DriveID) error {
 			if time.Now().Before(recovery) {
 				<-ctx.Done()
 				time.Sleep(late)
@@ -67,7 +67,7 @@ func TestRecheckTestsADriveWhosePreviousTrialReturnsLate(t *testing.T) {
 			return tick.Sleep(ctx, time.Millisecond)
 		}, nil, slog.New(slog.DiscardHandler))
 		go a.Run(t.Context())
-		id := layout.NewStoreID()
+		id := layout.NewDriveID()
 		a.Add(id, errors.New("write failed"))
 		time.Sleep(time.Until(recovery)) // the second round has begun, and the first round's trial has not returned
 		a.Recheck(t.Context())
@@ -118,9 +118,9 @@ func TestTrials(t *testing.T) {
 // A trial of a local drive that hangs ignores its context.
 func TestAHungTrialDoesNotKeepASlowDriveAvoided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hung, slow := layout.NewStoreID(), layout.NewStoreID()
+		hung, slow := layout.NewDriveID(), layout.NewDriveID()
 		var blocked atomic.Int32
-		a := NewAvoidance(func(ctx context.Context, id layout.StoreID) error {
+		a := NewAvoidance(func(ctx context.Context, id layout.DriveID) error {
 			if id == hung {
 				blocked.Add(1)
 				<-t.Context().Done()

@@ -29,7 +29,7 @@ const (
 
 // StoredLabel returns the label of any chunk of a part. It prefers a local drive, which takes no round trip. If
 // all labels are damaged, it returns one without the bucket and the key, because the data may still be intact.
-func (s *Service) StoredLabel(ctx context.Context, p metadata.OwnedPart, drives holders.Stores) ([]byte, error) {
+func (s *Service) StoredLabel(ctx context.Context, p metadata.OwnedPart, drives holders.Drives) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, labelTimeout)
 	defer cancel()
 	type result struct {
@@ -77,14 +77,14 @@ func (s *Service) nearestChunks(l layout.Layout) []int {
 }
 
 // chunkLabel reads the label of chunk i from its holder, or else from a former one.
-func chunkLabel(ctx context.Context, drives holders.Stores, l layout.Layout, i int) ([]byte, error) {
+func chunkLabel(ctx context.Context, drives holders.Drives, l layout.Layout, i int) ([]byte, error) {
 	stores := drives.Formers(l, i)
 	holder, failures := drives.Holder(l, i)
 	if failures == nil {
 		stores = append([]chunkstore.Store{holder}, stores...)
 	}
-	for _, store := range stores {
-		info, err := store.Stat(ctx, l.Chunk(i))
+	for _, drive := range stores {
+		info, err := drive.Stat(ctx, l.Chunk(i))
 		if err == nil {
 			return info.Label, nil
 		}

@@ -132,9 +132,9 @@ func (s *Service) drop(ctx context.Context, p stored) {
 		if !p.Layout.IsDurable(i) {
 			continue
 		}
-		store, err := s.cfg.Holders.Store(p.place.Store(i))
+		drive, err := s.cfg.Holders.Drive(p.place.Drive(i))
 		if err == nil {
-			err = store.Delete(ctx, p.Layout.Chunk(i))
+			err = drive.Delete(ctx, p.Layout.Chunk(i))
 		}
 		if err != nil && !errors.Is(err, chunkstore.ErrNotFound) {
 			s.cfg.Logger.InfoContext(ctx, "cannot delete a chunk of a rejected write; garbage collection will free it", "chunk", p.Layout.Chunk(i), "err", err)

@@ -62,9 +62,9 @@ type driveBench struct {
 
 func newDriveBench(t *testing.T) *driveBench {
 	b := &driveBench{}
-	view := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
+	view := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
 	group := layout.Group{Epoch: 1, Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}}
-	stores := map[layout.StoreID]*drive{}
+	drives := map[layout.DriveID]*drive{}
 	for range group.Scheme.Total() {
 		d := &drive{fs: vfs.NewMem()}
 		var err error
@@ -73,9 +73,9 @@ func newDriveBench(t *testing.T) *driveBench {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = d.Close() }) // all writes have finished
-		b.drives, stores[d.ID()] = append(b.drives, d), d
+		b.drives, drives[d.ID()] = append(b.drives, d), d
 		group.Slots = append(group.Slots, d.ID())
-		view.Stores[d.ID()] = layout.StoreState{ID: d.ID(), Alive: true, Writable: true}
+		view.Drives[d.ID()] = layout.DriveStatus{ID: d.ID(), Alive: true, Writable: true}
 	}
 	view.Groups = []layout.Group{group}
 	log := slog.New(slog.DiscardHandler)
@@ -83,14 +83,14 @@ func newDriveBench(t *testing.T) *driveBench {
 		Engine: erasure.New(erasure.Config{Hedge: time.Hour, Stall: time.Hour}),
 		Holders: &holders.Lookup{
 			View: func() *layout.View { return view },
-			Store: func(id layout.StoreID) (chunkstore.Store, error) {
-				if stores[id].gone.Load() {
+			Drive: func(id layout.DriveID) (chunkstore.Store, error) {
+				if drives[id].gone.Load() {
 					return chunkstore.NewMemory(), nil
 				}
-				return stores[id], nil
+				return drives[id], nil
 			},
 		},
-		Attempts: &Attempts{Now: func() layout.RegistryTime { return 1 }}, Avoid: func(layout.StoreID, error) {},
+		Attempts: &Attempts{Now: func() layout.RegistryTime { return 1 }}, Avoid: func(layout.DriveID, error) {},
 		AvoidReads: NewAvoidance(nil, nil, log), Now: time.Now, Logger: log,
 		Suspect: func(layout.UploadID, metadata.Part, int, error) {},
 	})

@@ -89,8 +89,8 @@ func (d *DiscardFilter) Has(p metadata.OwnedPart) (bool, error) {
 	return err == nil && len(live) == 0, err
 }
 
-// ReencodeStores returns how many drives are busy while a part is re-encoded from one scheme to another, in a
+// ReencodeDrives returns how many drives are busy while a part is re-encoded from one scheme to another, in a
 // cluster with the given number of drives.
-func ReencodeStores(from, to layout.Scheme, stores int) int {
-	return min(int(from.Data)+to.Total(), stores)
+func ReencodeDrives(from, to layout.Scheme, drives int) int {
+	return min(int(from.Data)+to.Total(), drives)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // fullDrives has one element for each chunk of a payload that was refused for lack of space, in any attempt.
-type fullDrives []layout.StoreID
+type fullDrives []layout.DriveID
 
 // explainFull replaces the error of a write with layout.ErrDrivesFull if a retry would not help: too few drives
 // remain without the full ones, or more chunks were refused than parity makes up for. Otherwise it returns err, which
@@ -25,11 +25,11 @@ func (s *Service) explainFull(ctx context.Context, size int64, full fullDrives, 
 	}
 	s.cfg.Recheck(ctx)
 	view := *s.cfg.Holders.View()
-	view.Stores = maps.Clone(view.Stores)
+	view.Drives = maps.Clone(view.Drives)
 	for _, id := range full {
-		state := view.Stores[id]
+		state := view.Drives[id]
 		state.Writable, state.Full = false, true
-		view.Stores[id] = state
+		view.Drives[id] = state
 	}
 	switch next, refusal := layout.Place(&view, layout.AttemptID{}, size); {
 	case errors.Is(refusal, layout.ErrDrivesFull):

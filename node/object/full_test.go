@@ -34,8 +34,8 @@ func TestDrivesThatFillDuringAWriteAreReportedAsFull(t *testing.T) {
 
 func TestALateTrialDoesNotHideThatADriveIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		late := func(context.Context, layout.StoreID) error { return context.DeadlineExceeded }
-		a, id := NewAvoidance(late, func() {}, slog.New(slog.DiscardHandler)), layout.NewStoreID()
+		late := func(context.Context, layout.DriveID) error { return context.DeadlineExceeded }
+		a, id := NewAvoidance(late, func() {}, slog.New(slog.DiscardHandler)), layout.NewDriveID()
 		a.Add(id, chunkstore.ErrFull)
 		a.retry(t.Context(), trialTimeout)
 		if why := a.Why(id); !errors.Is(why, chunkstore.ErrFull) {

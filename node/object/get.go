@@ -229,15 +229,15 @@ func (s *Service) unlikelyChunks(l layout.Layout) (mask uint32) {
 	view := s.cfg.Holders.View()
 	group, known := view.GroupOf(l)
 	for i, slot := range l.Slots {
-		if !known || !l.IsDurable(i) || !s.likelyAvailable(view, group.Slots[slot]) && !slices.ContainsFunc(group.Formers(slot), func(id layout.StoreID) bool { return s.likelyAvailable(view, id) }) {
+		if !known || !l.IsDurable(i) || !s.likelyAvailable(view, group.Slots[slot]) && !slices.ContainsFunc(group.Formers(slot), func(id layout.DriveID) bool { return s.likelyAvailable(view, id) }) {
 			mask |= 1 << i
 		}
 	}
 	return mask
 }
 
-func (s *Service) likelyAvailable(view *layout.View, id layout.StoreID) bool {
-	return view.Stores[id].Alive && view.Stores[id].Pace == layout.PaceNormal && !s.cfg.AvoidReads.has(id)
+func (s *Service) likelyAvailable(view *layout.View, id layout.DriveID) bool {
+	return view.Drives[id].Alive && view.Drives[id].Pace == layout.PaceNormal && !s.cfg.AvoidReads.has(id)
 }
 
 // logUnreadable logs a chunk that could not be read. Only a corrupt chunk gets a warning. Other causes, such as an

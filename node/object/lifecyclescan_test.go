@@ -44,8 +44,8 @@ func newAgingStore(t testing.TB, v metadata.Version) *agingStore {
 	}
 	node, group := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}, layout.Group{Epoch: 1}
 	for i := range byte(3) {
-		node.Stores = append(node.Stores, metadata.Store{ID: layout.StoreID{i + 1}, CapacityBytes: 1 << 40})
-		group.Slots = append(group.Slots, layout.StoreID{i + 1})
+		node.Stores = append(node.Stores, metadata.Drive{ID: layout.DriveID{i + 1}, CapacityBytes: 1 << 40})
+		group.Slots = append(group.Slots, layout.DriveID{i + 1})
 	}
 	var err error
 	s.incarnation, err = s.StartNode(t.Context(), node)

@@ -307,34 +307,34 @@ func (s *Service) sink(ctx context.Context, id layout.AttemptID, place layout.Pl
 		Quorum: place.WriteQuorum(id),
 		Floor:  int(place.Scheme.Data),
 		Create: func(ctx context.Context, i int) (erasure.ShardWriter, error) {
-			if place.Store(i).IsZero() {
-				return nil, errNoStore
+			if place.Drive(i).IsZero() {
+				return nil, errNoDrive
 			}
-			store, err := s.cfg.Holders.Store(place.Store(i))
+			drive, err := s.cfg.Holders.Drive(place.Drive(i))
 			if err != nil {
 				return nil, err
 			}
-			return store.Create(ctx, layout.ChunkID{Attempt: id, Index: uint8(i)}, encoded)
+			return drive.Create(ctx, layout.ChunkID{Attempt: id, Index: uint8(i)}, encoded)
 		},
-		GiveUp: func(i int, since time.Time) bool { return s.cfg.GiveUp != nil && s.cfg.GiveUp(place.Store(i), since) },
-		Busy:   func(i int) bool { return s.cfg.Busy != nil && s.cfg.Busy(place.Store(i)) },
+		GiveUp: func(i int, since time.Time) bool { return s.cfg.GiveUp != nil && s.cfg.GiveUp(place.Drive(i), since) },
+		Busy:   func(i int) bool { return s.cfg.Busy != nil && s.cfg.Busy(place.Drive(i)) },
 		Report: func(i int, err error) {
-			if place.Store(i).IsZero() {
+			if place.Drive(i).IsZero() {
 				return
 			}
-			s.cfg.Logger.InfoContext(ctx, "chunk not written", "attempt", id, "chunk", i, "store", place.Store(i), "err", err)
+			s.cfg.Logger.InfoContext(ctx, "chunk not written", "attempt", id, "chunk", i, "store", place.Drive(i), "err", err)
 			if errors.Is(err, chunkstore.ErrFull) {
-				*full = append(*full, place.Store(i))
-				chunkstore.NoteExhausted(ctx, place.Store(i))
+				*full = append(*full, place.Drive(i))
+				chunkstore.NoteExhausted(ctx, place.Drive(i))
 			}
-			s.cfg.Avoid(place.Store(i), err)
+			s.cfg.Avoid(place.Drive(i), err)
 		},
 	}
 }
 
-// errNoStore is the error for a chunk whose slot in the placement group has no drive assigned. Healing creates the
+// errNoDrive is the error for a chunk whose slot in the placement group has no drive assigned. Healing creates the
 // chunk once the slot has one.
-var errNoStore = errors.New("the slot has no drive yet")
+var errNoDrive = errors.New("the slot has no drive yet")
 
 // emptyPart returns the record for an empty payload. Such a part has no chunks.
 func (s *Service) emptyPart(p Payload, l label) (stored, error) {

@@ -16,30 +16,30 @@ func Place(ctx context.Context, v *layout.View, attempt layout.AttemptID, size i
 	if exhausted == nil {
 		return layout.Place(v, attempt, size)
 	}
-	rebuilding := withFullDrives(v, exhausted, func(id layout.StoreID) bool { return awaitsRebuild(v, id) })
+	rebuilding := withFullDrives(v, exhausted, func(id layout.DriveID) bool { return awaitsRebuild(v, id) })
 	p, err := layout.Place(rebuilding, attempt, size)
 	if err == nil && !(layout.Layout{Scheme: p.Scheme, Size: size}).NarrowIn(p.Group.Purpose) {
 		return p, nil
 	}
-	return layout.Place(withFullDrives(v, exhausted, func(layout.StoreID) bool { return true }), attempt, size)
+	return layout.Place(withFullDrives(v, exhausted, func(layout.DriveID) bool { return true }), attempt, size)
 }
 
 // withFullDrives returns a view in which the chosen full drives are writable, and the exhausted ones are not.
-func withFullDrives(v *layout.View, exhausted *sync.Map, chosen func(layout.StoreID) bool) *layout.View {
+func withFullDrives(v *layout.View, exhausted *sync.Map, chosen func(layout.DriveID) bool) *layout.View {
 	changed := *v
-	changed.Stores = maps.Clone(v.Stores)
-	for id, s := range v.Stores {
+	changed.Drives = maps.Clone(v.Drives)
+	for id, s := range v.Drives {
 		if _, refused := exhausted.Load(id); refused {
 			s.Writable, s.Full = false, true
 		} else if s.Full && chosen(id) {
 			s.Writable, s.Full = true, false
 		}
-		changed.Stores[id] = s
+		changed.Drives[id] = s
 	}
 	return &changed
 }
 
-func awaitsRebuild(v *layout.View, drive layout.StoreID) bool {
+func awaitsRebuild(v *layout.View, drive layout.DriveID) bool {
 	for _, g := range v.Groups {
 		for slot, holder := range g.Slots {
 			if holder == drive && g.Unsettled(uint8(slot)) {

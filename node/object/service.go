@@ -62,13 +62,13 @@ type Config struct {
 	//
 	// Recheck is called when a write cannot proceed. It blocks until the node has finished starting and has tested
 	// whether the skipped drives work again.
-	Avoid   func(layout.StoreID, error)
+	Avoid   func(layout.DriveID, error)
 	Recheck func(context.Context)
 	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the
 	// given time.
-	GiveUp func(id layout.StoreID, since time.Time) bool
+	GiveUp func(id layout.DriveID, since time.Time) bool
 	// Busy, if set, reports whether a drive is saturated but working. Writes wait for such a drive.
-	Busy func(layout.StoreID) bool
+	Busy func(layout.DriveID) bool
 	// FullMessage, if set, returns what to tell a client whose write is refused because the drives are full. "" selects
 	// the usual message of the API, which advises deleting objects.
 	FullMessage func() string

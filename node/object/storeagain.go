@@ -55,11 +55,11 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 		Size:   l.Size,
 		Last:   (1<<len(l.Slots) - 1) &^ l.Durable,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			store, err := s.cfg.Holders.Store(place.Store(i)) // the drive that was written to, even if the slot has moved
+			drive, err := s.cfg.Holders.Drive(place.Drive(i)) // the drive that was written to, even if the slot has moved
 			if err != nil {
 				return nil, err
 			}
-			return store.Open(ctx, l.Chunk(i), first, count)
+			return drive.Open(ctx, l.Chunk(i), first, count)
 		},
 		Report: func(i int, err error) {
 			s.logUnreadable(ctx, l.Chunk(i), err)

@@ -39,12 +39,12 @@ func testAdmission(t *testing.T, tls bool) {
 		{"both without cluster, by address", none, none, testSecret, layout.NodeID{}, nil, peer.ErrWrongCluster, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			store := chunkstore.NewMemory()
+			drive := chunkstore.NewMemory()
 			echo := func(_ context.Context, _ layout.NodeID, request []byte) ([]byte, error) { return request, nil }
 			addr := serve(t, peer.ServerConfig{
 				TLS:            tls,
 				Cluster:        func() layout.ClusterID { return tc.callee },
-				Stores:         func(layout.StoreID) (chunkstore.Store, bool) { return store, true },
+				Drives:         func(layout.DriveID) (chunkstore.Store, bool) { return drive, true },
 				Calls:          map[string]peer.Handler{"echo": echo},
 				FormationCalls: map[string]peer.Handler{"hello": echo},
 			})
@@ -69,7 +69,7 @@ func testAdmission(t *testing.T, tls bool) {
 			if tc.to.IsZero() {
 				return
 			}
-			checkChunksRefused(t, c.Store(tc.to, storeID), store, tc.chunks)
+			checkChunksRefused(t, c.Drive(tc.to, driveID), drive, tc.chunks)
 			conn, err := c.DialRaft(t.Context(), tc.to)
 			if !errors.Is(err, tc.chunks) {
 				t.Errorf("DialRaft = %v, want %v", err, tc.chunks)
@@ -113,9 +113,9 @@ func checkChunksRefused(t *testing.T, remote, local chunkstore.Store, want error
 
 func TestStoreOfAnotherNodeIsUnavailable(t *testing.T) {
 	c := clientTo(t, serverOf(t, chunkstore.NewMemory()), nil)
-	_, err := c.Store(serverID, layout.StoreID{1}).Stat(t.Context(), chunkstoretest.ID(1))
-	if !errors.Is(err, peer.ErrUnknownStore) || !errors.Is(err, chunkstore.ErrUnavailable) || errors.Is(err, chunkstore.ErrNotFound) {
-		t.Errorf("Stat = %v, want %v", err, peer.ErrUnknownStore)
+	_, err := c.Drive(serverID, layout.DriveID{1}).Stat(t.Context(), chunkstoretest.ID(1))
+	if !errors.Is(err, peer.ErrUnknownDrive) || !errors.Is(err, chunkstore.ErrUnavailable) || errors.Is(err, chunkstore.ErrNotFound) {
+		t.Errorf("Stat = %v, want %v", err, peer.ErrUnknownDrive)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestUnknownAddressIsUnavailable(t *testing.T) {
 	c := clientTo(t, "", func(cfg *peer.ClientConfig) {
 		cfg.Resolve = func(layout.NodeID) (string, bool) { return "", false }
 	})
-	_, err := c.Store(serverID, storeID).Create(t.Context(), chunkstoretest.ID(1), nil)
+	_, err := c.Drive(serverID, driveID).Create(t.Context(), chunkstoretest.ID(1), nil)
 	if !errors.Is(err, chunkstore.ErrUnavailable) {
 		t.Errorf("Create = %v, want %v", err, chunkstore.ErrUnavailable)
 	}

@@ -22,7 +22,7 @@ func TestCutConnectionCommitsNothing(t *testing.T) {
 			store := newWatched(chunkstore.NewMemory())
 			cut := &wire{limit: limit}
 			c := clientTo(t, serverOf(t, store), func(cfg *peer.ClientConfig) { cfg.Dial = cut.dial })
-			err := chunkstoretest.Write(t.Context(), c.Store(serverID, storeID), id, nil, content)
+			err := chunkstoretest.Write(t.Context(), c.Drive(serverID, driveID), id, nil, content)
 			if whole := limit == total; (err == nil) != whole {
 				t.Errorf("%d blocks, cut after %d of %d bytes: %v", blocks, limit, total, err)
 			}
@@ -46,7 +46,7 @@ func wireSize(t *testing.T, id layout.ChunkID, content []byte) int64 {
 	t.Helper()
 	count := &wire{limit: 1 << 40}
 	c := clientTo(t, serverOf(t, chunkstore.NewMemory()), func(cfg *peer.ClientConfig) { cfg.Dial = count.dial })
-	if err := chunkstoretest.Write(t.Context(), c.Store(serverID, storeID), id, nil, content); err != nil {
+	if err := chunkstoretest.Write(t.Context(), c.Drive(serverID, driveID), id, nil, content); err != nil {
 		t.Fatal(err)
 	}
 	return 1<<40 - count.conns[0].left.Load()
@@ -54,7 +54,7 @@ func wireSize(t *testing.T, id layout.ChunkID, content []byte) int64 {
 
 func TestAbortReachesThePeer(t *testing.T) {
 	store := newWatched(chunkstore.NewMemory())
-	s := clientTo(t, serverOf(t, store), nil).Store(serverID, storeID)
+	s := clientTo(t, serverOf(t, store), nil).Drive(serverID, driveID)
 	w, err := s.Create(t.Context(), chunkstoretest.ID(1), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestRefusalComesEarly(t *testing.T) {
 	for _, want := range []error{chunkstore.ErrFull, chunkstore.ErrFenced, chunkstore.ErrExists} {
 		store := newWatched(chunkstore.NewMemory())
 		store.refuse = want
-		s := clientTo(t, serverOf(t, store), nil).Store(serverID, storeID)
+		s := clientTo(t, serverOf(t, store), nil).Drive(serverID, driveID)
 		// endlessWrite never commits, so the error must come from WriteBlock.
 		if err := endlessWrite(t.Context(), s); !errors.Is(err, want) {
 			t.Errorf("long write = %v, want %v", err, want)

@@ -43,12 +43,12 @@ var errDead = errors.New("connection is dead")
 
 // begin starts an exchange. It uses an idle connection from the pool, unless fresh is true or the pool has none.
 // In those cases it opens a new connection. If ctx ends during the exchange, the connection is closed.
-func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, fresh bool) (*chunkConn, error) {
+func (s *remoteDrive) begin(ctx context.Context, to target, d links.Direction, fresh bool) (*chunkConn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	c := s.client
-	stream := c.links.Begin(ctx, s.node, s.store, d)
+	stream := c.links.Begin(ctx, s.node, s.drive, d)
 	var conn *chunkConn
 	if !fresh {
 		conn = c.pool.take(to)
@@ -210,7 +210,7 @@ func (c *chunkConn) hasInput() (yes bool) {
 // exchange sends a whole chunk in one message and waits until the server has committed it. If a pooled connection
 // turns out to be dead, exchange sends the message again on a new connection. The server may have committed the
 // chunk before the first connection broke. In that case, exchange returns chunkstore.ErrExists.
-func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) error {
+func (s *remoteDrive) exchange(ctx context.Context, to target, message []byte) error {
 	for fresh := false; ; fresh = true {
 		conn, err := s.begin(ctx, to, links.Send, fresh)
 		if err != nil {

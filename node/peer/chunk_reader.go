@@ -19,7 +19,7 @@ import (
 // parser for these records is in records.go. See "Reading a chunk" in DESIGN.md.
 
 // Open implements chunkstore.Store.
-func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
+func (s *remoteDrive) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
 	op := "open chunk " + id.String()
 	if first < 0 {
 		return nil, fmt.Errorf("%s: block %d", op, first)
@@ -29,7 +29,7 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 		return nil, s.fail(op, err)
 	}
 	defer s.client.observe("read", time.Now())
-	request := chunkRequest{op: opRead, store: s.store, chunk: id, first: first, count: max(-1, count)}.append(nil)
+	request := chunkRequest{op: opRead, drive: s.drive, chunk: id, first: first, count: max(-1, count)}.append(nil)
 	for fresh := false; ; fresh = true {
 		r := &remoteReader{store: s, ctx: ctx, id: id, count: count, records: records{seal: chunkstore.NewSeal(id), first: first}}
 		if r.conn, err = s.begin(ctx, to, links.Receive, fresh); err != nil {
@@ -69,7 +69,7 @@ var _ chunkstore.RunReader = (*remoteReader)(nil)
 
 // remoteReader reads the blocks of one chunk from a drive on another node, as they arrive.
 type remoteReader struct {
-	store   *remoteStore
+	store   *remoteDrive
 	ctx     context.Context // the context passed to Open; reads fail once it ends
 	id      layout.ChunkID
 	count   int64      // number of blocks requested; negative for all remaining blocks

@@ -30,7 +30,7 @@ var (
 
 // Create implements chunkstore.Store. Nothing is sent until the second block is written, or Confirm or Commit is
 // called. If the remote drive refuses the chunk, one of those later calls returns the error.
-func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
+func (s *remoteDrive) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
 	op := "create chunk " + id.String()
 	if err := ctx.Err(); err != nil {
 		return nil, s.fail(op, err)
@@ -46,7 +46,7 @@ func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byt
 		store: s, to: to, ctx: ctx, id: id, seal: chunkstore.NewSeal(id),
 		message: messages.Get().(*[messageSize]byte),
 	}
-	request := chunkRequest{op: opWrite, store: s.store, chunk: id}
+	request := chunkRequest{op: opWrite, drive: s.drive, chunk: id}
 	if chunkstore.IsRepair(ctx) {
 		request.count = repairWrite
 	}
@@ -61,7 +61,7 @@ var _ chunkstore.RunWriter = (*remoteWriter)(nil)
 // longer chunk is sent as a stream, in which the blocks after the first are sent directly from the caller's
 // buffers.
 type remoteWriter struct {
-	store *remoteStore
+	store *remoteDrive
 	to    target
 	ctx   context.Context // the context passed to Create; writes fail once it ends
 	id    layout.ChunkID

@@ -21,7 +21,7 @@ func confirm(t *testing.T, w chunkstore.Writer) error {
 
 func TestConfirmSaysWhetherTheStoreTakesTheChunk(t *testing.T) {
 	local := chunkstore.NewMemory()
-	remote := clientTo(t, serverOf(t, local), nil).Store(serverID, storeID)
+	remote := clientTo(t, serverOf(t, local), nil).Drive(serverID, driveID)
 	tests := []struct {
 		name   string
 		id     layout.ChunkID

@@ -19,13 +19,13 @@ var (
 	testCluster = layout.ClusterID{0xc1}
 	callerID    = layout.NodeID{0xa1}
 	serverID    = layout.NodeID{0xb2}
-	storeID     = layout.StoreID{0x57}
+	driveID     = layout.DriveID{0x57}
 )
 
 // serverOf serves one drive until the end of the test, and returns the server's address.
-func serverOf(t testing.TB, store chunkstore.Store) string {
+func serverOf(t testing.TB, drive chunkstore.Store) string {
 	t.Helper()
-	return serve(t, peer.ServerConfig{Stores: func(id layout.StoreID) (chunkstore.Store, bool) { return store, id == storeID }})
+	return serve(t, peer.ServerConfig{Drives: func(id layout.DriveID) (chunkstore.Store, bool) { return drive, id == driveID }})
 }
 
 // serve starts a server that runs until the end of the test, and returns its address. Required fields that are
@@ -91,7 +91,7 @@ func clientTo(t testing.TB, addr string, change func(*peer.ClientConfig)) *peer.
 
 func TestMemoryOverTheWireConforms(t *testing.T) {
 	chunkstoretest.Run(t, func(t *testing.T) chunkstore.Store {
-		return clientTo(t, serverOf(t, chunkstore.NewMemory()), nil).Store(serverID, storeID)
+		return clientTo(t, serverOf(t, chunkstore.NewMemory()), nil).Drive(serverID, driveID)
 	})
 }
 
@@ -102,7 +102,7 @@ func TestDiskOverTheWireConforms(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { d.Close() })
-		return clientTo(t, serverOf(t, d), nil).Store(serverID, storeID)
+		return clientTo(t, serverOf(t, d), nil).Drive(serverID, driveID)
 	})
 }
 
@@ -118,10 +118,10 @@ func TestDiskOverTLSConforms(t *testing.T) {
 }
 
 // remote serves store, and returns a client's handle for it.
-func remote(t testing.TB, store chunkstore.Store, tls bool) chunkstore.Store {
+func remote(t testing.TB, drive chunkstore.Store, tls bool) chunkstore.Store {
 	t.Helper()
-	addr := serve(t, peer.ServerConfig{TLS: tls, Stores: func(id layout.StoreID) (chunkstore.Store, bool) { return store, id == storeID }})
-	return clientTo(t, addr, func(cfg *peer.ClientConfig) { cfg.TLS = tls }).Store(serverID, storeID)
+	addr := serve(t, peer.ServerConfig{TLS: tls, Drives: func(id layout.DriveID) (chunkstore.Store, bool) { return drive, id == driveID }})
+	return clientTo(t, addr, func(cfg *peer.ClientConfig) { cfg.TLS = tls }).Drive(serverID, driveID)
 }
 
 // plain wraps a drive so that its writers and readers do not implement chunkstore.FrameWriter and
@@ -140,6 +140,6 @@ func (s plain) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 
 func TestStoreWithoutFramesOverTheWireConforms(t *testing.T) {
 	chunkstoretest.Run(t, func(t *testing.T) chunkstore.Store {
-		return clientTo(t, serverOf(t, plain{chunkstore.NewMemory()}), nil).Store(serverID, storeID)
+		return clientTo(t, serverOf(t, plain{chunkstore.NewMemory()}), nil).Drive(serverID, driveID)
 	})
 }

@@ -42,7 +42,7 @@ func TestDamageOnTheWireIsNotStored(t *testing.T) {
 				return &flippy{Conn: conn, at: at}, err
 			}
 		})
-		if err := chunkstoretest.Write(t.Context(), c.Store(serverID, storeID), id, nil, content); err == nil {
+		if err := chunkstoretest.Write(t.Context(), c.Drive(serverID, driveID), id, nil, content); err == nil {
 			t.Errorf("byte %d of %d damaged: Write = nil", at, total)
 		}
 	}
@@ -86,7 +86,7 @@ func TestReadErrorsKeepTheirMeaning(t *testing.T) {
 	for _, want := range []error{chunkstore.ErrCorrupt, chunkstore.ErrUnavailable} {
 		for good := range blocks {
 			c := clientTo(t, serverOf(t, rotten{memory, good, want}), nil)
-			r, err := c.Store(serverID, storeID).Open(t.Context(), id, 0, -1)
+			r, err := c.Drive(serverID, driveID).Open(t.Context(), id, 0, -1)
 			if good == 0 && errors.Is(err, want) {
 				continue // an error before the first block is returned by Open
 			}

@@ -20,8 +20,8 @@ var (
 	ErrWrongCluster = errors.New("node of another cluster")
 	// ErrWrongNode reports that the address now belongs to a node other than the intended one.
 	ErrWrongNode = errors.New("a different node is at this address")
-	// ErrUnknownStore reports that the node does not have the requested drive.
-	ErrUnknownStore = errors.New("drive not on this node")
+	// ErrUnknownDrive reports that the node does not have the requested drive.
+	ErrUnknownDrive = errors.New("drive not on this node")
 	// ErrUnknownService reports a Call of a service the node does not offer.
 	ErrUnknownService = errors.New("unknown service")
 	// ErrTooLarge reports a Call whose request or response exceeds MaxCallSize.
@@ -46,7 +46,7 @@ var codes = []struct {
 	{"unauthorized", ErrUnauthorized, http.StatusUnauthorized},
 	{"wrong_cluster", ErrWrongCluster, http.StatusMisdirectedRequest},
 	{"wrong_node", ErrWrongNode, http.StatusMisdirectedRequest},
-	{"unknown_store", ErrUnknownStore, http.StatusMisdirectedRequest},
+	{"unknown_store", ErrUnknownDrive, http.StatusMisdirectedRequest},
 	{"unknown_service", ErrUnknownService, http.StatusNotImplemented},
 	{"too_large", ErrTooLarge, http.StatusRequestEntityTooLarge},
 	{"bad_request", ErrBadRequest, http.StatusBadRequest},

@@ -47,10 +47,10 @@ func TestShutdownFinishesChunkUnderWay(t *testing.T) {
 				t.Fatal(err)
 			}
 			server, stop := serveOn(t, ln, peer.ServerConfig{
-				Stores: func(layout.StoreID) (chunkstore.Store, bool) { return store, true },
+				Drives: func(layout.DriveID) (chunkstore.Store, bool) { return store, true },
 			})
 			defer stop()
-			remote := clientTo(t, ln.Addr().String(), nil).Store(serverID, storeID)
+			remote := clientTo(t, ln.Addr().String(), nil).Drive(serverID, driveID)
 			id := chunkstoretest.ID(1)
 			written := make(chan error, 1)
 			go func() {
@@ -94,10 +94,10 @@ func TestResponseLostAfterCommit(t *testing.T) {
 			cables := &wire{}
 			var once sync.Once
 			memory := chunkstore.NewMemory()
-			var store chunkstore.Store = slowCommit{memory, func() { once.Do(cables.cutAll) }}
+			var drive chunkstore.Store = slowCommit{memory, func() { once.Do(cables.cutAll) }}
 			remote := clientTo(t, serve(t, peer.ServerConfig{
-				Stores: func(layout.StoreID) (chunkstore.Store, bool) { return store, true },
-			}), func(cfg *peer.ClientConfig) { cfg.Dial = cables.dial }).Store(serverID, storeID)
+				Drives: func(layout.DriveID) (chunkstore.Store, bool) { return drive, true },
+			}), func(cfg *peer.ClientConfig) { cfg.Dial = cables.dial }).Drive(serverID, driveID)
 			if tc.reused {
 				if _, err := remote.Open(t.Context(), chunkstoretest.ID(9), 0, 1); !errors.Is(err, chunkstore.ErrNotFound) {
 					t.Fatal(err)
@@ -119,14 +119,14 @@ func TestResponseLostAfterCommit(t *testing.T) {
 // and the next write must reach the new server.
 func TestPeerRestartsInMidStream(t *testing.T) {
 	memory := newWatched(chunkstore.NewMemory())
-	cfg := peer.ServerConfig{Stores: func(layout.StoreID) (chunkstore.Store, bool) { return memory, true }}
+	cfg := peer.ServerConfig{Drives: func(layout.DriveID) (chunkstore.Store, bool) { return memory, true }}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	addr := ln.Addr().String()
 	_, stop := serveOn(t, ln, cfg)
-	remote := clientTo(t, addr, nil).Store(serverID, storeID)
+	remote := clientTo(t, addr, nil).Drive(serverID, driveID)
 	w, err := remote.Create(t.Context(), chunkstoretest.ID(1), nil)
 	if err != nil {
 		t.Fatal(err)

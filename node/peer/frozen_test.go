@@ -72,7 +72,7 @@ func confirmOne(ctx context.Context, s chunkstore.Store) error {
 
 // allOperations runs every operation that waits for a peer, and returns their errors by name.
 func allOperations(ctx context.Context, c *peer.Client) map[string]error {
-	s := c.Store(serverID, storeID)
+	s := c.Drive(serverID, driveID)
 	_, statErr := s.Stat(ctx, chunkstoretest.ID(1))
 	_, listErr := s.List(ctx, layout.ChunkID{}, 1)
 	_, openErr := s.Open(ctx, chunkstoretest.ID(1), 0, -1)
@@ -116,7 +116,7 @@ func TestContextFreesFromFrozenPeer(t *testing.T) {
 	for range 3 {
 		ctx, cancel := context.WithCancel(t.Context())
 		timer := time.AfterFunc(20*time.Millisecond, cancel)
-		err := endlessWrite(ctx, c.Store(serverID, storeID))
+		err := endlessWrite(ctx, c.Drive(serverID, driveID))
 		timer.Stop()
 		cancel()
 		if !errors.Is(err, context.Canceled) {
@@ -162,7 +162,7 @@ func TestReaderThatStallsIsUnavailable(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := clientTo(t, serverOf(t, stallingStore{memory}), func(cfg *peer.ClientConfig) { cfg.Timeout = 100 * time.Millisecond })
-	_, err := chunkstoretest.Read(t.Context(), c.Store(serverID, storeID), chunkstoretest.ID(1), 0, -1)
+	_, err := chunkstoretest.Read(t.Context(), c.Drive(serverID, driveID), chunkstoretest.ID(1), 0, -1)
 	if !errors.Is(err, chunkstore.ErrUnavailable) {
 		t.Errorf("Read = %v, want %v", err, chunkstore.ErrUnavailable)
 	}

@@ -80,7 +80,7 @@ func TestAJoinTokenAllowsOnlyJoinRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, config := range map[string]*http.Transport{listPath + layout.StoreID{1}.String(): {TLSClientConfig: config}, invitedPath: {TLSClientConfig: goodConfig(t)}} {
+	for path, config := range map[string]*http.Transport{listPath + layout.DriveID{1}.String(): {TLSClientConfig: config}, invitedPath: {TLSClientConfig: goodConfig(t)}} {
 		method := http.MethodPost
 		if path != invitedPath {
 			method = http.MethodGet

@@ -11,27 +11,27 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Store returns a handle for a drive on another node. It does no I/O, so an unreachable node or unknown drive
+// Drive returns a handle for a drive on another node. It does no I/O, so an unreachable node or unknown drive
 // causes an error only when the handle is used.
-func (c *Client) Store(node layout.NodeID, store layout.StoreID) chunkstore.Store {
-	return &remoteStore{client: c, node: node, store: store}
+func (c *Client) Drive(node layout.NodeID, drive layout.DriveID) chunkstore.Store {
+	return &remoteDrive{client: c, node: node, drive: drive}
 }
 
-// remoteStore implements chunkstore.Store for a drive on another node.
-type remoteStore struct {
+// remoteDrive implements chunkstore.Store for a drive on another node.
+type remoteDrive struct {
 	client *Client
 	node   layout.NodeID
-	store  layout.StoreID
+	drive  layout.DriveID
 }
 
-func (s *remoteStore) chunkURL(prefix string, id layout.ChunkID) string {
-	return prefix + s.store.String() + "/" + id.String()
+func (s *remoteDrive) chunkURL(prefix string, id layout.ChunkID) string {
+	return prefix + s.drive.String() + "/" + id.String()
 }
 
 // fail adds the operation and the node to err, and maps it to the errors of chunkstore.Store. An error from the
 // remote drive or from the caller's context still matches the same sentinel error afterwards. Any other error says
 // nothing about the chunk, so fail wraps it in chunkstore.ErrUnavailable.
-func (s *remoteStore) fail(op string, err error) error {
+func (s *remoteDrive) fail(op string, err error) error {
 	for _, known := range []error{
 		chunkstore.ErrNotFound, chunkstore.ErrExists, chunkstore.ErrCorrupt, chunkstore.ErrFull,
 		chunkstore.ErrFenced, chunkstore.ErrUnavailable, context.Canceled, context.DeadlineExceeded,
@@ -43,7 +43,7 @@ func (s *remoteStore) fail(op string, err error) error {
 	return fmt.Errorf("%s on node %s: %w: %w", op, s.node, chunkstore.ErrUnavailable, err)
 }
 
-func (s *remoteStore) doRequest(ctx context.Context, method, path string) ([]byte, error) {
+func (s *remoteDrive) doRequest(ctx context.Context, method, path string) ([]byte, error) {
 	to, err := s.client.resolve(s.node)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (s *remoteStore) doRequest(ctx context.Context, method, path string) ([]byt
 }
 
 // Stat implements chunkstore.Store.
-func (s *remoteStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
+func (s *remoteDrive) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
 	response, err := s.doRequest(ctx, http.MethodGet, s.chunkURL(statPath, id))
 	var infos []chunkstore.Info
 	if err == nil {
@@ -68,7 +68,7 @@ func (s *remoteStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.I
 }
 
 // Delete implements chunkstore.Store.
-func (s *remoteStore) Delete(ctx context.Context, id layout.ChunkID) error {
+func (s *remoteDrive) Delete(ctx context.Context, id layout.ChunkID) error {
 	if _, err := s.doRequest(ctx, http.MethodDelete, s.chunkURL(chunkPath, id)); err != nil {
 		return s.fail("delete chunk "+id.String(), err)
 	}
@@ -76,7 +76,7 @@ func (s *remoteStore) Delete(ctx context.Context, id layout.ChunkID) error {
 }
 
 // List implements chunkstore.Store.
-func (s *remoteStore) List(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
+func (s *remoteDrive) List(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
 	var infos []chunkstore.Info
 	for len(infos) < limit {
 		page, err := s.listPage(ctx, after, min(limit-len(infos), maxListPage))
@@ -92,8 +92,8 @@ func (s *remoteStore) List(ctx context.Context, after layout.ChunkID, limit int)
 	return infos, nil
 }
 
-func (s *remoteStore) listPage(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
-	path := listPath + s.store.String() + "?after=" + after.String() + "&limit=" + strconv.Itoa(limit)
+func (s *remoteDrive) listPage(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
+	path := listPath + s.drive.String() + "?after=" + after.String() + "&limit=" + strconv.Itoa(limit)
 	response, err := s.doRequest(ctx, http.MethodGet, path)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 func TestConnectionsAreReused(t *testing.T) {
 	w := &wire{}
 	c := clientTo(t, serverOf(t, chunkstore.NewMemory()), func(cfg *peer.ClientConfig) { cfg.Dial = w.dial })
-	s := c.Store(serverID, storeID)
+	s := c.Drive(serverID, driveID)
 	for n := range 20 {
 		id := chunkstoretest.ID(n)
 		content := chunkstoretest.Content(id, n*layout.BlockSize+n)
@@ -72,7 +72,7 @@ func readBlock(ctx context.Context, s chunkstore.Store, id layout.ChunkID) error
 // TestRestartedPeer repeatedly restarts the server while the client has idle connections to it.
 func TestRestartedPeer(t *testing.T) {
 	memory := chunkstore.NewMemory()
-	cfg := peer.ServerConfig{Stores: func(layout.StoreID) (chunkstore.Store, bool) { return memory, true }}
+	cfg := peer.ServerConfig{Drives: func(layout.DriveID) (chunkstore.Store, bool) { return memory, true }}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestRestartedPeer(t *testing.T) {
 	addr := ln.Addr().String()
 	_, stop := serveOn(t, ln, cfg)
 	defer func() { stop() }()
-	s := clientTo(t, addr, nil).Store(serverID, storeID)
+	s := clientTo(t, addr, nil).Drive(serverID, driveID)
 	for n := range 10 {
 		id := chunkstoretest.ID(n)
 		content := chunkstoretest.Content(id, n%2*9*layout.BlockSize+5)

@@ -50,8 +50,8 @@ type ServerConfig struct {
 	// certificate. It must be the same on every node.
 	TLS bool
 
-	// Stores looks up a drive of this node. Default: the node has no drives.
-	Stores func(layout.StoreID) (chunkstore.Store, bool)
+	// Drives looks up a drive of this node. Default: the node has no drives.
+	Drives func(layout.DriveID) (chunkstore.Store, bool)
 
 	// Calls are the services for nodes of the same cluster, by name.
 	Calls map[string]Handler
@@ -69,8 +69,8 @@ type ServerConfig struct {
 }
 
 func (c ServerConfig) withDefaults() ServerConfig {
-	if c.Stores == nil {
-		c.Stores = func(layout.StoreID) (chunkstore.Store, bool) { return nil, false }
+	if c.Drives == nil {
+		c.Drives = func(layout.DriveID) (chunkstore.Store, bool) { return nil, false }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

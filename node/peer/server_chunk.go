@@ -25,19 +25,19 @@ var (
 )
 
 func (s *Server) store(r *http.Request) (chunkstore.Store, error) {
-	id, err := layout.ParseStoreID(r.PathValue("store"))
+	id, err := layout.ParseDriveID(r.PathValue("store"))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	store, ok := s.cfg.Stores(id)
+	drive, ok := s.cfg.Drives(id)
 	if !ok {
-		return nil, fmt.Errorf("%w: %s", ErrUnknownStore, id)
+		return nil, fmt.Errorf("%w: %s", ErrUnknownDrive, id)
 	}
-	return store, nil
+	return drive, nil
 }
 
 func (s *Server) chunk(r *http.Request) (chunkstore.Store, layout.ChunkID, error) {
-	store, err := s.store(r)
+	drive, err := s.store(r)
 	if err != nil {
 		return nil, layout.ChunkID{}, err
 	}
@@ -45,15 +45,15 @@ func (s *Server) chunk(r *http.Request) (chunkstore.Store, layout.ChunkID, error
 	if err != nil {
 		return nil, layout.ChunkID{}, fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	return store, id, nil
+	return drive, id, nil
 }
 
 func (s *Server) deleteChunk(w http.ResponseWriter, r *http.Request, _ layout.NodeID) error {
-	store, id, err := s.chunk(r)
+	drive, id, err := s.chunk(r)
 	if err != nil {
 		return err
 	}
-	if err := store.Delete(r.Context(), id); err != nil {
+	if err := drive.Delete(r.Context(), id); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusOK)
@@ -61,11 +61,11 @@ func (s *Server) deleteChunk(w http.ResponseWriter, r *http.Request, _ layout.No
 }
 
 func (s *Server) statChunk(w http.ResponseWriter, r *http.Request, _ layout.NodeID) error {
-	store, id, err := s.chunk(r)
+	drive, id, err := s.chunk(r)
 	if err != nil {
 		return err
 	}
-	info, err := store.Stat(r.Context(), id)
+	info, err := drive.Stat(r.Context(), id)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (s *Server) statChunk(w http.ResponseWriter, r *http.Request, _ layout.Node
 }
 
 func (s *Server) listChunks(w http.ResponseWriter, r *http.Request, _ layout.NodeID) error {
-	store, err := s.store(r)
+	drive, err := s.store(r)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (s *Server) listChunks(w http.ResponseWriter, r *http.Request, _ layout.Nod
 	if err := errors.Join(err1, err2); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadRequest, err)
 	}
-	infos, err := store.List(r.Context(), after, min(limit, maxListPage))
+	infos, err := drive.List(r.Context(), after, min(limit, maxListPage))
 	if err != nil {
 		return err
 	}

@@ -22,18 +22,18 @@ import (
 //
 // read reports whether the response was sent completely, so that the connection can be reused. A response that
 // ends with a failure record counts as complete.
-func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request chunkRequest, refusal error) bool {
+func (c *serverConn) read(ctx context.Context, drive chunkstore.Store, request chunkRequest, refusal error) bool {
 	if refusal != nil {
 		return c.send(appendFailure(nil, refusal)) == nil
 	}
-	in, err := store.Open(ctx, request.chunk, request.first, request.count)
+	in, err := drive.Open(ctx, request.chunk, request.first, request.count)
 	if err != nil {
 		return c.send(appendFailure(nil, err)) == nil
 	}
 	defer in.Close()
 	send := c.send
 	if !links.IsLoopback(c.conn) {
-		stream := c.server.links.Begin(ctx, c.from, request.store, links.Send)
+		stream := c.server.links.Begin(ctx, c.from, request.drive, links.Send)
 		defer stream.End(false)
 		stream.ServeRead()
 		stream.Use(c.conn, links.Socket(c.conn))

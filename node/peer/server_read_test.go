@@ -68,9 +68,9 @@ func TestBlocksAreReadTogetherAndFailAlone(t *testing.T) {
 	if err := chunkstoretest.Write(t.Context(), d, id, nil, content); err != nil {
 		t.Fatal(err)
 	}
-	store := remote(t, d, true)
+	drive := remote(t, d, true)
 	read := func(first int) ([]byte, error) {
-		return chunkstoretest.ReadRuns(t.Context(), store, id, int64(first), -1, 4)
+		return chunkstoretest.ReadRuns(t.Context(), drive, id, int64(first), -1, 4)
 	}
 
 	fsys.reads.Store(0)

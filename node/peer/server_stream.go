@@ -81,15 +81,15 @@ func (c *serverConn) serve(ctx context.Context, b *[requestSize]byte) bool {
 		c.refuse(err)
 		return false
 	}
-	store, ok := c.server.cfg.Stores(request.store)
+	drive, ok := c.server.cfg.Drives(request.drive)
 	if !ok {
-		err = fmt.Errorf("%w: %s", ErrUnknownStore, request.store)
+		err = fmt.Errorf("%w: %s", ErrUnknownDrive, request.drive)
 	}
 	if request.op == opRead {
-		return c.read(ctx, store, request, err)
+		return c.read(ctx, drive, request, err)
 	}
 	if err == nil {
-		err = c.write(ctx, store, request)
+		err = c.write(ctx, drive, request)
 	}
 	if err != nil {
 		c.refuse(err)
@@ -128,7 +128,7 @@ func (c *serverConn) refuse(err error) {
 
 // write receives one chunk and commits it to the drive. If the stream stops before its end record, the chunk is
 // aborted.
-func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request chunkRequest) error {
+func (c *serverConn) write(ctx context.Context, drive chunkstore.Store, request chunkRequest) error {
 	if err := c.server.writes.begin(); err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 	if request.count == repairWrite {
 		ctx = chunkstore.MarkRepair(ctx)
 	}
-	out, err := store.Create(ctx, request.chunk, label)
+	out, err := drive.Create(ctx, request.chunk, label)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ const (
 // A chunkRequest is the first message of every read or write on a chunk connection.
 type chunkRequest struct {
 	op           byte
-	store        layout.StoreID
+	drive        layout.DriveID
 	chunk        layout.ChunkID
 	first, count int64 // the range of blocks for opRead; a negative count means all remaining blocks
 }
@@ -71,7 +71,7 @@ const (
 )
 
 func (r chunkRequest) append(dst []byte) []byte {
-	dst = append(append(dst, r.op), r.store[:]...)
+	dst = append(append(dst, r.op), r.drive[:]...)
 	dst = append(append(dst, r.chunk.Attempt[:]...), r.chunk.Index)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(r.first))
 	return binary.LittleEndian.AppendUint64(dst, uint64(r.count))
@@ -80,7 +80,7 @@ func (r chunkRequest) append(dst []byte) []byte {
 func parseChunkRequest(b *[requestSize]byte) (chunkRequest, error) {
 	r := chunkRequest{
 		op:    b[0],
-		store: layout.StoreID(b[1:17]),
+		drive: layout.DriveID(b[1:17]),
 		chunk: layout.ChunkID{Attempt: layout.AttemptID(b[17:33]), Index: b[33]},
 		first: int64(binary.LittleEndian.Uint64(b[34:])),
 		count: int64(binary.LittleEndian.Uint64(b[42:])),

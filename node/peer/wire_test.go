@@ -171,7 +171,7 @@ func FuzzLabel(f *testing.F) {
 
 func FuzzChunkRequest(f *testing.F) {
 	f.Add(chunkRequest{op: opRead, chunk: fuzzID, first: 3, count: -1}.append(nil))
-	f.Add(chunkRequest{op: opStream, store: layout.StoreID{7}, chunk: fuzzID}.append(nil))
+	f.Add(chunkRequest{op: opStream, drive: layout.DriveID{7}, chunk: fuzzID}.append(nil))
 	f.Add(make([]byte, requestSize))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) != requestSize {

@@ -52,7 +52,7 @@ func TestASmallDriveLimitsTheUsableCapacity(t *testing.T) {
 	if s, limited := status(); limited || (s.Usable.CapacityBytes+1<<19)>>20 != 2148<<10-2*384 || (s.Usable.FreeBytes-s.Stores.FreeBytes)/(1<<20) != 0 {
 		t.Errorf("1+0: %+v, %+v", s.Usable, s.Reasons)
 	}
-	small, err := secondStore(c, 1)
+	small, err := secondDrive(c, 1)
 	c.Must(err)
 	const objects = 400
 	onSmall := 0

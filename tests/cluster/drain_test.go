@@ -22,7 +22,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func startDrain(c *testcluster.Cluster, through int, drive layout.StoreID) admin.StorePlan {
+func startDrain(c *testcluster.Cluster, through int, drive layout.DriveID) admin.StorePlan {
 	c.T.Helper()
 	plan, err := decideWithKnownSpace(c, through, admin.StoreDecision{Store: drive, Duty: "draining", Reason: "test"})
 	c.Must(err, "start the drain")
@@ -49,23 +49,23 @@ func TestDrainedDriveMayBeDestroyed(t *testing.T) {
 	voters, other := threeVoters(c, rnd)
 	drained, more := voters[0], voters[1:]
 	look := func() admin.Store { return nodeNamed(c, other, drained).Stores[0] }
-	store := look()
-	d := admin.StoreDecision{Store: store.ID, Duty: "draining", Reason: "test", DryRun: true}
+	drive := look()
+	d := admin.StoreDecision{Store: drive.ID, Duty: "draining", Reason: "test", DryRun: true}
 	plan, err := decideWithKnownSpace(c, more[0], d)
-	if err != nil || plan.Done || plan.Problem != "" || plan.Slots != store.Slots || plan.Bytes == 0 || plan.Targets != 6 {
+	if err != nil || plan.Done || plan.Problem != "" || plan.Slots != drive.Slots || plan.Bytes == 0 || plan.Targets != 6 {
 		t.Fatalf("plan %+v, %v", plan, err)
 	}
-	plan = startDrain(c, more[0], store.ID)
+	plan = startDrain(c, more[0], drive.ID)
 	if !plan.Done {
 		t.Fatalf("plan %+v", plan)
 	}
-	c.Eventually("the store is drained", func() bool { store = look(); return store.Slots+store.Leaving == 0 })
+	c.Eventually("the store is drained", func() bool { drive = look(); return drive.Slots+drive.Leaving == 0 })
 	l, err := c.Admin(other).Events(t.Context(), 100)
 	const says = "draining: %d slots to " // without those whose new node was slow to respond at that moment
 	if err != nil || !slices.ContainsFunc(l.Events, func(e admin.Event) bool {
 		var slots int
 		_, err := fmt.Sscanf(e.Reason, says, &slots)
-		return e.Kind == metadata.EventSlotsMove && e.Store != nil && *e.Store == store.ID && err == nil && 0 < slots && slots <= plan.Slots
+		return e.Kind == metadata.EventSlotsMove && e.Store != nil && *e.Store == drive.ID && err == nil && 0 < slots && slots <= plan.Slots
 	}) {
 		t.Errorf("no event says %q: %+v, %v", says, l.Events, err)
 	}

@@ -116,12 +116,12 @@ func awaitClosed(c *testcluster.Cluster, dir string) {
 func driveIn(c *testcluster.Cluster, i int, dir string) (found admin.Store) {
 	c.T.Helper()
 	c.Await("a drive is in service in "+dir, func() error {
-		stores := nodeNamed(c, 1, i).Stores
-		at := slices.IndexFunc(stores, func(s admin.Store) bool { return s.Dir == dir && inService(s) })
+		drives := nodeNamed(c, 1, i).Stores
+		at := slices.IndexFunc(drives, func(s admin.Store) bool { return s.Dir == dir && inService(s) })
 		if at < 0 {
-			return fmt.Errorf("%+v", stores)
+			return fmt.Errorf("%+v", drives)
 		}
-		found = stores[at]
+		found = drives[at]
 		return nil
 	})
 	return found
@@ -133,7 +133,7 @@ func emptyDir(c *testcluster.Cluster, dir string) string {
 	return dir
 }
 
-func replaceWith(c *testcluster.Cluster, old layout.StoreID, dir, state string) admin.ReplacedDrive {
+func replaceWith(c *testcluster.Cluster, old layout.DriveID, dir, state string) admin.ReplacedDrive {
 	c.T.Helper()
 	r, err := admin.ReplaceDrive.Call(c.T.Context(), c.Admin(1), admin.DriveReplacement{Store: old, Path: dir})
 	c.Must(err)

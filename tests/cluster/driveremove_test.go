@@ -18,7 +18,7 @@ import (
 )
 
 // awaitListed waits until a drive, which may be retired, meets a condition.
-func awaitListed(c *testcluster.Cluster, id layout.StoreID, what string, meets func(admin.Store) bool) (found admin.Store) {
+func awaitListed(c *testcluster.Cluster, id layout.DriveID, what string, meets func(admin.Store) bool) (found admin.Store) {
 	c.T.Helper()
 	c.Await("the drive "+what, func() error {
 		list, err := c.Admin(1).AllNodes(c.T.Context())
@@ -35,7 +35,7 @@ func awaitListed(c *testcluster.Cluster, id layout.StoreID, what string, meets f
 	return found
 }
 
-func beginRemoval(c *testcluster.Cluster, id layout.StoreID, state string) {
+func beginRemoval(c *testcluster.Cluster, id layout.DriveID, state string) {
 	c.T.Helper()
 	r, err := admin.RemoveDrive.Call(c.T.Context(), c.Admin(1), admin.DriveRemoval{Store: id})
 	c.Must(err)

@@ -40,8 +40,8 @@ func startDrives(t *testing.T, grace time.Duration) *testcluster.Cluster {
 	return c
 }
 
-// secondStore is what the cluster says of a node's second drive.
-func secondStore(c *testcluster.Cluster, i int) (admin.Store, error) {
+// secondDrive is what the cluster says of a node's second drive.
+func secondDrive(c *testcluster.Cluster, i int) (admin.Store, error) {
 	n := nodeNamed(c, 1, i)
 	at := slices.IndexFunc(n.Stores, func(s admin.Store) bool { return s.Dir == driveOf(c.Dir(i)) && s.Duty != "dead" })
 	if at < 0 {
@@ -85,7 +85,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 		objects[key] = uploadWhole(t, c, others(3), key, uint64(100*i), sizes...)
 	}
 	checkDrives(t, c, objects)
-	lost, err := secondStore(c, 2)
+	lost, err := secondDrive(c, 2)
 	c.Must(err)
 	if lost.Slots == 0 {
 		t.Errorf("the second drive holds nothing: %+v", lost)
@@ -101,7 +101,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 		checkAll(t, c, rnd, i, objects)
 	}
 	c.Await("the cluster says which drive is missing", func() error {
-		s, err := secondStore(c, 2)
+		s, err := secondDrive(c, 2)
 		status, statusErr := c.Admin(3).Status(t.Context())
 		told := slices.ContainsFunc(status.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonStoreDown })
 		if err != nil || statusErr != nil || s.ID != lost.ID || s.State != admin.StoreDown || s.Fault == "" || !told {
@@ -117,7 +117,7 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 	waitUntilWhole(c, 3, objects)
 	checkDrives(t, c, objects)
 
-	s, err := secondStore(c, 2)
+	s, err := secondDrive(c, 2)
 	c.Must(err)
 	_, err = c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: lost.ID, Duty: "dead", Version: s.Version, Reason: "it burnt"})
 	c.Must(err)
@@ -129,8 +129,8 @@ func TestADriveIsLostAndReplaced(t *testing.T) {
 	c.Must(c.Start(3))
 	c.WaitReady()
 	c.Await("the new drive has its share, and the fenced one has none", func() error {
-		fresh, err := secondStore(c, 2)
-		fenced, fencedErr := secondStore(c, 3)
+		fresh, err := secondDrive(c, 2)
+		fenced, fencedErr := secondDrive(c, 3)
 		if err != nil || fresh.ID == lost.ID || fresh.State != admin.StoreUp || fresh.Slots == 0 || fresh.Arriving > 0 ||
 			fencedErr != nil || fenced.State != admin.StoreFenced || fenced.Fault == "" || fenced.Slots > 0 {
 			return errors.Join(err, fencedErr, fmt.Errorf("%+v, %+v", fresh, fenced))
@@ -156,7 +156,7 @@ func TestADriveGoesAwayAndComesBack(t *testing.T) {
 	await := func(state admin.StoreState, fault bool) {
 		t.Helper()
 		c.Await(fmt.Sprintf("the second drive of node 2 is %s", state), func() error {
-			s, err := secondStore(c, 2)
+			s, err := secondDrive(c, 2)
 			if err == nil && (s.State != state || (s.Fault != "") != fault) {
 				err = fmt.Errorf("it is %+v", s)
 			}
@@ -191,19 +191,19 @@ func awaitGivenUp(c *testcluster.Cluster, i int, want bool) {
 	c.T.Helper()
 	c.Await(fmt.Sprintf("node %d has given its second drive up: %t", i, want), func() error {
 		id, err := datadir.Load(c.Dir(i), fmt.Sprint("node", i))
-		if err == nil && (len(id.Stores) != 1 || id.Stores[0].Dead != want) {
-			err = fmt.Errorf("it knows %+v", id.Stores)
+		if err == nil && (len(id.Drives) != 1 || id.Drives[0].Dead != want) {
+			err = fmt.Errorf("it knows %+v", id.Drives)
 		}
 		return err
 	})
 }
 
-// awaitStore waits until a drive of node 2 satisfies ok, and returns it.
-func awaitStore(c *testcluster.Cluster, id layout.StoreID, what string, ok func(admin.Store) bool) (found admin.Store) {
+// awaitDrive waits until a drive of node 2 satisfies ok, and returns it.
+func awaitDrive(c *testcluster.Cluster, id layout.DriveID, what string, ok func(admin.Store) bool) (found admin.Store) {
 	c.T.Helper()
 	c.Await(what, func() error {
-		stores := nodeNamed(c, 1, 2).Stores
-		if found = stores[slices.IndexFunc(stores, func(s admin.Store) bool { return s.ID == id })]; !ok(found) {
+		drives := nodeNamed(c, 1, 2).Stores
+		if found = drives[slices.IndexFunc(drives, func(s admin.Store) bool { return s.ID == id })]; !ok(found) {
 			return fmt.Errorf("%+v", found)
 		}
 		return nil
@@ -231,7 +231,7 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 	testtier.Gate(t)
 	c := startDrives(t, time.Hour)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
-	drive, err := secondStore(c, 2)
+	drive, err := secondDrive(c, 2)
 	c.Must(err)
 	decide := func(state string) {
 		t.Helper()
@@ -242,14 +242,14 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 
 	changeRepair(c, 1, metadata.RepairPause)
 	decide("dead")
-	awaitStore(c, drive.ID, "its slots leave", func(s admin.Store) bool { return s.Slots == 0 && s.Leaving > 0 })
+	awaitDrive(c, drive.ID, "its slots leave", func(s admin.Store) bool { return s.Slots == 0 && s.Leaving > 0 })
 	restartNode(c, 2)
-	drive = awaitStore(c, drive.ID, "the drive still gives what it has", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Leaving > 0 })
+	drive = awaitDrive(c, drive.ID, "the drive still gives what it has", func(s admin.Store) bool { return s.State == admin.StoreUp && s.Leaving > 0 })
 	changeRepair(c, 1, metadata.RepairResume)
 
 	decide("in")
 	restartNode(c, 2)
-	awaitStore(c, drive.ID, "the drive is back", inService)
+	awaitDrive(c, drive.ID, "the drive is back", inService)
 	awaitHealthy(c, 1)
 	checkDrives(t, c, map[string][]byte{"object": object})
 }
@@ -259,17 +259,17 @@ func TestAForgottenDriveIsFoundAgain(t *testing.T) {
 	testtier.Gate(t)
 	c := startDrives(t, testcluster.ShortGrace)
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
-	drive, err := secondStore(c, 2)
+	drive, err := secondDrive(c, 2)
 	c.Must(err)
 
 	c.Must(c.Stop(2))
 	id, err := datadir.Load(c.Dir(2), "node2")
 	c.Must(err)
-	id.Stores = nil
+	id.Drives = nil
 	c.Must(datadir.Save(c.Dir(2), id))
 	c.Must(c.Start(2))
 	c.WaitReady()
-	awaitStore(c, drive.ID, "the drive is back", inService)
+	awaitDrive(c, drive.ID, "the drive is back", inService)
 	awaitHealthy(c, 1)
 	checkDrives(t, c, map[string][]byte{"object": object})
 }

@@ -51,13 +51,13 @@ func slotsOf(c *testcluster.Cluster, through int) map[string]admin.Store {
 	c.T.Helper()
 	list, err := c.Admin(through).Nodes(c.T.Context())
 	c.Must(err)
-	stores := map[string]admin.Store{}
+	drives := map[string]admin.Store{}
 	for _, n := range list.Nodes {
 		for _, s := range n.Stores {
-			stores[n.Name] = admin.Store{ID: s.ID, Duty: s.Duty, Version: s.Version, Slots: s.Slots, Leaving: s.Leaving}
+			drives[n.Name] = admin.Store{ID: s.ID, Duty: s.Duty, Version: s.Version, Slots: s.Slots, Leaving: s.Leaving}
 		}
 	}
-	return stores
+	return drives
 }
 
 // A node that is killed and started again and again costs its clients a second try

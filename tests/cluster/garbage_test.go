@@ -57,7 +57,7 @@ func onDisk(c *testcluster.Cluster, i int, use func(*chunkstore.Disk)) {
 	c.T.Helper()
 	id, err := datadir.Load(c.Dir(i), fmt.Sprintf("node%d", i))
 	c.Must(err, "load identity")
-	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(c.Dir(i), "store"), ID: id.Store, Cluster: id.Cluster})
+	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(c.Dir(i), "store"), ID: id.Drive, Cluster: id.Cluster})
 	c.Must(err, "open store")
 	use(disk)
 	c.Must(disk.Close())

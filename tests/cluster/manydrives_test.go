@@ -34,10 +34,10 @@ func awaitDrives(c *testcluster.Cluster, i, registered, up int) {
 	c.T.Helper()
 	for through := 1; through <= c.Nodes; through++ {
 		c.Await(fmt.Sprintf("node %d sees %d of %d drives up", through, up, registered), func() error {
-			stores := nodeNamed(c, through, i).Stores
-			all := len(stores)
-			if stores = slices.DeleteFunc(stores, func(s admin.Store) bool { return s.State != admin.StoreUp }); all != registered || len(stores) != up {
-				return fmt.Errorf("%d of %d are up", len(stores), all)
+			drives := nodeNamed(c, through, i).Stores
+			all := len(drives)
+			if drives = slices.DeleteFunc(drives, func(s admin.Store) bool { return s.State != admin.StoreUp }); all != registered || len(drives) != up {
+				return fmt.Errorf("%d of %d are up", len(drives), all)
 			}
 			return nil
 		})

@@ -110,7 +110,7 @@ func TestANodeRejoinsWithItsDiskWhileNodesAreKilled(t *testing.T) {
 	}
 	stopUploads()
 	waitUntilWhole(c, 1, ledger)
-	if n := nodeNamed(c, 1, 3); len(ledger) == before || len(n.Stores) != 1 || n.Stores[0].ID != was.Stores[0].Store {
+	if n := nodeNamed(c, 1, 3); len(ledger) == before || len(n.Stores) != 1 || n.Stores[0].ID != was.Drives[0].Drive {
 		t.Errorf("%d uploads were acknowledged meanwhile, and the node has the drives %+v", len(ledger)-before, n.Stores)
 	}
 
@@ -140,7 +140,7 @@ func TestANodeRejoinsWithoutTheDriveInItsDataDirectory(t *testing.T) {
 	c.Await("the old disk and a new drive are up", func() error {
 		n, up := nodeNamed(c, 1, 3), 0
 		for _, s := range n.Stores {
-			if s.ID == was.Store {
+			if s.ID == was.Drive {
 				lost = s
 			} else if s.State == admin.StoreUp {
 				up++

@@ -26,7 +26,7 @@ type outdated struct {
 	*testcluster.Cluster
 	objects  map[string][]byte
 	backup   []byte
-	replaced []layout.StoreID
+	replaced []layout.DriveID
 }
 
 func newDriveOf(c *testcluster.Cluster, i int) string { return driveOf(c.Dir(i)) + "-new" }
@@ -153,7 +153,7 @@ func TestDrivesThatARestoredRegistryLacks(t *testing.T) {
 	if held := awaitIdentity(c, 1).RestoreHold; err != nil || again.ID != late.ID || !held {
 		t.Fatalf("adding drive %s again: %+v, %v; hold %t", late.ID, again, err, held)
 	}
-	o := outdated{Cluster: c, objects: objects, replaced: []layout.StoreID{lost.ID}}
+	o := outdated{Cluster: c, objects: objects, replaced: []layout.DriveID{lost.ID}}
 	o.finish(t)
 	awaitClean(c)
 }

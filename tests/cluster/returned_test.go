@@ -99,8 +99,8 @@ func TestADriveThatReappearsIsChecked(t *testing.T) {
 	c.Await("the cluster is clean", func() error { return isClean(c) })
 	// Node 2 looks at its drive whenever it is asked.
 	look := func() admin.Store {
-		stores := nodeNamed(c, 2, 2).Stores
-		return stores[slices.IndexFunc(stores, func(s admin.Store) bool { return s.Dir == drive })]
+		drives := nodeNamed(c, 2, 2).Stores
+		return drives[slices.IndexFunc(drives, func(s admin.Store) bool { return s.Dir == drive })]
 	}
 	unmount := func() {
 		c.Must(os.Rename(drive, away))

@@ -274,7 +274,7 @@ func (s *strike) comeBackNew() (before, after layout.NodeID, err error) {
 	}
 	err = testwait.Poll(waitTimeout, func() (err error) {
 		if after, err = s.nodeID(i); err != nil {
-			s.giveUpStores(before)
+			s.giveUpDrives(before)
 		}
 		return err
 	})
@@ -285,18 +285,18 @@ func (s *strike) comeBackNew() (before, after layout.NodeID, err error) {
 	return before, after, nil
 }
 
-// giveUpStores asks any node to give up the stores of another for good. It may not
+// giveUpDrives asks any node to give up the stores of another for good. It may not
 // be able to now.
-func (s *strike) giveUpStores(of layout.NodeID) {
+func (s *strike) giveUpDrives(of layout.NodeID) {
 	ctx, cancel := context.WithTimeout(s.ctx, 2*time.Second)
 	defer cancel()
 	c := s.c.Admin(1 + s.rnd.IntN(nodes))
 	list, err := c.Nodes(ctx)
 	for _, n := range list.Nodes {
-		for _, store := range n.Stores {
-			if err == nil && n.ID == of && store.Duty != "dead" {
-				_, err = c.DecideStore(ctx, admin.StoreDecision{Store: store.ID, Duty: "dead", Reason: "wiped", NoRoom: true, Version: store.Version})
-				s.say("give up store %s: %v", store.ID, err)
+		for _, drive := range n.Stores {
+			if err == nil && n.ID == of && drive.Duty != "dead" {
+				_, err = c.DecideStore(ctx, admin.StoreDecision{Store: drive.ID, Duty: "dead", Reason: "wiped", NoRoom: true, Version: drive.Version})
+				s.say("give up store %s: %v", drive.ID, err)
 			}
 		}
 	}

@@ -60,10 +60,10 @@ func countsInCell(t *testing.T, cell string) (counts []int) {
 func faultTolerance(t *testing.T, nodes, drivesEach int) string {
 	t.Helper()
 	var drives []layout.Candidate
-	nodeOf := map[layout.StoreID]layout.NodeID{}
+	nodeOf := map[layout.DriveID]layout.NodeID{}
 	for i := range nodes * drivesEach {
-		d := layout.Candidate{Store: layout.StoreID{byte(i + 1)}, Node: layout.NodeID{byte(i/drivesEach + 1)}, Zone: "default", CapacityBytes: 1 << 40}
-		drives, nodeOf[d.Store] = append(drives, d), d.Node
+		d := layout.Candidate{Drive: layout.DriveID{byte(i + 1)}, Node: layout.NodeID{byte(i/drivesEach + 1)}, Zone: "default", CapacityBytes: 1 << 40}
+		drives, nodeOf[d.Drive] = append(drives, d), d.Node
 	}
 	scheme := layout.AutoScheme(drives)
 	groups, err := layout.NewGroups(scheme, drives, layout.GroupCount(len(drives), scheme.Total()))

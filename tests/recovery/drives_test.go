@@ -15,35 +15,35 @@ import (
 
 // The tests in this file run the procedures for drives in docs/guides.
 
-// stores returns the stores of a machine's node as a member sees them.
-func (c *cluster) stores(m *machine) (stores []admin.Store) {
+// listedDrives returns the drives of a machine's node as a member sees them.
+func (c *cluster) listedDrives(m *machine) (drives []admin.Store) {
 	c.t.Helper()
 	c.await("the stores of "+m.name+" are listed", func() error {
 		var list admin.NodeList
 		err := c.members()[0].ask(&list, "node", "list")
 		for _, n := range list.Nodes {
 			if n.Name == m.name {
-				stores = n.Stores
+				drives = n.Stores
 			}
 		}
-		if err == nil && len(stores) == 0 {
+		if err == nil && len(drives) == 0 {
 			err = errors.New("there are none")
 		}
 		return err
 	})
-	return stores
+	return drives
 }
 
-// storeOn returns the store that is open on a drive.
-func (c *cluster) storeOn(m *machine, d *drive) (store admin.Store) {
+// driveOn returns the store that is open on a drive.
+func (c *cluster) driveOn(m *machine, d *drive) (store admin.Store) {
 	c.t.Helper()
 	c.await("a store is open in "+d.dir(), func() error {
-		stores := c.stores(m)
-		i := slices.IndexFunc(stores, func(s admin.Store) bool { return s.State == admin.StoreUp && strings.HasPrefix(s.Dir, d.dir()) })
+		drives := c.listedDrives(m)
+		i := slices.IndexFunc(drives, func(s admin.Store) bool { return s.State == admin.StoreUp && strings.HasPrefix(s.Dir, d.dir()) })
 		if i < 0 {
-			return fmt.Errorf("stores: %+v", stores)
+			return fmt.Errorf("stores: %+v", drives)
 		}
-		store = stores[i]
+		store = drives[i]
 		return nil
 	})
 	return store
@@ -52,7 +52,7 @@ func (c *cluster) storeOn(m *machine, d *drive) (store admin.Store) {
 func (c *cluster) awaitSlots(m *machine, d *drive) {
 	c.t.Helper()
 	c.await("the drive holds slots", func() error {
-		if s := c.storeOn(m, d); s.Slots == 0 {
+		if s := c.driveOn(m, d); s.Slots == 0 {
 			return fmt.Errorf("store: %+v", s)
 		}
 		return nil
@@ -128,18 +128,18 @@ func TestDrivesAreAddedMovedAndRemoved(t *testing.T) {
 		c.awaitSlots(m, third)
 		c.settle()
 
-		moved := c.storeOn(m, second).ID
+		moved := c.driveOn(m, second).ID
 		m.stop()
 		second.swapContents(third)
 		m.start()
-		if got := c.storeOn(m, third).ID; got != moved {
+		if got := c.driveOn(m, third).ID; got != moved {
 			t.Fatalf("store %s is in the new directory of store %s", got, moved)
 		}
 		c.settle()
 
 		m.must("partctl drive drain %s", moved)
 		c.await("the drive is drained", func() error {
-			if s := c.storeOn(m, third); s.Slots+s.Leaving > 0 {
+			if s := c.driveOn(m, third); s.Slots+s.Leaving > 0 {
 				return fmt.Errorf("store: %+v", s)
 			}
 			return nil
@@ -176,7 +176,7 @@ func TestADeadDriveIsReplaced(t *testing.T) {
 		c := startCluster(t, twoDrives)
 		c.store(smallObjects(20)...)
 		m := c.node(1)
-		dead := c.storeOn(m, m.drives[1]).ID
+		dead := c.driveOn(m, m.drives[1]).ID
 		m.kill()
 		m.drives[1].replace()
 		m.start()

@@ -26,7 +26,7 @@ func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
 				c := startCluster(t, threeNodes, fmt.Sprint("PARTSTORE_OUT_GRACE=", grace))
 				c.store(smallObjects(10)...)
 				first, m := c.node(1), c.node(3)
-				invitation, dead := first.must("partctl node invite"), c.storeOn(m, m.drives[0]).ID
+				invitation, dead := first.must("partctl node invite"), c.driveOn(m, m.drives[0]).ID
 				lost := time.Now()
 				m.lose()
 				m.drives[0].replace()

@@ -81,14 +81,14 @@ func (c *costs) serve(b book) {
 
 // moveSlots checks the cost of a command that reassigns slots to other drives. The data that must move is the data
 // that drives have gained afterwards.
-func (c *costs) moveSlots(what string, spareChunks int, before map[layout.StoreID]int, command ...string) {
+func (c *costs) moveSlots(what string, spareChunks int, before map[layout.DriveID]int, command ...string) {
 	moved := c.during(what, spareChunks, "partstore_heal_bytes_total", func() {
 		c.operate(command...)
 		c.awaitSettled()
 	})
 	must := 0
-	for store, bytes := range c.held() {
-		must += max(0, bytes-before[store])
+	for drive, bytes := range c.held() {
+		must += max(0, bytes-before[drive])
 	}
 	c.checkBytes(what, moved, must)
 }
@@ -142,9 +142,9 @@ func (c *costs) total(counter string) (sum int) {
 }
 
 // held is how many bytes of the objects each store has.
-func (c *costs) held() map[layout.StoreID]int {
+func (c *costs) held() map[layout.DriveID]int {
 	client := c.Admin(1)
-	held := map[layout.StoreID]int{}
+	held := map[layout.DriveID]int{}
 	for _, key := range c.keys {
 		report, err := client.InspectVersion(c.T.Context(), bucket, key, "")
 		c.Must(err, "inspect", key)

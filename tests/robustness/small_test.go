@@ -162,9 +162,9 @@ func (s *small) name(node int, dir string) {
 	s.Await("the store in "+dir, func() error {
 		list, err := client.Nodes(s.T.Context())
 		for _, n := range list.Nodes {
-			for _, store := range n.Stores {
-				if n.Name == name && strings.HasPrefix(store.Dir, dir) {
-					s.words["DRIVE"] = store.ID.String()
+			for _, drive := range n.Stores {
+				if n.Name == name && strings.HasPrefix(drive.Dir, dir) {
+					s.words["DRIVE"] = drive.ID.String()
 					return nil
 				}
 			}

@@ -39,7 +39,7 @@ func (s *ssd) settings() []string {
 	return []string{"PARTSTORE_STORE_DIRS=" + s.disk, "PARTSTORE_CHUNKS_IN_DATA_DIR=false"}
 }
 
-func (s *ssd) ownStore() string { return filepath.Join(s.DataDir(1), datadir.StoreDir) }
+func (s *ssd) ownDrive() string { return filepath.Join(s.DataDir(1), datadir.StoreDir) }
 
 // offline runs a partd command with chunks_in_data_dir set to false.
 func (s *ssd) offline(status int, want string, args ...string) {
@@ -62,9 +62,9 @@ func (s *ssd) startWith(settings int, dirs ...string) {
 		list, err := client.Nodes(s.T.Context())
 		for _, n := range list.Nodes {
 			var used []string
-			for _, store := range n.Stores {
-				if !store.Retired() {
-					used = append(used, store.Dir+store.Fault)
+			for _, drive := range n.Stores {
+				if !drive.Retired() {
+					used = append(used, drive.Dir+drive.Fault)
 				}
 			}
 			if slices.Sort(used); slices.Equal(used, dirs) && len(n.Refused) == 0 {
@@ -102,7 +102,7 @@ func TestSSDLossAndRestore(t *testing.T) {
 	s.offline(1, "is not lost", "repair", "--new-drive")
 	s.succeed("registry", "restore", backup, "--data-dir", s.DataDir(1), "--confirm", status.Cluster.String())
 	s.startWith(onlyDisk, s.disk)
-	if _, err := os.Stat(s.ownStore()); err == nil {
+	if _, err := os.Stat(s.ownDrive()); err == nil {
 		t.Error("the data directory has a drive")
 	}
 }
@@ -120,7 +120,7 @@ func TestSSDChangeOverByMoving(t *testing.T) {
 	s.startWith(onlyDisk, s.disk)
 	s.loseAndRecover()
 	s.Must(s.Stop(1))
-	s.startWith(withDisk, s.disk, s.ownStore())
+	s.startWith(withDisk, s.disk, s.ownDrive())
 	s.awaitOK("drive")
 }
 
@@ -131,7 +131,7 @@ func TestSSDChangeOverByDraining(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			s := startSSD(t, nodes, withDisk)
-			s.name(1, s.ownStore())
+			s.name(1, s.ownDrive())
 			if nodes == 1 {
 				s.do(steps[0]...)
 			}
@@ -143,9 +143,9 @@ func TestSSDChangeOverByDraining(t *testing.T) {
 			s.Must(s.Stop(1))
 			s.startWith(onlyDisk, s.disk)
 			s.do(steps[3]...)
-			s.Must(os.RemoveAll(s.ownStore()))
+			s.Must(os.RemoveAll(s.ownDrive()))
 			s.Must(s.Stop(1))
-			s.startWith(withDisk, s.disk, s.ownStore())
+			s.startWith(withDisk, s.disk, s.ownDrive())
 		})
 	}
 }
@@ -153,7 +153,7 @@ func TestSSDChangeOverByDraining(t *testing.T) {
 func (s *ssd) awaitEmptyDrive() {
 	s.T.Helper()
 	client := s.Admin(1)
-	empty := func(x admin.Store) bool { return x.Dir == s.ownStore() && x.Slots+x.Leaving == 0 }
+	empty := func(x admin.Store) bool { return x.Dir == s.ownDrive() && x.Slots+x.Leaving == 0 }
 	s.Await("an empty drive", func() error {
 		list, err := client.Nodes(s.T.Context())
 		if slices.ContainsFunc(list.Nodes, func(n admin.Node) bool { return slices.ContainsFunc(n.Stores, empty) }) {

@@ -115,7 +115,7 @@ func TestANewClusterKeepsTheSecretsFromTheOldSettings(t *testing.T) {
 	p := m.partd("serve", "--admin-listen", "0.0.0.0:7073", "--store-dirs", t.TempDir(), "--chunks-in-data-dir=false").serving()
 	m.ctl(0, append(words("backup", "repair", dir), token...))
 	root.on(m).want("/vault/object", noise(1, 1<<20))
-	if id := m.identity(); id.Name != "chosen" || !id.Store.IsZero() || len(id.Stores) != 1 {
+	if id := m.identity(); id.Name != "chosen" || !id.Drive.IsZero() || len(id.Drives) != 1 {
 		t.Errorf("the node does not have its name and one drive outside the data directory: %+v", id)
 	}
 	c, err := admin.NewClient("http://"+m.addr()+":7073", reader)
@@ -164,7 +164,7 @@ func TestANewClusterReplacesANodeWithItsDrives(t *testing.T) {
 	m.partd("serve", "--store-dirs", listed).serving()
 	m.ctl(0, words("backup", "repair", dir))
 	user.on(m).want("/vault/object", noise(1, 1<<20))
-	if id := m.identity(); id.Store.IsZero() || len(id.Stores) != 2 {
+	if id := m.identity(); id.Drive.IsZero() || len(id.Drives) != 2 {
 		t.Errorf("the node does not have three drives: %+v", id)
 	}
 	m.ctl(0, words("wait", "--timeout", "1m"))

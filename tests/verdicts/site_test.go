@@ -57,7 +57,7 @@ func (f fillable) Space(name string) (vfs.Space, error) {
 }
 
 type drive struct {
-	id   layout.StoreID
+	id   layout.DriveID
 	node int
 	dir  string
 }
@@ -86,13 +86,13 @@ func startSite(t *testing.T, shape shape, seed uint64) *site {
 		cfg.StoreFS = &vfs.Fault{FS: fillable{cfg.StoreFS, &s.full}, Before: s.fault}
 	})
 	for i := 1; i <= shape.nodes; i++ {
-		var stores []admin.Store
+		var drives []admin.Store
 		s.Eventually("the node lists its drives", func() bool {
-			stores = s.describe(i).Stores
-			return len(stores) == shape.drives && !slices.ContainsFunc(stores, func(d admin.Store) bool { return d.Dir == "" })
+			drives = s.describe(i).Stores
+			return len(drives) == shape.drives && !slices.ContainsFunc(drives, func(d admin.Store) bool { return d.Dir == "" })
 		})
-		slices.SortFunc(stores, func(a, b admin.Store) int { return cmp.Compare(a.Dir, b.Dir) })
-		for _, d := range stores {
+		slices.SortFunc(drives, func(a, b admin.Store) int { return cmp.Compare(a.Dir, b.Dir) })
+		for _, d := range drives {
 			s.drives = append(s.drives, drive{d.ID, i, d.Dir})
 		}
 	}
@@ -128,8 +128,8 @@ func (s *site) describe(i int) admin.Node {
 }
 
 func (s *site) state(d drive) admin.Store {
-	stores := s.describe(d.node).Stores
-	return stores[slices.IndexFunc(stores, func(x admin.Store) bool { return x.ID == d.id })]
+	drives := s.describe(d.node).Stores
+	return drives[slices.IndexFunc(drives, func(x admin.Store) bool { return x.ID == d.id })]
 }
 
 // upload returns how many of n uploads succeed. Some are small enough to be stored as copies.

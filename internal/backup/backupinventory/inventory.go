@@ -91,7 +91,7 @@ type Chunk struct {
 	ID      layout.ChunkID
 	Size    int64
 	Durable bool             // the registry says that it exists; reads also use the others, if they do
-	Drives  []layout.StoreID // the holder of its slot, and then the former ones
+	Drives  []layout.DriveID // the holder of its slot, and then the former ones
 }
 
 // Version names an object version, so that the loss of a part of its upload can be reported.
@@ -106,7 +106,7 @@ func ChunksOf(upload layout.UploadID, l layout.Layout, g layout.Group) ChunkSet 
 	for i, slot := range l.Slots {
 		set.Chunks[i] = Chunk{ID: l.Chunk(i), Size: l.Scheme.ChunkSize(l.Size), Durable: l.IsDurable(i)}
 		if int(slot) < len(g.Slots) {
-			set.Chunks[i].Drives = append([]layout.StoreID{g.Slots[slot]}, g.Formers(slot)...)
+			set.Chunks[i].Drives = append([]layout.DriveID{g.Slots[slot]}, g.Formers(slot)...)
 		}
 	}
 	return set

@@ -35,7 +35,7 @@ type Cluster interface {
 	RegistryBackup(context.Context, io.Writer) error
 
 	DecideStore(context.Context, admin.StoreDecision) (admin.StorePlan, error)
-	RunScrub(context.Context, layout.StoreID) error
+	RunScrub(context.Context, layout.DriveID) error
 	Scheme(context.Context) (admin.Scheme, error)
 	ChangeScheme(context.Context, admin.SchemeChange) (admin.SchemePlan, error)
 	PauseScheme(context.Context, bool) error

@@ -77,14 +77,14 @@ func writeRegistry(t *testing.T, path string, cluster layout.ClusterID) {
 }
 
 func writeParts(t *testing.T, dir string, cluster layout.ClusterID) {
-	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster})
+	drive, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster})
 	must(t, err)
 	var writers errgroup.Group
 	writers.SetLimit(1024)
 	for i := range *count {
 		writers.Go(func() error {
 			o, p := sample(i)
-			w, err := store.Create(t.Context(), layout.ChunkID{Attempt: layout.AttemptID(p.BackupRef(o.ID).ID), Index: 255}, []byte(o.Key))
+			w, err := drive.Create(t.Context(), layout.ChunkID{Attempt: layout.AttemptID(p.BackupRef(o.ID).ID), Index: 255}, []byte(o.Key))
 			if err != nil {
 				return err
 			}
@@ -92,7 +92,7 @@ func writeParts(t *testing.T, dir string, cluster layout.ClusterID) {
 			return errors.Join(w.WriteBlock(append([]byte(o.Key), sum[:]...)), w.Commit())
 		})
 	}
-	must(t, errors.Join(writers.Wait(), store.Close()))
+	must(t, errors.Join(writers.Wait(), drive.Close()))
 }
 
 func writeManifest(t *testing.T, dir string, cluster layout.ClusterID) {

@@ -180,7 +180,7 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 			return w.Delete(objects.UploadKey(testUpload(2)), nil)
 		}, "listed and not open"},
 		{"a group with a strange store", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(topology.StoreKey(layout.StoreID{1, 3}), nil)
+			return w.Delete(topology.DriveKey(layout.DriveID{1, 3}), nil)
 		}, "references drive"},
 		{"a part in a group that is none", func(_ *bench, w *pebble.Batch) error {
 			return w.DeleteRange(topology.GroupKey(0), topology.GroupKey(9), nil)

@@ -95,9 +95,9 @@ var kinds = [256]struct {
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, allowOneCopy: true},
 
 	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, allowOneCopy: true},
-	txn.KindResizeStore:    {empty: func() txn.Command { return &topology.ResizeStore{} }, since: txn.Version9, allowOneCopy: true},
+	txn.KindResizeDrive:    {empty: func() txn.Command { return &topology.ResizeDrive{} }, since: txn.Version9, allowOneCopy: true},
 
-	txn.KindAddStore: {empty: func() txn.Command { return &topology.AddStore{} }, since: txn.Version9, allowOneCopy: true},
+	txn.KindAddDrive: {empty: func() txn.Command { return &topology.AddDrive{} }, since: txn.Version9, allowOneCopy: true},
 
 	txn.KindDeleteKMSKey: {empty: func() txn.Command { return &objects.DeleteKMSKey{} }, since: txn.Version9, allowOneCopy: true},
 

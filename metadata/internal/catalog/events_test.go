@@ -208,13 +208,13 @@ func TestImplausibleRepairLimitsAreRefused(t *testing.T) {
 // A change of a drive's state automatically records an event.
 func TestDriveStateChangeRecordsAnEvent(t *testing.T) {
 	b := newStockedBench(t)
-	var id layout.StoreID
-	for id = range b.Stores {
+	var id layout.DriveID
+	for id = range b.Drives {
 		break
 	}
-	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: id, State: topology.DutyOut, Reason: "away for 10m"}})
+	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: id, State: topology.DutyOut, Reason: "away for 10m"}})
 	events, _, err := topology.LastEvents(b.DB, 10)
-	if err != nil || len(events) != 1 || events[0].Store != id || events[0].Node != b.Stores[id].Node || events[0].Reason != "out: away for 10m" {
+	if err != nil || len(events) != 1 || events[0].Drive != id || events[0].Node != b.Drives[id].Node || events[0].Reason != "out: away for 10m" {
 		t.Errorf("%+v, %v", events, err)
 	}
 }

@@ -31,8 +31,8 @@ func (r benchReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error
 // Every command that causes an event carries the wall clock from cluster version 7 on, and not before.
 func TestEventsStoreWallClockTime(t *testing.T) {
 	b := newStockedBench(t)
-	var store layout.StoreID
-	for store = range b.Stores {
+	var drive layout.DriveID
+	for drive = range b.Drives {
 		break
 	}
 	happened := time.Date(2026, 3, 1, 8, 0, 0, 0, time.UTC)
@@ -41,7 +41,7 @@ func TestEventsStoreWallClockTime(t *testing.T) {
 		r := New(benchReplica{bench: b, version: v})
 		for _, err := range []error{
 			r.RecordEvents(t.Context(), layout.NewRequestID(), []topology.Event{{Kind: topology.EventUser}, {Kind: topology.EventKey, At: happened}}),
-			r.SetDuty(t.Context(), topology.Duty{Store: store, State: topology.DutyOut, Version: uint64(i)}),
+			r.SetDuty(t.Context(), topology.Duty{Drive: drive, State: topology.DutyOut, Version: uint64(i)}),
 			r.db.Do(t.Context(), &topology.ChangeRepair{Request: layout.NewRequestID(), Change: topology.RepairChange{Verb: topology.RepairPause + topology.RepairVerb(i)}, At: topology.EventTime(r.db)}),
 		} {
 			if err != nil {

@@ -67,7 +67,7 @@ func TestPartsAwaitTheirDataOnOtherMachines(t *testing.T) {
 		b.must(commitOf(b.open(1, "empty"), testPart(1, 0, b.attempt(9))))
 		b.addSpares()
 		b.must(b.move(50, 0, 1, 7))
-		b.must(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Store: layout.StoreID{1, 1}, State: topology.DutyDead}})
+		b.must(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Drive: layout.DriveID{1, 1}, State: topology.DutyDead}})
 		b.wantAwaiting(0)
 		for _, node := range []byte{100, 110} { // the second restore is that of a half-restored cluster
 			b.leaveMachines()

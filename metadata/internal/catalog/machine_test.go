@@ -171,11 +171,11 @@ func testNodeID(n byte) (id layout.NodeID) { id[0] = n; return id }
 // testTopology returns the commands that register a node with six drives, and create two placement groups on them.
 func testTopology(node byte) (*topology.StartNodeCommand, *topology.CreateGroups) {
 	s := &topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}}
-	var ids []layout.StoreID
+	var ids []layout.DriveID
 	for i := range byte(6) {
-		id := layout.StoreID{node, i + 1}
+		id := layout.DriveID{node, i + 1}
 		ids = append(ids, id)
-		s.Stores = append(s.Stores, topology.Store{ID: id, CapacityBytes: 1 << 40})
+		s.Stores = append(s.Stores, topology.Drive{ID: id, CapacityBytes: 1 << 40})
 	}
 	return s, &topology.CreateGroups{
 		Request: testRequest(2), Scheme: layout.Scheme{Data: 4, Parity: 2},

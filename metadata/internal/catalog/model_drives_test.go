@@ -8,15 +8,15 @@ import (
 
 // This file adds the commands that register and resize drives to the reference model in model_test.go.
 
-func (m *model) addDrive(d topology.Store) error {
+func (m *model) addDrive(d topology.Drive) error {
 	zone, isMember := m.slots.zones[d.Node]
-	old, registered := m.slots.stores[d.ID]
+	old, registered := m.slots.drives[d.ID]
 	switch {
 	case !isMember || d.ID.IsZero():
 		return txn.ErrInvalid
 	case !registered:
 		d.Zone = zone
-		m.slots.stores[d.ID] = d
+		m.slots.drives[d.ID] = d
 		m.reached["a drive is added"]++
 	case old.Node != d.Node:
 		m.reached["a drive of another node is refused"]++
@@ -25,14 +25,14 @@ func (m *model) addDrive(d topology.Store) error {
 	return nil
 }
 
-func (m *model) resizeDrive(x *topology.ResizeStore) error {
-	d, registered := m.slots.stores[x.Store]
+func (m *model) resizeDrive(x *topology.ResizeDrive) error {
+	d, registered := m.slots.drives[x.Drive]
 	switch {
 	case !registered || x.To <= 0:
 		return txn.ErrInvalid
 	case d.CapacityBytes == x.From:
 		d.CapacityBytes = x.To
-		m.slots.stores[d.ID] = d
+		m.slots.drives[d.ID] = d
 		m.reached["a drive is resized"]++
 	default:
 		m.reached["an obsolete resize is ignored"]++
@@ -46,19 +46,19 @@ func (b *bench) addEmptyNode() {
 }
 
 // driveChange returns a random command that adds or resizes a drive.
-func (g *generator) driveChange(registered map[layout.StoreID]topology.Store) txn.Command {
-	id := layout.StoreID{1, byte(1 + g.IntN(16))} // half of these are registered from the start
+func (g *generator) driveChange(registered map[layout.DriveID]topology.Drive) txn.Command {
+	id := layout.DriveID{1, byte(1 + g.IntN(16))} // half of these are registered from the start
 	if g.IntN(20) == 0 {
-		id = layout.StoreID{}
+		id = layout.DriveID{}
 	}
 	size := g.Int64N(4) << 30
 	if g.IntN(2) == 0 {
 		node := testNodeID(byte(1 + g.IntN(3))) // the last of these is not a member
-		return &topology.AddStore{Store: topology.Store{ID: id, Node: node, Zone: "ignored", CapacityBytes: size}}
+		return &topology.AddDrive{Store: topology.Drive{ID: id, Node: node, Zone: "ignored", CapacityBytes: size}}
 	}
 	from := registered[id].CapacityBytes
 	if g.IntN(3) == 0 {
 		from = g.Int64N(4) << 30
 	}
-	return &topology.ResizeStore{Store: id, From: from, To: size}
+	return &topology.ResizeDrive{Drive: id, From: from, To: size}
 }

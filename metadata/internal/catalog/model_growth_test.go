@@ -58,7 +58,7 @@ func (s *slotsModel) split(x *topology.SplitGroups) error {
 				s.holder[to], s.moves[to], s.past[to] = s.holder[from], s.moves[from], slices.Clone(s.past[from])
 			}
 		}
-		maps.DeleteFunc(s.holder, func(at modelSlot, _ layout.StoreID) bool { return at.group == id })
+		maps.DeleteFunc(s.holder, func(at modelSlot, _ layout.DriveID) bool { return at.group == id })
 		p.Ended = true
 		s.purposes[id], s.splits[id].Halves = p, first
 	}
@@ -86,7 +86,7 @@ func (s *slotsModel) quorum(l layout.Layout) int {
 
 // level returns the fault tolerance of a group. Each zone is one rack.
 func (s *slotsModel) level(id layout.GroupID) layout.Level {
-	var holders []layout.StoreID
+	var holders []layout.DriveID
 	for at, holder := range s.holder {
 		if at.group != id {
 			continue
@@ -99,17 +99,17 @@ func (s *slotsModel) level(id layout.GroupID) layout.Level {
 	return s.spread(holders, s.purposes[id].Scheme)
 }
 
-func (s *slotsModel) spread(holders []layout.StoreID, scheme layout.Scheme) layout.Level {
+func (s *slotsModel) spread(holders []layout.DriveID, scheme layout.Scheme) layout.Level {
 	level := layout.LevelZone
 	nodes, zones := map[layout.NodeID]int{}, map[string]int{}
 	for _, holder := range holders {
 		if holder.IsZero() {
 			return layout.LevelNone
 		}
-		if zones[s.stores[holder].Zone]++; zones[s.stores[holder].Zone] > int(scheme.Parity) {
+		if zones[s.drives[holder].Zone]++; zones[s.drives[holder].Zone] > int(scheme.Parity) {
 			level = min(level, layout.LevelNode)
 		}
-		if nodes[s.stores[holder].Node]++; nodes[s.stores[holder].Node] > int(scheme.Parity) {
+		if nodes[s.drives[holder].Node]++; nodes[s.drives[holder].Node] > int(scheme.Parity) {
 			level = layout.LevelDrive
 		}
 	}
@@ -118,8 +118,8 @@ func (s *slotsModel) spread(holders []layout.StoreID, scheme layout.Scheme) layo
 
 func (s *slotsModel) add(groups []layout.Group) error {
 	for _, g := range groups {
-		_, known := s.stores[g.Slots[0]]
-		_, second := s.stores[g.Slots[1]]
+		_, known := s.drives[g.Slots[0]]
+		_, second := s.drives[g.Slots[1]]
 		if !known || !second && !g.Slots[1].IsZero() || g.Slots[0] == g.Slots[1] || g.Survives > s.spread(g.Slots, g.Scheme) {
 			return txn.ErrInvalid
 		}
@@ -211,10 +211,10 @@ func (g *generator) growth(id uint64) txn.Command {
 	case 0:
 		x := &topology.AddGroups{Request: request}
 		for i := range 1 + g.IntN(2) {
-			group := layout.Group{ID: layout.GroupID(len(g.groups) + i + int(late)), Epoch: 1, Slots: []layout.StoreID{{1, byte(1 + g.IntN(9))}, {}}}
+			group := layout.Group{ID: layout.GroupID(len(g.groups) + i + int(late)), Epoch: 1, Slots: []layout.DriveID{{1, byte(1 + g.IntN(9))}, {}}}
 			group.Purpose = layout.Purpose{Class: layout.StandardClass, Scheme: layout.Scheme{Data: 1, Parity: 1}}
 			if g.IntN(2) == 0 {
-				group.Slots[1], group.Survives = layout.StoreID{1, byte(1 + g.IntN(9))}, layout.Level(g.IntN(4))
+				group.Slots[1], group.Survives = layout.DriveID{1, byte(1 + g.IntN(9))}, layout.Level(g.IntN(4))
 			}
 			x.Groups = append(x.Groups, group)
 		}

@@ -21,13 +21,13 @@ import (
 type slotsModel struct {
 	now         layout.RegistryTime // the registry time of the current command
 	knows       txn.Version
-	stores      map[layout.StoreID]topology.Store
+	drives      map[layout.DriveID]topology.Drive
 	zones       map[layout.NodeID]string // the zone of each member
-	holder      map[modelSlot]layout.StoreID
+	holder      map[modelSlot]layout.DriveID
 	moves       map[modelSlot]layout.Move      // the last move of each slot
-	past        map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
+	past        map[modelSlot][]layout.DriveID // for a slot whose move is unfinished, its drives before Move.Former
 	epoch       map[layout.GroupID]uint32
-	driveStates map[layout.StoreID]topology.Duty
+	driveStates map[layout.DriveID]topology.Duty
 	until       map[layout.NodeID]time.Time // the end of each member's maintenance
 	growthModel
 	policy topology.RepairPolicy
@@ -42,9 +42,9 @@ type modelSlot struct {
 // newSlotsModel returns a model of the current state of a bench. No slot of the bench may have moved yet.
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
-		stores: maps.Clone(b.Stores), zones: map[layout.NodeID]string{},
-		holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
-		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
+		drives: maps.Clone(b.Drives), zones: map[layout.NodeID]string{},
+		holder: map[modelSlot]layout.DriveID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.DriveID{},
+		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.DriveID]topology.Duty{}, growthModel: newGrowthModel(b),
 	}
 	s.until = map[layout.NodeID]time.Time{}
 	for id, member := range b.Members {
@@ -83,9 +83,9 @@ func (m *model) applySlots(cmd txn.Command) error {
 	s := m.slots
 	s.knows = m.version
 	switch x := cmd.(type) {
-	case *topology.AddStore:
+	case *topology.AddDrive:
 		return m.addDrive(x.Store)
-	case *topology.ResizeStore:
+	case *topology.ResizeDrive:
 		return m.resizeDrive(x)
 	case *topology.SetDuty:
 		return m.once(x.Request, func() error { return s.setDriveState(x.Duty) })
@@ -140,17 +140,17 @@ func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
 }
 
 func (s *slotsModel) setDriveState(d topology.Duty) error {
-	store, known := s.stores[d.Store]
+	store, known := s.drives[d.Drive]
 	switch {
 	case !known:
 		return txn.ErrInvalid
-	case s.driveStates[d.Store].Version != d.Version:
+	case s.driveStates[d.Drive].Version != d.Version:
 		return txn.ErrDutyChanged
 	}
 	d.Version++
 	d.Since = s.now
-	s.driveStates[d.Store] = d
-	s.note(topology.Event{Kind: topology.EventDuty, Node: store.Node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
+	s.driveStates[d.Drive] = d
+	s.note(topology.Event{Kind: topology.EventDuty, Node: store.Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
 
@@ -160,7 +160,7 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
-	if _, exists := s.stores[x.To]; !exists || !known {
+	if _, exists := s.drives[x.To]; !exists || !known {
 		return txn.ErrInvalid
 	}
 	if s.epoch[x.Group] != x.Epoch {
@@ -188,16 +188,16 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 // remember updates the past drives of a slot that is being reassigned to the drive now. It adds the previous
 // Move.Former, and removes dead drives and now itself. From cluster version 9 on, the first drive is never
 // removed.
-func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
+func (s *slotsModel) remember(at modelSlot, now layout.DriveID) {
 	if former := s.moves[at].Former; !former.IsZero() && former != s.holder[at] {
 		s.past[at] = append(s.past[at], former)
 	}
-	var first []layout.StoreID
+	var first []layout.DriveID
 	if s.knows >= txn.Version9 && len(s.past[at]) > 0 {
-		first = []layout.StoreID{s.past[at][0]}
+		first = []layout.DriveID{s.past[at][0]}
 	}
-	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool {
-		return store == now || s.driveStates[store].State == topology.DutyDead || slices.Contains(first, store)
+	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(drive layout.DriveID) bool {
+		return drive == now || s.driveStates[drive].State == topology.DutyDead || slices.Contains(first, drive)
 	})...)
 }
 
@@ -213,7 +213,7 @@ func (s *slotsModel) settle(x topology.SettledSlot) error {
 	case move.Epoch != x.Epoch:
 		return txn.ErrSlotChanged
 	case !move.Former.IsZero():
-		move.Former, move.Settled = layout.StoreID{}, s.now
+		move.Former, move.Settled = layout.DriveID{}, s.now
 		s.moves[at] = move
 		delete(s.past, at)
 	}
@@ -226,7 +226,7 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 	}
 	at := modelSlot{x.Group, x.Slot}
 	holder, known := s.holder[at]
-	if _, exists := s.stores[x.With]; !exists || !known {
+	if _, exists := s.drives[x.With]; !exists || !known {
 		return txn.ErrInvalid
 	}
 	move := s.moves[at]
@@ -292,7 +292,7 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 		if g := fresh.Groups[at.group]; g.Slots[at.slot] != holder || g.Move(at.slot) != s.moves[at] || g.Epoch != s.epoch[at.group] {
 			t.Fatalf("slot %+v = %+v; want %s since %+v, epoch %d", at, g, holder, s.moves[at], s.epoch[at.group])
 		}
-		earlier := slices.DeleteFunc(slices.Clone(s.past[at]), func(id layout.StoreID) bool { return id == holder || id == s.moves[at].Former })
+		earlier := slices.DeleteFunc(slices.Clone(s.past[at]), func(id layout.DriveID) bool { return id == holder || id == s.moves[at].Former })
 		if formers := fresh.Groups[at.group].Formers(at.slot); len(formers) > 0 && !slices.Equal(formers[1:], earlier) {
 			t.Fatalf("slot %+v was held by %v; want %v before the last", at, formers, earlier)
 		}
@@ -303,8 +303,8 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 			t.Fatalf("maintenance of %s until %v, want %v", id, got, until)
 		}
 	}
-	if !maps.Equal(fresh.Stores, s.stores) {
-		t.Fatalf("drives %+v, want %+v", fresh.Stores, s.stores)
+	if !maps.Equal(fresh.Drives, s.drives) {
+		t.Fatalf("drives %+v, want %+v", fresh.Drives, s.drives)
 	}
 	if !maps.Equal(fresh.Duties, s.driveStates) {
 		t.Fatalf("drive states %+v, want %+v", fresh.Duties, s.driveStates)
@@ -327,23 +327,23 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 // slotChange returns a random command on slots, drive states or the repair policy.
 func (g *generator) slotChange(id uint64) txn.Command {
 	request := testRequest(id)
-	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist until driveChange adds it
+	drive := layout.DriveID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist until driveChange adds it
 	group := g.groups[g.IntN(len(g.groups))]
 	slot := uint8(g.IntN(group.Scheme.Total()))
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:
-		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[store].Version}
+		d := topology.Duty{Drive: drive, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[drive].Version}
 		if g.IntN(2) == 0 {
 			d.State = topology.DutyIn // otherwise there would soon be no drive that can accept a slot
 		}
 		return &topology.SetDuty{Request: request, Duty: d}
 	case 1, 2, 3:
-		return &topology.MoveSlotCommand{Request: request, MoveSlot: topology.MoveSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, To: store, Reason: "test"}}
+		return &topology.MoveSlotCommand{Request: request, MoveSlot: topology.MoveSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, To: drive, Reason: "test"}}
 	case 4:
 		return &topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: group.ID, Slot: slot, Epoch: group.Move(slot).Epoch + late}}
 	case 8:
-		return &topology.UnsettleSlot{Request: request, UnsettledSlot: topology.UnsettledSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, With: store}}
+		return &topology.UnsettleSlot{Request: request, UnsettledSlot: topology.UnsettledSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, With: drive}}
 	case 5:
 		verbs := topology.RepairAtOnce
 		if g.version >= txn.Version6 {
@@ -359,7 +359,7 @@ func (g *generator) slotChange(id uint64) txn.Command {
 			}
 			return &topology.SetMaintenance{Request: request, Maintenance: x}
 		}
-		return &topology.RecordEvents{Request: request, Events: []topology.Event{{Kind: topology.EventSlotsMove, Store: store, Reason: "test"}, {Kind: topology.EventRebuilt}}}
+		return &topology.RecordEvents{Request: request, Events: []topology.Event{{Kind: topology.EventSlotsMove, Drive: drive, Reason: "test"}, {Kind: topology.EventRebuilt}}}
 	}
 	if len(g.rows) == 0 {
 		return &maintenance.RecordDurable{}

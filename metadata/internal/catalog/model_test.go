@@ -522,7 +522,7 @@ type generator struct {
 
 	now         layout.RegistryTime
 	groups      []layout.Group // the groups before the current batch; if nil, no slots are moved
-	driveStates map[layout.StoreID]topology.Duty
+	driveStates map[layout.DriveID]topology.Duty
 	class       uint64 // the version of the storage class
 
 	*versionGenerator // if nil, no versioning, locks or quotas are used; needs Version7
@@ -775,7 +775,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			commands = append(commands, g.command())
 		}
 		if g.version >= txn.Version9 && r.IntN(2) == 0 {
-			commands = append(commands, g.driveChange(one.Stores))
+			commands = append(commands, g.driveChange(one.Drives))
 		}
 		commands = feeds.mix(t, one, g, index.mix(one, commands))
 		p, clocks := txn.CommandBatch{Time: g.now}, make([]time.Time, len(commands))

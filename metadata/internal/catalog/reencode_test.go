@@ -102,10 +102,10 @@ func TestInvalidReencodingIsRefused(t *testing.T) {
 	early := b.attempt(4)
 	b.now += 10
 	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(77), Node: testNodeID(1)}})
-	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []topology.Store{{ID: layout.StoreID{9}, Node: testNodeID(2)}}}})
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []topology.Drive{{ID: layout.DriveID{9}, Node: testNodeID(2)}}}})
 	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // valid until the slot moves
 	b.now += 10
-	b.must(&topology.MoveSlotCommand{Request: testRequest(79), MoveSlot: topology.MoveSlot{Slot: 4, Epoch: 1, To: layout.StoreID{9}}})
+	b.must(&topology.MoveSlotCommand{Request: testRequest(79), MoveSlot: topology.MoveSlot{Slot: 4, Epoch: 1, To: layout.DriveID{9}}})
 	b.now += 10
 	b.apply()
 	want := func(err error, change func(*maintenance.WidenPart)) {

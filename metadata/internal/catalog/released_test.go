@@ -199,7 +199,7 @@ func (g *generator) rare(step uint64) txn.Command {
 	request := testRequest(1<<50 + step)
 	switch g.IntN(4) {
 	case 0:
-		return &topology.StartNodeCommand{StartNode: topology.StartNode{Request: request, Node: testNodeID(byte(20 + g.IntN(3))), Name: "rare", Zone: "z", Stores: []topology.Store{{ID: layout.StoreID{2, byte(g.IntN(3))}}}}}
+		return &topology.StartNodeCommand{StartNode: topology.StartNode{Request: request, Node: testNodeID(byte(20 + g.IntN(3))), Name: "rare", Zone: "z", Stores: []topology.Drive{{ID: layout.DriveID{2, byte(g.IntN(3))}}}}}
 	case 1:
 		_, groups := testTopology(1)
 		groups.Request = request

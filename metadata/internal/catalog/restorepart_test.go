@@ -67,7 +67,7 @@ func TestRestoringAPartChangesOnlyItsLayout(t *testing.T) {
 	if q := b.queue(); len(q) != 1 || !reflect.DeepEqual(*q[0].Part, lost) {
 		t.Errorf("the garbage queue is %+v, want the lost attempt", q)
 	}
-	if left := objects.TakeShortfalls(b.Machine.Machine); len(left) != 1 || left[0].Holder != (layout.StoreID{1, 6}) {
+	if left := objects.TakeShortfalls(b.Machine.Machine); len(left) != 1 || left[0].Holder != (layout.DriveID{1, 6}) {
 		t.Errorf("healing is told of %+v, want the sixth chunk", left)
 	}
 

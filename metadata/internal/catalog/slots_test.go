@@ -24,31 +24,31 @@ func newSpareBench(t testing.TB) *bench {
 }
 
 func (b *bench) addSpares() {
-	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(8), Node: testNodeID(8), Name: "s", Zone: "z", Stores: []topology.Store{
-		{ID: layout.StoreID{1, 7}, CapacityBytes: 1 << 40}, {ID: layout.StoreID{1, 8}, CapacityBytes: 1 << 40},
+	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(8), Node: testNodeID(8), Name: "s", Zone: "z", Stores: []topology.Drive{
+		{ID: layout.DriveID{1, 7}, CapacityBytes: 1 << 40}, {ID: layout.DriveID{1, 8}, CapacityBytes: 1 << 40},
 	}}})
 }
 
 func (b *bench) move(request uint64, slot uint8, epoch uint32, to byte) *topology.MoveSlotCommand {
-	return &topology.MoveSlotCommand{Request: testRequest(request), MoveSlot: topology.MoveSlot{Slot: slot, Epoch: epoch, To: layout.StoreID{1, to}, Reason: "test"}}
+	return &topology.MoveSlotCommand{Request: testRequest(request), MoveSlot: topology.MoveSlot{Slot: slot, Epoch: epoch, To: layout.DriveID{1, to}, Reason: "test"}}
 }
 
 func TestDriveStateIsVersioned(t *testing.T) {
 	b := newSpareBench(t)
-	store := layout.StoreID{1, 2}
-	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: store, State: topology.DutyOut, Reason: "absent"}}
+	drive := layout.DriveID{1, 2}
+	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: drive, State: topology.DutyOut, Reason: "absent"}}
 	b.now = 70
 	b.must(out)
 	b.must(out) // a duplicate does not change the state again
-	b.want(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Store: store, State: topology.DutyIn}}, txn.ErrDutyChanged)
-	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Store: layout.StoreID{9}}}, txn.ErrInvalid)
-	want := topology.Duty{Store: store, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
-	if got := b.Topology(layout.ClusterID{}).Duty(store); got != want {
+	b.want(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Drive: drive, State: topology.DutyIn}}, txn.ErrDutyChanged)
+	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Drive: layout.DriveID{9}}}, txn.ErrInvalid)
+	want := topology.Duty{Drive: drive, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
+	if got := b.Topology(layout.ClusterID{}).Duty(drive); got != want {
 		t.Errorf("drive state %+v, want %+v", got, want)
 	}
 	again, err := OpenMachine(b.DB)
-	if err != nil || again.Duties[store] != want {
-		t.Errorf("after a restart: %+v, %v", again.Duties[store], err)
+	if err != nil || again.Duties[drive] != want {
+		t.Errorf("after a restart: %+v, %v", again.Duties[drive], err)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestSlotIsReassignedOnceAndSettles(t *testing.T) {
 	b.want(b.move(61, 2, 1, 4), txn.ErrSlotChanged) // the drive already holds a slot of the group
 	b.want(b.move(62, 2, 1, 99), txn.ErrInvalid)    // unknown drive
 	b.want(b.move(63, 9, 1, 7), txn.ErrInvalid)     // unknown slot
-	b.must(&topology.SetDuty{Request: testRequest(64), Duty: topology.Duty{Store: layout.StoreID{1, 8}, State: topology.DutyDraining}})
+	b.must(&topology.SetDuty{Request: testRequest(64), Duty: topology.Duty{Drive: layout.DriveID{1, 8}, State: topology.DutyDraining}})
 	b.want(b.move(65, 2, 1, 8), txn.ErrDutyChanged)
 
 	b.now = 1000
@@ -67,10 +67,10 @@ func TestSlotIsReassignedOnceAndSettles(t *testing.T) {
 	b.must(move)
 	b.must(move)
 	g := b.Groups[0]
-	if g.Epoch != 2 || g.Slots[2] != (layout.StoreID{1, 7}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 3}, Epoch: 2, At: 1000}) || !g.Unsettled(2) {
+	if g.Epoch != 2 || g.Slots[2] != (layout.DriveID{1, 7}) || g.Move(2) != (layout.Move{Former: layout.DriveID{1, 3}, Epoch: 2, At: 1000}) || !g.Unsettled(2) {
 		t.Fatalf("group %+v", g)
 	}
-	if before.Groups[0].Slots[2] != (layout.StoreID{1, 3}) {
+	if before.Groups[0].Slots[2] != (layout.DriveID{1, 3}) {
 		t.Error("a topology that was handed out changed")
 	}
 	b.want(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Slot: 2, Epoch: 1}}, txn.ErrSlotChanged)
@@ -108,7 +108,7 @@ func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, one %t", name, one), func(t *testing.T) {
 				b := newSpareBench(t)
 				b.must(b.move(60, 2, 1, 7))
-				b.must(&topology.SetDuty{Request: testRequest(61), Duty: topology.Duty{Store: layout.StoreID{1, 3}, State: tc.former}})
+				b.must(&topology.SetDuty{Request: testRequest(61), Duty: topology.Duty{Drive: layout.DriveID{1, 3}, State: tc.former}})
 				on := b.move(62, 2, 2, tc.to)
 				if on.One = one; one {
 					tc.want = []byte{tc.one}
@@ -133,13 +133,13 @@ func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 func TestAMovingSlotKeepsItsOrigin(t *testing.T) {
 	b := newSpareBench(t)
 	b.must(&RaiseVersion{To: txn.Version9})
-	origin := layout.StoreID{1, 3}
+	origin := layout.DriveID{1, 3}
 	for i, step := range []struct {
 		to      byte
 		formers []byte
 	}{{7, []byte{3}}, {3, []byte{7}}, {8, []byte{3, 7}}, {7, []byte{8, 3}}, {8, []byte{7, 3}}} {
 		if i == 4 {
-			b.must(&topology.SetDuty{Request: testRequest(70), Duty: topology.Duty{Store: origin, State: topology.DutyDead}})
+			b.must(&topology.SetDuty{Request: testRequest(70), Duty: topology.Duty{Drive: origin, State: topology.DutyDead}})
 		}
 		b.must(b.move(uint64(60+i), 2, uint32(1+i), step.to))
 		var formers []byte
@@ -181,8 +181,8 @@ func TestPastHoldersAreLimited(t *testing.T) {
 	b := newSpareBench(t)
 	first := b.Groups[0].Slots[2]
 	for i := range uint32(2 * topology.MaxPast) {
-		id := layout.StoreID{2, byte(i)}
-		b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(1000 + i)), Node: testNodeID(9), Name: "t", Zone: "z", Stores: []topology.Store{{ID: id}}}})
+		id := layout.DriveID{2, byte(i)}
+		b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(1000 + i)), Node: testNodeID(9), Name: "t", Zone: "z", Stores: []topology.Drive{{ID: id}}}})
 		b.must(&topology.MoveSlotCommand{Request: testRequest(uint64(2000 + i)), MoveSlot: topology.MoveSlot{Slot: 2, Epoch: 1 + i, To: id}})
 	}
 	formers := b.Groups[0].Formers(2)
@@ -202,18 +202,18 @@ func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 	request := uint64(60)
 	unsettle := func(slot uint8, epoch uint32, with byte) *topology.UnsettleSlot {
 		request++
-		return &topology.UnsettleSlot{Request: testRequest(request), UnsettledSlot: topology.UnsettledSlot{Slot: slot, Epoch: epoch, With: layout.StoreID{1, with}}}
+		return &topology.UnsettleSlot{Request: testRequest(request), UnsettledSlot: topology.UnsettledSlot{Slot: slot, Epoch: epoch, With: layout.DriveID{1, with}}}
 	}
 	b.want(unsettle(2, 9, 7), txn.ErrSlotChanged) // wrong epoch
 	b.want(unsettle(2, 1, 3), txn.ErrSlotChanged) // the drive that holds the slot
 	b.want(unsettle(2, 1, 99), txn.ErrInvalid)    // unknown drive
 	b.want(unsettle(9, 1, 7), txn.ErrInvalid)     // unknown slot
 	b.must(unsettle(2, 1, 7))
-	if g := b.Groups[0]; g.Epoch != 1 || g.Slots[2] != (layout.StoreID{1, 3}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 7}}) {
+	if g := b.Groups[0]; g.Epoch != 1 || g.Slots[2] != (layout.DriveID{1, 3}) || g.Move(2) != (layout.Move{Former: layout.DriveID{1, 7}}) {
 		t.Fatalf("group %+v", g)
 	}
 	b.want(unsettle(2, 1, 8), txn.ErrSlotChanged)
-	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: layout.StoreID{1, 7}, State: topology.DutyOut}})
+	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: layout.DriveID{1, 7}, State: topology.DutyOut}})
 	b.must(unsettle(2, 1, 8))
 
 	ref := b.open(1, "k")
@@ -303,13 +303,13 @@ func TestSlotMovesInterleavedWithOtherCommands(t *testing.T) {
 		case 0:
 			group := b.Groups[r.IntN(2)]
 			b.apply(&topology.MoveSlotCommand{Request: testRequest(uint64(10_000 + step)), MoveSlot: topology.MoveSlot{
-				Group: group.ID, Slot: slot, Epoch: group.Epoch - uint32(r.IntN(2)), To: layout.StoreID{1, byte(1 + r.IntN(8))},
+				Group: group.ID, Slot: slot, Epoch: group.Epoch - uint32(r.IntN(2)), To: layout.DriveID{1, byte(1 + r.IntN(8))},
 			}})
 		case 1:
 			b.apply(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: layout.GroupID(r.IntN(2)), Slot: slot, Epoch: b.Groups[0].Move(slot).Epoch}})
 		case 2:
-			d := b.Duties[layout.StoreID{1, 1 + slot}]
-			d.Store, d.State = layout.StoreID{1, 1 + slot}, topology.DutyState(r.IntN(4))
+			d := b.Duties[layout.DriveID{1, 1 + slot}]
+			d.Drive, d.State = layout.DriveID{1, 1 + slot}, topology.DutyState(r.IntN(4))
 			b.apply(&topology.SetDuty{Request: testRequest(uint64(10_000 + step)), Duty: d})
 		}
 		cmd := g.command()

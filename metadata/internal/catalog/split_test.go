@@ -67,7 +67,7 @@ func TestASplitCopiesSlotsAndMoves(t *testing.T) {
 		t.Errorf("groups:\n got %+v\nwant %+v", after, want)
 	}
 	for _, half := range after[2:4] {
-		if !slices.Equal(half.Slots, before[0].Slots) || !slices.Equal(half.Formers(0), []layout.StoreID{{1, 7}, {1, 1}}) {
+		if !slices.Equal(half.Slots, before[0].Slots) || !slices.Equal(half.Formers(0), []layout.DriveID{{1, 7}, {1, 1}}) {
 			t.Errorf("half %+v of %+v", half, before[0])
 		}
 	}
@@ -84,7 +84,7 @@ func TestCommandsAboutASplitGroupAreRefused(t *testing.T) {
 		request := uint64(70 + 10*i)
 		b.want(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Epoch: epoch}}, txn.ErrSlotChanged)
 		b.want(b.move(request, 1, epoch, 8), txn.ErrSlotChanged)
-		b.want(&topology.UnsettleSlot{Request: testRequest(request + 1), UnsettledSlot: topology.UnsettledSlot{Slot: 1, Epoch: epoch, With: layout.StoreID{1, 8}}}, txn.ErrSlotChanged)
+		b.want(&topology.UnsettleSlot{Request: testRequest(request + 1), UnsettledSlot: topology.UnsettledSlot{Slot: 1, Epoch: epoch, With: layout.DriveID{1, 8}}}, txn.ErrSlotChanged)
 		b.want(&topology.ChangeGroups{Request: testRequest(request + 2), Changes: []topology.GroupChange{{Epoch: epoch}}}, txn.ErrSlotChanged)
 	}
 	b.must(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: 3, Epoch: 2}})
@@ -111,7 +111,7 @@ func TestAStaleNodeCommitsAcrossASplitAndAMove(t *testing.T) {
 		t.Errorf("durable chunks %#x and %#x, want 0x3f and 0x3e", a, c)
 	}
 	part := objects.PartRef{Upload: ref.ID, Number: 2, Attempt: moves.Layout.Attempt}
-	if _, _, displaced := b.TakeChanges(); !slices.Equal(displaced, []objects.Displaced{{PartRef: part, Index: 0, Holder: layout.StoreID{1, 7}}}) {
+	if _, _, displaced := b.TakeChanges(); !slices.Equal(displaced, []objects.Displaced{{PartRef: part, Index: 0, Holder: layout.DriveID{1, 7}}}) {
 		t.Errorf("displaced chunks %+v", displaced)
 	}
 	for _, step := range []struct{ epoch, want uint32 }{{1, 0x3e}, {2, 0x3e}, {3, 0x3f}} {

@@ -40,13 +40,13 @@ func newTestStore(t testing.TB) *testStore {
 func newTestStoreAt(t testing.TB, version metadata.Version) *testStore {
 	t.Helper()
 	s := &testStore{Registry: metadatatest.New(t, version), t: t, afterLookup: func(string) {}}
-	s.view = &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
+	s.view = &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}
 	scheme, group := layout.Scheme{Data: 1, Parity: 1}, layout.Group{Epoch: 1}
 	for range scheme.Total() {
-		id := layout.NewStoreID()
-		start.Stores, group.Slots = append(start.Stores, metadata.Store{ID: id}), append(group.Slots, id)
-		s.view.Stores[id] = layout.StoreState{ID: id, Alive: true, Writable: true}
+		id := layout.NewDriveID()
+		start.Stores, group.Slots = append(start.Stores, metadata.Drive{ID: id}), append(group.Slots, id)
+		s.view.Drives[id] = layout.DriveStatus{ID: id, Alive: true, Writable: true}
 	}
 	inc, err := s.StartNode(t.Context(), start)
 	s.check(errors.Join(err, s.CreateGroups(t.Context(), scheme, []layout.Group{group})))
@@ -66,8 +66,8 @@ func (s *testStore) check(err error) {
 
 // service returns an object service on the store.
 func (s *testStore) service(settings object.Settings, now func() time.Time, limits object.Limits) *object.Service {
-	stores := map[layout.StoreID]chunkstore.Store{}
-	for id := range s.view.Stores {
+	stores := map[layout.DriveID]chunkstore.Store{}
+	for id := range s.view.Drives {
 		stores[id] = faultyChunks{chunkstore.NewMemory(), &s.readable}
 	}
 	engine := erasure.New(erasure.Config{})
@@ -79,9 +79,9 @@ func (s *testStore) service(settings object.Settings, now func() time.Time, limi
 		Registry: s, Settings: settings, Sealing: ring, Engine: engine, Attempts: s.attempts,
 		Holders: &holders.Lookup{
 			View:  func() *layout.View { return s.view },
-			Store: func(id layout.StoreID) (chunkstore.Store, error) { return stores[id], nil },
+			Drive: func(id layout.DriveID) (chunkstore.Store, error) { return stores[id], nil },
 		},
-		Avoid: func(layout.StoreID, error) {}, Recheck: func(context.Context) {}, AvoidReads: object.NewAvoidance(nil, nil, log),
+		Avoid: func(layout.DriveID, error) {}, Recheck: func(context.Context) {}, AvoidReads: object.NewAvoidance(nil, nil, log),
 		Suspect: func(layout.UploadID, metadata.Part, int, error) {},
 		Limits:  limits, Now: now, Logger: log,
 	})

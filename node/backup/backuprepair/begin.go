@@ -107,7 +107,7 @@ func (s *Service) awaitNewDrives(ctx context.Context) []admin.Node {
 
 func withParity(bytes int64, place layout.Placement) (total int64) {
 	for i := range place.Slots {
-		if !place.Store(i).IsZero() {
+		if !place.Drive(i).IsZero() {
 			total += bytes / int64(place.Scheme.Data)
 		}
 	}
@@ -120,7 +120,7 @@ func (s *Service) awaitPlacement(ctx context.Context, online onlineDrives, schem
 	defer cancel()
 	for {
 		place, err := object.Place(ctx, s.View.Current(), layout.AttemptID{}, maxBytes)
-		improves := online.drives >= scheme.FewestStores() && !errors.Is(err, layout.ErrDrivesFull)
+		improves := online.drives >= scheme.FewestDrives() && !errors.Is(err, layout.ErrDrivesFull)
 		if err == nil {
 			improves = s.aboutToWiden(place, online)
 		}
@@ -133,7 +133,7 @@ func (s *Service) awaitPlacement(ctx context.Context, online onlineDrives, schem
 // aboutToWiden reports whether a placement is narrow only because new drives have yet to take over from lost ones.
 func (s *Service) aboutToWiden(place layout.Placement, online onlineDrives) bool {
 	t, _ := s.Registry.LocalTopology()
-	staysOffline := func(id layout.StoreID) bool {
+	staysOffline := func(id layout.DriveID) bool {
 		return !slices.Contains(online.ids, id) && t.Duty(id).State < metadata.DutyOut
 	}
 	group := place.Group

@@ -46,12 +46,12 @@ func (s *chunkSearch) count(ctx context.Context, parts []metadata.OwnedPart) map
 	view := s.View.Current()
 	wanted := chunksByDrive(view, parts)
 	drives := slices.Collect(maps.Keys(wanted))
-	responses := fanout.Map(drives, func(drive layout.StoreID) []plan.Presence { return s.ask(ctx, drive, wanted[drive]) })
+	responses := fanout.Map(drives, func(drive layout.DriveID) []plan.Presence { return s.ask(ctx, drive, wanted[drive]) })
 
 	counts := map[layout.AttemptID]chunkCount{}
 	doubtful := map[layout.ChunkID]bool{} // has every chunk that was found
 	for i, drive := range drives {
-		if responses[i] == nil && view.Stores[drive].Alive {
+		if responses[i] == nil && view.Drives[drive].Alive {
 			for _, id := range wanted[drive] {
 				counts[id.Attempt] = chunkCount{unanswered: counts[id.Attempt].unanswered + 1}
 			}
@@ -72,16 +72,16 @@ func (s *chunkSearch) count(ctx context.Context, parts []metadata.OwnedPart) map
 }
 
 // chunksByDrive returns the chunks that reads would look for on each drive of an online node.
-func chunksByDrive(v *layout.View, parts []metadata.OwnedPart) map[layout.StoreID][]layout.ChunkID {
-	wanted := map[layout.StoreID][]layout.ChunkID{}
+func chunksByDrive(v *layout.View, parts []metadata.OwnedPart) map[layout.DriveID][]layout.ChunkID {
+	wanted := map[layout.DriveID][]layout.ChunkID{}
 	for _, p := range parts {
 		group, known := v.GroupOf(p.Layout)
 		if !known {
 			continue
 		}
 		for i, slot := range p.Layout.Slots {
-			for _, drive := range append([]layout.StoreID{group.Slots[slot]}, group.Formers(slot)...) {
-				if v.Nodes[v.Stores[drive].Node].Alive {
+			for _, drive := range append([]layout.DriveID{group.Slots[slot]}, group.Formers(slot)...) {
+				if v.Nodes[v.Drives[drive].Node].Alive {
 					wanted[drive] = append(wanted[drive], p.Layout.Chunk(i))
 				}
 			}
@@ -91,7 +91,7 @@ func chunksByDrive(v *layout.View, parts []metadata.OwnedPart) map[layout.StoreI
 }
 
 // ask returns the presence of each chunk, or nothing if the drive does not respond.
-func (s *chunkSearch) ask(ctx context.Context, drive layout.StoreID, chunks []layout.ChunkID) (all []plan.Presence) {
+func (s *chunkSearch) ask(ctx context.Context, drive layout.DriveID, chunks []layout.ChunkID) (all []plan.Presence) {
 	if _, silent := s.silent.Load(drive); silent {
 		return nil
 	}

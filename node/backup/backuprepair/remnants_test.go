@@ -9,7 +9,7 @@ import (
 
 func TestRemnantsAreFreedOnlyAtFullRedundancy(t *testing.T) {
 	scheme := layout.Scheme{Data: 2, Parity: 1}
-	view := &layout.View{Groups: []layout.Group{{Purpose: layout.Purpose{Scheme: scheme}, Slots: []layout.StoreID{{1}, {2}, {3}}}}}
+	view := &layout.View{Groups: []layout.Group{{Purpose: layout.Purpose{Scheme: scheme}, Slots: []layout.DriveID{{1}, {2}, {3}}}}}
 	old := metadata.OwnedPart{Part: metadata.Part{Layout: layout.Layout{Scheme: scheme, Size: 1 << 22, Slots: []uint8{0, 1, 2}, Durable: 7}}}
 	for name, change := range map[string]func(*metadata.Part, *chunkCount){
 		"complete":               func(*metadata.Part, *chunkCount) {},

@@ -10,7 +10,7 @@ import (
 // onlineDrives describes the drives that are online and in.
 type onlineDrives struct {
 	nodes, drives int
-	ids           []layout.StoreID
+	ids           []layout.DriveID
 	anyFull       bool
 	spaces        []fileSystem
 }

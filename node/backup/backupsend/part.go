@@ -77,7 +77,7 @@ func (s *Sender) open(ctx context.Context, p *part, records []metadata.OwnedPart
 
 // openFrom opens the data of a record, and meanwhile reads its label unless p has one.
 func (s *Sender) openFrom(
-	ctx context.Context, p *part, record metadata.OwnedPart, drives holders.Stores, openData func() (*erasure.Reader, error),
+	ctx context.Context, p *part, record metadata.OwnedPart, drives holders.Drives, openData func() (*erasure.Reader, error),
 ) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -106,11 +106,11 @@ func (s *Sender) search(ctx context.Context, topology metadata.Topology, l layou
 	return found
 }
 
-func (s *Sender) isAlive(drive layout.StoreID) bool { return s.Holders.View().Stores[drive].Alive }
+func (s *Sender) isAlive(drive layout.DriveID) bool { return s.Holders.View().Drives[drive].Alive }
 
 // chunksOn returns a drive, and the indexes of those chunks of a layout that it has.
-func (s *Sender) chunksOn(ctx context.Context, drive layout.StoreID, l layout.Layout) (_ chunkstore.Store, chunks []int, _ error) {
-	store, err := s.Holders.Store(drive)
+func (s *Sender) chunksOn(ctx context.Context, drive layout.DriveID, l layout.Layout) (_ chunkstore.Store, chunks []int, _ error) {
+	store, err := s.Holders.Drive(drive)
 	if err != nil || !s.isAlive(drive) {
 		return nil, nil, chunkstore.ErrUnavailable
 	}

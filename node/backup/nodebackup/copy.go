@@ -170,10 +170,10 @@ func (b *creation) fetch(ctx context.Context, wanted batch, received func(bytes 
 
 // beginChunk starts to write a chunk that is missing or damaged.
 func (d *Dir) beginChunk(ctx context.Context, id layout.ChunkID, label []byte) (w chunkstore.Writer, replaces bool, err error) {
-	store := d.storeOf(id)
-	begin := store.Create
-	if _, replaces = store.Size(id); replaces {
-		begin = store.Replace
+	drive := d.storeOf(id)
+	begin := drive.Create
+	if _, replaces = drive.Size(id); replaces {
+		begin = drive.Replace
 	}
 	w, err = begin(ctx, id, label)
 	return w, replaces, err

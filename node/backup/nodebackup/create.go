@@ -173,8 +173,8 @@ func (b *creation) run(ctx context.Context) (err error) {
 	if err := b.copyData(ctx); err != nil {
 		return err
 	}
-	for _, store := range reopened {
-		if err := store.RemoveFence(); err != nil {
+	for _, drive := range reopened {
+		if err := drive.RemoveFence(); err != nil {
 			return err
 		}
 	}

@@ -215,16 +215,16 @@ func (d *Dir) lockForWriting() error {
 
 func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
 	dir := d.file(storeName)
-	store, _ := chunkstore.LostIdentity(vfs.OS{}, dir)
+	drive, _ := chunkstore.LostIdentity(vfs.OS{}, dir)
 	if segments, err := os.ReadDir(filepath.Join(dir, "segments")); err == nil && len(segments) == 0 {
 		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err != nil {
-			store = layout.NewStoreID() // the node had no object data
+			drive = layout.NewDriveID() // the node had no object data
 		}
 	}
-	if !store.IsZero() {
-		file, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID())
+	if !drive.IsZero() {
+		file, err := chunkstore.RestoreIdentity(vfs.OS{}, dir, drive, layout.NewClusterID())
 		if isFull(err) && os.Remove(file) == nil { // the damaged file has the space for the new one
-			_, err = chunkstore.RestoreIdentity(vfs.OS{}, dir, store, layout.NewClusterID())
+			_, err = chunkstore.RestoreIdentity(vfs.OS{}, dir, drive, layout.NewClusterID())
 		}
 		if err != nil {
 			return nil, fmt.Errorf("repair the identity file of %s: %w", dir, err)

@@ -35,10 +35,10 @@ func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
 		t.Errorf("an absent part: %v", err)
 	}
 
-	store, err := d.openForWriting(partsName)
+	drive, err := d.openForWriting(partsName)
 	must(err)
-	defer store.Close()
-	w, err := store.Create(t.Context(), partChunkID(p.BackupRef(o.upload)), nil)
+	defer drive.Close()
+	w, err := drive.Create(t.Context(), partChunkID(p.BackupRef(o.upload)), nil)
 	must(err)
 	for block := range slices.Chunk(slices.Concat(data, make([]byte, sha256.Size)), layout.BlockSize) {
 		must(w.WriteBlock(block))
@@ -53,7 +53,7 @@ func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
 
 	p.ETag[0]++
 	p.Size, p.Layout.Size = 1, 1
-	w, err = store.Create(t.Context(), partChunkID(p.BackupRef(o.upload)), nil)
+	w, err = drive.Create(t.Context(), partChunkID(p.BackupRef(o.upload)), nil)
 	must(err)
 	must(errors.Join(w.WriteBlock(make([]byte, 1+sha256.Size)), w.Commit(), r.store.reopen()))
 	if err := r.copy(t.Context(), io.Discard, &wantedObject{parts: []metadata.Part{p}}); skipReason(err) != SkipDamaged {

@@ -20,7 +20,7 @@ type chunk struct {
 	durable bool // the registry says that it exists
 	intact  bool // set by a pass
 
-	drive layout.StoreID // of a single node: where a restore puts it
+	drive layout.DriveID // of a single node: where a restore puts it
 
 	part    *backupinventory.Part // of a cluster
 	failure *backuppart.Failure   // why the cluster did not send the part
@@ -46,7 +46,7 @@ func (m *Manifest) onDrives(set backupinventory.ChunkSet) storedPart {
 	return p
 }
 
-func (m *Manifest) hasDrive(id layout.StoreID) bool {
+func (m *Manifest) hasDrive(id layout.DriveID) bool {
 	return slices.ContainsFunc(m.Node.Drives, func(d admin.BackupDrive) bool { return d.ID == id })
 }
 

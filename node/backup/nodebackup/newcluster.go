@@ -74,7 +74,7 @@ func Interrupted(dataDir string) bool {
 // which the new node would refuse. A drive gets an ID only if the restore creates it because no setting may list it.
 func (r *Restore) placeNewDrives(swapped []admin.BackupDrive, storeDirs []string) {
 	for _, dir := range r.Drives {
-		r.drives = append(r.drives, admin.BackupDrive{ID: layout.NewStoreID(), Dir: dir})
+		r.drives = append(r.drives, admin.BackupDrive{ID: layout.NewDriveID(), Dir: dir})
 	}
 	for _, d := range append(swapped, r.usedDrives(storeDirs)...) {
 		same := func(other admin.BackupDrive) bool { return vfs.Resolve(other.Dir) == vfs.Resolve(d.Dir) }
@@ -86,7 +86,7 @@ func (r *Restore) placeNewDrives(swapped []admin.BackupDrive, storeDirs []string
 	for _, d := range r.drives {
 		if !d.ID.IsZero() {
 			r.Drives = append(r.Drives, d.Dir)
-			r.newNode.Stores = append(r.newNode.Stores, datadir.KnownStore{Store: d.ID, Dir: d.Dir, Added: true})
+			r.newNode.Drives = append(r.newNode.Drives, datadir.KnownDrive{Drive: d.ID, Dir: d.Dir, Added: true})
 		}
 	}
 }
@@ -98,15 +98,15 @@ func (r *Restore) usedDrives(storeDirs []string) (used []admin.BackupDrive) {
 		used = append(used, admin.BackupDrive{Dir: own})
 	}
 	old, _ := datadir.Load(r.DataDir, "") // a damaged node must be replaceable
-	for _, k := range old.Stores {
-		store, cluster, _ := chunkstore.Identify(vfs.OS{}, k.Dir)
+	for _, k := range old.Drives {
+		drive, cluster, _ := chunkstore.Identify(vfs.OS{}, k.Dir)
 		dir, err := filepath.Abs(k.Dir)
-		if err != nil || store != k.Store || cluster != old.Cluster || k.Dead {
+		if err != nil || drive != k.Drive || cluster != old.Cluster || k.Dead {
 			continue
 		}
 		d := admin.BackupDrive{Dir: dir}
 		if k.Added {
-			d.ID = layout.NewStoreID()
+			d.ID = layout.NewDriveID()
 		}
 		used = append(used, d)
 	}
@@ -130,8 +130,8 @@ func (r *Restore) swappedDrives() (drives []admin.BackupDrive, _ error) {
 
 // buildNewNode writes the first node of a new cluster into the staging directories.
 func (r *Restore) buildNewNode(ctx context.Context) error {
-	for _, k := range r.newNode.Stores {
-		disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: staged(k.Dir), ID: k.Store, Make: true, Cluster: r.newNode.Cluster})
+	for _, k := range r.newNode.Drives {
+		disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: staged(k.Dir), ID: k.Drive, Make: true, Cluster: r.newNode.Cluster})
 		if err != nil {
 			return fmt.Errorf("create a drive in %s: %w", k.Dir, err)
 		}

@@ -47,8 +47,8 @@ type LostVersion struct {
 const maxNamed = 1000
 
 // measure returns how many bytes of chunks a backup has for each drive, and for all.
-func (d *Dir) measure(ctx context.Context, m *Manifest) (byDrive map[layout.StoreID]int64, total int64, err error) {
-	byDrive = map[layout.StoreID]int64{}
+func (d *Dir) measure(ctx context.Context, m *Manifest) (byDrive map[layout.DriveID]int64, total int64, err error) {
+	byDrive = map[layout.DriveID]int64{}
 	err = d.scanParts(ctx, m, func(p storedPart) error {
 		for _, c := range p.chunks {
 			byDrive[c.drive] += c.size
@@ -134,10 +134,10 @@ func (d *Dir) stored(b batch) (chunks []*chunk) {
 	if len(ids) == 0 {
 		return nil
 	}
-	store := d.storeOf(ids[0])
-	store.SortByPosition(ids)
+	drive := d.storeOf(ids[0])
+	drive.SortByPosition(ids)
 	for _, id := range ids {
-		if size, found := store.Size(id); found && size == b[id].size {
+		if size, found := drive.Size(id); found && size == b[id].size {
 			chunks = append(chunks, b[id])
 		}
 	}

@@ -151,35 +151,35 @@ func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error 
 			return err
 		}
 	}
-	for _, store := range b.writableStores() {
-		if err := b.sweepStore(ctx, store, kept, forNew); err != nil {
+	for _, drive := range b.writableDrives() {
+		if err := b.sweepStore(ctx, drive, kept, forNew); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *Dir) writableStores() []*chunkstore.Disk {
+func (d *Dir) writableDrives() []*chunkstore.Disk {
 	if d.writesParts {
 		return []*chunkstore.Disk{d.parts, d.chunks}
 	}
 	return []*chunkstore.Disk{d.chunks}
 }
 
-func (d *Dir) sweepStore(ctx context.Context, store *chunkstore.Disk, kept []*Manifest, full bool) error {
-	unneeded, err := d.unneededChunks(ctx, store, kept)
+func (d *Dir) sweepStore(ctx context.Context, drive *chunkstore.Disk, kept []*Manifest, full bool) error {
+	unneeded, err := d.unneededChunks(ctx, drive, kept)
 	if err != nil {
 		return err
 	}
 	for some := range slices.Chunk(unneeded, chunkPage) {
-		if err := cmp.Or(store.DeleteAll(ctx, some)...); err != nil {
+		if err := cmp.Or(drive.DeleteAll(ctx, some)...); err != nil {
 			return err
 		}
 	}
 	if full {
-		store.Compact()
+		drive.Compact()
 	} else {
-		store.Settle()
+		drive.Settle()
 	}
 	return nil
 }
@@ -238,9 +238,9 @@ func (d *Dir) unneededFiles(kept []*Manifest) (paths []string) {
 // chunkPage is how many chunks are listed or deleted at a time.
 const chunkPage = 4096
 
-func (d *Dir) unneededChunks(ctx context.Context, store *chunkstore.Disk, kept []*Manifest) ([]layout.ChunkID, error) {
-	ids := make([]layout.ChunkID, 0, store.Usage().Chunks) // sorted
-	for infos := store.Index(layout.ChunkID{}, chunkPage); len(infos) > 0; infos = store.Index(ids[len(ids)-1], chunkPage) {
+func (d *Dir) unneededChunks(ctx context.Context, drive *chunkstore.Disk, kept []*Manifest) ([]layout.ChunkID, error) {
+	ids := make([]layout.ChunkID, 0, drive.Usage().Chunks) // sorted
+	for infos := drive.Index(layout.ChunkID{}, chunkPage); len(infos) > 0; infos = drive.Index(ids[len(ids)-1], chunkPage) {
 		for _, info := range infos {
 			ids = append(ids, info.ID)
 		}
@@ -250,7 +250,7 @@ func (d *Dir) unneededChunks(ctx context.Context, store *chunkstore.Disk, kept [
 		if left == 0 {
 			return nil, nil
 		}
-		if d.storeFor(m) != store && m.checkInventory() == nil {
+		if d.storeFor(m) != drive && m.checkInventory() == nil {
 			continue
 		}
 		err := d.scanIDs(ctx, m, func(id layout.ChunkID) {

@@ -116,13 +116,13 @@ func (b *creation) enoughOf(ctx context.Context, all inventory, numbers []int) (
 
 // unneededBytes returns the least space that a sweep frees.
 func (d *Dir) unneededBytes(ctx context.Context, kept []*Manifest) (bytes int64, _ error) {
-	for _, store := range d.writableStores() {
-		unneeded, err := d.unneededChunks(ctx, store, kept)
+	for _, drive := range d.writableDrives() {
+		unneeded, err := d.unneededChunks(ctx, drive, kept)
 		if err != nil {
 			return 0, err
 		}
 		for _, id := range unneeded {
-			size, _ := store.Size(id)
+			size, _ := drive.Size(id)
 			bytes += wholeBlocks(size)
 		}
 	}

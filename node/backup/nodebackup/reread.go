@@ -101,8 +101,8 @@ func (b *creation) markRead(share int) {
 // chunksOf returns the stored chunks of the given shares.
 func (d *Dir) chunksOf(due []int) map[int][]layout.ChunkID {
 	shares := map[int][]layout.ChunkID{}
-	for _, store := range d.writableStores() {
-		for page := store.Index(layout.ChunkID{}, chunkPage); len(page) > 0; page = store.Index(page[len(page)-1].ID, chunkPage) {
+	for _, drive := range d.writableDrives() {
+		for page := drive.Index(layout.ChunkID{}, chunkPage); len(page) > 0; page = drive.Index(page[len(page)-1].ID, chunkPage) {
 			for _, info := range page {
 				if share := shareOf(info.ID); slices.Contains(due, share) {
 					shares[share] = append(shares[share], info.ID)
@@ -125,9 +125,9 @@ func (b *creation) beginReread(lists ...[]layout.ChunkID) {
 
 // reread verifies stored chunks, whichever backups need them.
 func (b *creation) reread(ctx context.Context, ids []layout.ChunkID) error {
-	for _, store := range b.writableStores() {
-		own := slices.DeleteFunc(slices.Clone(ids), func(id layout.ChunkID) bool { return b.storeOf(id) != store })
-		store.SortByPosition(own)
+	for _, drive := range b.writableDrives() {
+		own := slices.DeleteFunc(slices.Clone(ids), func(id layout.ChunkID) bool { return b.storeOf(id) != drive })
+		drive.SortByPosition(own)
 		for some := range slices.Chunk(own, chunkPage) {
 			if err := b.check(ctx, b.batchOf(some), b.checkContent, func(n int) { b.advance(int64(n)) }); err != nil {
 				return err
@@ -154,8 +154,8 @@ func (d *Dir) batchOf(ids []layout.ChunkID) batch {
 // readOlderData follows a backup that has read all its own data, and reads the rest of the directory.
 func (b *creation) readOlderData(ctx context.Context) error {
 	var older []layout.ChunkID
-	for _, store := range b.writableStores() {
-		ids, err := b.unreadByCopy(ctx, store)
+	for _, drive := range b.writableDrives() {
+		ids, err := b.unreadByCopy(ctx, drive)
 		if err != nil {
 			return err
 		}
@@ -175,9 +175,9 @@ func (b *creation) readOlderData(ctx context.Context) error {
 }
 
 // unreadByCopy returns the chunks of a store that the new backup does not use, including those of drives that are gone.
-func (b *creation) unreadByCopy(ctx context.Context, store *chunkstore.Disk) (unread []layout.ChunkID, _ error) {
-	ids, err := b.unneededChunks(ctx, store, nil) // all, sorted
-	if err != nil || store != b.storeFor(b.manifest) {
+func (b *creation) unreadByCopy(ctx context.Context, drive *chunkstore.Disk) (unread []layout.ChunkID, _ error) {
+	ids, err := b.unneededChunks(ctx, drive, nil) // all, sorted
+	if err != nil || drive != b.storeFor(b.manifest) {
 		return ids, err
 	}
 	read := make([]bool, len(ids))

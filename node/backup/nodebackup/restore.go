@@ -226,7 +226,7 @@ func (r *Restore) checkDamage(damage Damage) error {
 func closeNewDrive(disk *chunkstore.Disk) error { return errors.Join(disk.Close(), disk.Fenced()) }
 
 func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
-	drives := map[layout.StoreID]*chunkstore.Disk{}
+	drives := map[layout.DriveID]*chunkstore.Disk{}
 	for _, d := range r.drives {
 		disk, failed := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: staged(d.Dir), ID: d.ID, Make: true, Cluster: r.manifest.identity.Cluster, OpenSegments: 8})
 		if failed != nil {
@@ -281,12 +281,12 @@ func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 func (r *Restore) buildDataDir(ctx context.Context) (cluster layout.ClusterID, err error) {
 	dir, id := staged(r.DataDir), r.manifest.identity
 	id.Gossip = "" // or else the node would gossip with the old machine, which has the same ID
-	id.Stores = slices.Clone(id.Stores)
-	for i, k := range id.Stores {
-		if at := slices.IndexFunc(r.drives, func(d admin.BackupDrive) bool { return d.ID == k.Store }); at >= 0 {
-			id.Stores[i].Dir = r.drives[at].Dir
+	id.Drives = slices.Clone(id.Drives)
+	for i, k := range id.Drives {
+		if at := slices.IndexFunc(r.drives, func(d admin.BackupDrive) bool { return d.ID == k.Drive }); at >= 0 {
+			id.Drives[i].Dir = r.drives[at].Dir
 		} else {
-			id.Stores[i].Added = false // its directory may be the original node's
+			id.Drives[i].Added = false // its directory may be the original node's
 		}
 	}
 	if err := r.writeSecrets(); err != nil {

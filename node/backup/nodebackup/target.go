@@ -29,7 +29,7 @@ type Target struct {
 func (m *Manifest) Target() Target {
 	t := Target{DataDir: m.Node.DataDir, Drives: []string{}}
 	for _, d := range m.Node.Drives {
-		if d.ID != m.identity.Store {
+		if d.ID != m.identity.Drive {
 			t.Drives = append(t.Drives, d.Dir)
 		}
 	}
@@ -37,7 +37,7 @@ func (m *Manifest) Target() Target {
 }
 
 // HasDriveInDataDir is false for a node that ran with chunks_in_data_dir set to false.
-func (m *Manifest) HasDriveInDataDir() bool { return !m.identity.Store.IsZero() }
+func (m *Manifest) HasDriveInDataDir() bool { return !m.identity.Drive.IsZero() }
 
 // InPlace reports whether the node is restored to the paths that its settings name.
 func (r *Restore) InPlace() bool {
@@ -60,7 +60,7 @@ func (r *Restore) placeDrives() error {
 	}
 	next := r.Drives
 	for _, d := range r.manifest.Node.Drives {
-		if d.ID == r.manifest.identity.Store {
+		if d.ID == r.manifest.identity.Drive {
 			d.Dir = filepath.Join(r.DataDir, datadir.StoreDir)
 		} else {
 			d.Dir, next = next[0], next[1:]
@@ -89,7 +89,7 @@ func (r *Restore) checkDirs() error {
 // checkMounted refuses to put the node's additional drives where they were if those drives are not there.
 func (r *Restore) checkMounted() error {
 	for _, d := range r.manifest.Node.Drives {
-		if d.ID == r.manifest.identity.Store {
+		if d.ID == r.manifest.identity.Drive {
 			continue
 		}
 		if _, err := os.Stat(d.Dir); err != nil && !vfs.Within(d.Dir, r.DataDir) {
@@ -183,7 +183,7 @@ func (r *Restore) isUnstarted(dir string) bool {
 }
 
 // checkSpace refuses a target that is certainly too small.
-func (r *Restore) checkSpace(bytes map[layout.StoreID]int64) error {
+func (r *Restore) checkSpace(bytes map[layout.DriveID]int64) error {
 	for _, d := range r.drives {
 		dir, needed := existing(d.Dir), int64(0)
 		if _, err := os.Stat(filepath.Join(d.Dir, datadir.RestoringDir)); err == nil {

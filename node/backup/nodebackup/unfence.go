@@ -14,16 +14,16 @@ import (
 
 // reopenFenced reopens the fenced stores for writing, and returns them. They stay fenced for other processes.
 func (b *creation) reopenFenced(ctx context.Context) (reopened []*chunkstore.Disk, _ error) {
-	for name, store := range map[string]**chunkstore.Disk{chunksName: &b.chunks, partsName: &b.parts} {
-		fence := (*store).Fenced()
-		if fence == nil || !slices.Contains(b.writableStores(), *store) {
+	for name, drive := range map[string]**chunkstore.Disk{chunksName: &b.chunks, partsName: &b.parts} {
+		fence := (*drive).Fenced()
+		if fence == nil || !slices.Contains(b.writableDrives(), *drive) {
 			continue
 		}
-		fresh, err := reopen(ctx, *store, b.file(name))
+		fresh, err := reopen(ctx, *drive, b.file(name))
 		if err != nil {
 			return nil, errors.Join(fence, err)
 		}
-		*store = fresh
+		*drive = fresh
 		reopened = append(reopened, fresh)
 		b.Quick = false
 		b.warn("an earlier write to %s failed, so all data of this backup was verified; check that drive: %v", b.path, fence)

@@ -28,8 +28,8 @@ func (d *Dir) readFailure() error {
 
 // unreadSegment returns an error if a chunk store was opened without one of its files.
 func (d *Dir) unreadSegment() error {
-	for _, store := range []*chunkstore.Disk{d.chunks, d.parts} {
-		if unread := store.UnreadFiles(); len(unread) > 0 {
+	for _, drive := range []*chunkstore.Disk{d.chunks, d.parts} {
+		if unread := drive.UnreadFiles(); len(unread) > 0 {
 			return unread[0].Err
 		}
 	}
@@ -53,8 +53,8 @@ func (b *creation) discardUnread(ctx context.Context, backups []*Manifest) {
 			}
 		}
 	}
-	for _, store := range b.writableStores() {
-		if err := store.DiscardUnread(); err != nil {
+	for _, drive := range b.writableDrives() {
+		if err := drive.DiscardUnread(); err != nil {
 			b.warn("the space of unreadable files was not freed: %v", err)
 		}
 	}

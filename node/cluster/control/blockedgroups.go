@@ -31,7 +31,7 @@ func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
 	}
 	view := c.cfg.View()
 	for _, s := range t.Stores {
-		state, known := view.Stores[s.ID]
+		state, known := view.Drives[s.ID]
 		if !known || state.Writable {
 			delete(c.unwritable, s.ID)
 			continue
@@ -52,7 +52,7 @@ type refusal struct {
 }
 
 // Controller.use returns whether a drive is writable, full or down, as far as this leader knows.
-func (c *Controller) use(s metadata.Store) layout.StoreUse {
+func (c *Controller) use(s metadata.Drive) layout.DriveUse {
 	node := c.seen[s.Node]
 	r, refuses := c.unwritable[s.ID]
 	switch {
@@ -71,7 +71,7 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 // failedSearch records that no rescue was possible. A cluster can stay full for days, so the search is repeated
 // only when a drive's use changes, or after cacheFactor times its duration, but at most maxRescuePause.
 type failedSearch struct {
-	uses  map[layout.StoreID]layout.StoreUse
+	uses  map[layout.DriveID]layout.DriveUse
 	until time.Time
 }
 
@@ -81,11 +81,11 @@ const maxRescuePause = 30 * time.Second
 // uploads, or if no move would help. The announcement is an event for operators, which the caller must record
 // before the move. It is nil if that event has already been recorded. version is the version of the topology t.
 func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
-	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
+	uses := make(map[layout.DriveID]layout.DriveUse, len(t.Stores))
 	for _, s := range t.Stores {
 		uses[s.ID] = c.use(s)
 	}
-	use := func(s layout.StoreID) layout.StoreUse { return uses[s] }
+	use := func(s layout.DriveID) layout.DriveUse { return uses[s] }
 	began := c.cfg.Now()
 	if !layout.Blocked(t.Groups, use) || began.Before(c.noRescue.until) && maps.Equal(uses, c.noRescue.uses) {
 		return nil, nil, nil
@@ -108,7 +108,7 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 		c.rescued[slotID{change.Group.ID, change.Slot}] = change.Group.Epoch + 1
 	}
 	b := &announcement{
-		subject: subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
+		subject: subject{drive: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
 		trigger: trigger{decisions: version},
 	}
 	if c.announced[b.subject] == b.trigger {

@@ -18,7 +18,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 		f.t.Members, f.t.Stores, f.unsettled = f.t.Members[:3], f.t.Stores[:3], true
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		for i := range f.t.Groups {
-			f.t.Groups[i].Slots = []layout.StoreID{store(1), store(2 + i%2)}
+			f.t.Groups[i].Slots = []layout.DriveID{store(1), store(2 + i%2)}
 		}
 		f.silent[node(1)] = true
 		f.run(t, time.Second)
@@ -38,13 +38,13 @@ func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores = f.t.Members[:1], f.t.Stores[:1]
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
-		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(2), Node: node(1)})
+		f.t.Stores = append(f.t.Stores, metadata.Drive{ID: store(2), Node: node(1)})
 		f.missing[store(1)] = true
 		f.run(t, time.Minute)
 		if len(f.moves) != 1 || f.moves[0].Slot != 0 {
 			t.Fatalf("moves %+v", f.moves)
 		}
-		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDead, Version: 1}}
+		f.t.Duties = []metadata.Duty{{Drive: store(1), State: metadata.DutyDead, Version: 1}}
 		f.run(t, time.Minute)
 		if f.held(1) != 0 || f.held(2) != 32 {
 			t.Errorf("the dead drive holds %d slots, and the new one %d", f.held(1), f.held(2))
@@ -63,8 +63,8 @@ func TestAFailedSearchForARescueIsNotRepeatedAtOnce(t *testing.T) {
 		}})
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		f.t.Groups = f.t.Groups[:1]
-		f.t.Groups[0].Slots = []layout.StoreID{store(1), store(2)}
-		free := map[layout.StoreID]int64{}
+		f.t.Groups[0].Slots = []layout.DriveID{store(1), store(2)}
+		free := map[layout.DriveID]int64{}
 		c.seen[node(1)] = &observation{}
 		c.seen[node(3)] = &observation{answers: true, report: Report{Free: free}}
 		search := func(when string, want bool) {

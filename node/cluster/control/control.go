@@ -46,17 +46,17 @@ type Registry interface {
 
 // Report is a node's response to Config.Ask. It describes the node's drives.
 type Report struct {
-	Fenced  []layout.StoreID         // drives that permanently refuse writes after an I/O failure
-	Missing []layout.StoreID         // drives that the node has not found or could not open
-	Free    map[layout.StoreID]int64 // free bytes of each open drive
+	Fenced  []layout.DriveID         // drives that permanently refuse writes after an I/O failure
+	Missing []layout.DriveID         // drives that the node has not found or could not open
+	Free    map[layout.DriveID]int64 // free bytes of each open drive
 	// Spaces identifies drives that share their free space, such as drives on one file system. Such drives have
 	// the same value in this map.
-	Spaces map[layout.StoreID]string
+	Spaces map[layout.DriveID]string
 	// Disks names the physical disk of each drive that the node has identified. It is nil if the node does not
 	// identify disks; each drive then counts as a disk of its own.
-	Disks map[layout.StoreID]string
+	Disks map[layout.DriveID]string
 	// Replaces holds, for each drive that was added as a replacement, the drive that it was to replace.
-	Replaces map[layout.StoreID]layout.StoreID
+	Replaces map[layout.DriveID]layout.DriveID
 	// Starting is true if the node has not checked its drives yet, so Missing may be incomplete.
 	Starting bool
 }
@@ -115,10 +115,10 @@ type Controller struct {
 type leaderState struct {
 	seen   map[layout.NodeID]*observation
 	asked  time.Time // when the nodes were last polled with Config.Ask
-	stores int       // the number of drives in the topology at the last poll
+	drives int       // the number of drives in the topology at the last poll
 
-	unwritable map[layout.StoreID]refusal
-	awaited    map[layout.StoreID]time.Time // since when each drive has been awaited; see newdrives.go
+	unwritable map[layout.DriveID]refusal
+	awaited    map[layout.DriveID]time.Time // since when each drive has been awaited; see newdrives.go
 	arrivals   map[slotID]arrival
 	// rescued holds the slots that were moved off an offline drive to unblock uploads (see blockedgroups.go). The
 	// value is the group's epoch just after that move. Every move raises the epoch, so the value distinguishes
@@ -135,7 +135,7 @@ type leaderState struct {
 
 func newLeaderState() leaderState {
 	return leaderState{
-		seen: map[layout.NodeID]*observation{}, unwritable: map[layout.StoreID]refusal{}, arrivals: map[slotID]arrival{},
+		seen: map[layout.NodeID]*observation{}, unwritable: map[layout.DriveID]refusal{}, arrivals: map[slotID]arrival{},
 		rescued: map[slotID]uint32{}, announced: map[subject]trigger{},
 	}
 }
@@ -159,8 +159,8 @@ type observation struct {
 	answers bool
 	report  Report
 	at      time.Time                    // when the last poll ended
-	missing map[layout.StoreID]time.Time // for each missing drive, the time since which it has been missing
-	full    map[layout.StoreID]time.Time // for each drive with no free space at all, not even for healing, the time since which it has had none
+	missing map[layout.DriveID]time.Time // for each missing drive, the time since which it has been missing
+	full    map[layout.DriveID]time.Time // for each drive with no free space at all, not even for healing, the time since which it has had none
 }
 
 // New returns a Controller. Call Run to start it.
@@ -229,9 +229,9 @@ func (c *Controller) Step(ctx context.Context) (decided bool, err error) {
 
 func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	c.readSettings()
-	if c.since(c.asked) > min(c.cfg.Grace/8, askInterval) || len(t.Stores) != c.stores {
+	if c.since(c.asked) > min(c.cfg.Grace/8, askInterval) || len(t.Stores) != c.drives {
 		c.ask(ctx, t)
-		c.asked, c.stores = c.cfg.Now(), len(t.Stores)
+		c.asked, c.drives = c.cfg.Now(), len(t.Stores)
 	}
 	c.noteUnwritable(t, c.cfg.Now())
 	c.noteArrivals(t)
@@ -254,9 +254,9 @@ func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	if d, ok := c.nextDriveState(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
-			c.cfg.Logger.Warn("marking a drive out; its data will be rebuilt on other drives", "store", d.Store, "reason", d.Reason)
+			c.cfg.Logger.Warn("marking a drive out; its data will be rebuilt on other drives", "store", d.Drive, "reason", d.Reason)
 		} else {
-			c.cfg.Logger.Info("marking a drive in", "store", d.Store, "reason", d.Reason)
+			c.cfg.Logger.Info("marking a drive in", "store", d.Drive, "reason", d.Reason)
 		}
 		return true, c.cfg.Registry.SetDuty(ctx, d)
 	}
@@ -272,7 +272,7 @@ func (c *Controller) decide(ctx context.Context, t metadata.Topology, version ui
 		return false, err
 	}
 	c.cfg.Logger.Info("moving a slot", "group", move.Group, "slot", move.Slot, "to", move.To, "reason", move.Reason)
-	c.arrivals[slotID{move.Group, move.Slot}] = arrival{store: move.To}
+	c.arrivals[slotID{move.Group, move.Slot}] = arrival{drive: move.To}
 	if err = c.cfg.Registry.MoveSlot(ctx, *move); err != nil {
 		c.planned = nil
 	}
@@ -306,7 +306,7 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 
 // note records the result of a poll. The report is empty if the node did not respond.
 func (s *observation) note(r Report, now time.Time) {
-	var full []layout.StoreID
+	var full []layout.DriveID
 	for id, free := range r.Free {
 		if free == 0 {
 			full = append(full, id)
@@ -318,9 +318,9 @@ func (s *observation) note(r Report, now time.Time) {
 // firstSeen tracks how long drives have been in some condition, such as missing. `stores` lists the drives that
 // the latest poll reported in that condition, and `before` is the result of firstSeen for the previous poll. The
 // returned map has an entry for each drive in `stores`: its time from `before`, or `now` if the condition is new.
-func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
-	since := make(map[layout.StoreID]time.Time, len(stores))
-	for _, id := range stores {
+func firstSeen(drives []layout.DriveID, before map[layout.DriveID]time.Time, now time.Time) map[layout.DriveID]time.Time {
+	since := make(map[layout.DriveID]time.Time, len(drives))
+	for _, id := range drives {
 		if since[id] = before[id]; since[id].IsZero() {
 			since[id] = now
 		}
@@ -329,6 +329,6 @@ func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now
 }
 
 // lacks reports whether the node reported the drive as fenced or missing.
-func (s *observation) lacks(id layout.StoreID) bool {
+func (s *observation) lacks(id layout.DriveID) bool {
 	return slices.Contains(s.report.Fenced, id) || slices.Contains(s.report.Missing, id)
 }

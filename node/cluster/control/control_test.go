@@ -19,25 +19,25 @@ type fakeCluster struct {
 	version       uint64
 	silent        map[layout.NodeID]bool // nodes that do not respond, and that gossip considers down
 	flaps         bool                   // node 2 goes offline or returns every 20 seconds
-	fenced        map[layout.StoreID]bool
-	missing       map[layout.StoreID]bool
+	fenced        map[layout.DriveID]bool
+	missing       map[layout.DriveID]bool
 	moves         []metadata.MoveSlot
 	events        []metadata.Event
 	rejectsEvents bool // RecordEvents fails
-	free          map[layout.StoreID]int64
+	free          map[layout.DriveID]int64
 	full          int64 // bytes in each slot
 	unsettled     bool  // moved slots never finish moving
 	afterMove     func()
-	disks         map[layout.StoreID]string
-	replaces      map[layout.StoreID]layout.StoreID
+	disks         map[layout.DriveID]string
+	replaces      map[layout.DriveID]layout.DriveID
 }
 
 func node(i int) layout.NodeID   { return layout.NodeID{byte(i)} }
-func store(i int) layout.StoreID { return layout.StoreID{byte(i)} }
+func store(i int) layout.DriveID { return layout.DriveID{byte(i)} }
 
 // newFakeCluster returns a cluster of n nodes with one drive each, spread over three zones, with 4+2 groups.
 func newFakeCluster(t *testing.T, n int) *fakeCluster {
-	f := &fakeCluster{silent: map[layout.NodeID]bool{}, fenced: map[layout.StoreID]bool{}, missing: map[layout.StoreID]bool{}, free: map[layout.StoreID]int64{}}
+	f := &fakeCluster{silent: map[layout.NodeID]bool{}, fenced: map[layout.DriveID]bool{}, missing: map[layout.DriveID]bool{}, free: map[layout.DriveID]int64{}}
 	for i := 1; i <= n; i++ {
 		f.add(i, string(rune('a'+i%3)), string(rune('A'+i)))
 	}
@@ -50,7 +50,7 @@ func (f *fakeCluster) createGroups(t *testing.T, scheme layout.Scheme) {
 	t.Helper()
 	var candidates []layout.Candidate
 	for _, s := range f.t.Stores {
-		candidates = append(candidates, layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone})
+		candidates = append(candidates, layout.Candidate{Drive: s.ID, Node: s.Node, Zone: s.Zone})
 	}
 	groups, err := layout.NewGroups(scheme, candidates, 32)
 	if err != nil {
@@ -66,7 +66,7 @@ func (f *fakeCluster) survives() layout.Level {
 
 func (f *fakeCluster) add(i int, zone, name string) {
 	f.t.Members = append(f.t.Members, metadata.Member{ID: node(i), Name: name, Zone: zone, Incarnation: layout.Incarnation(i)})
-	f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(i), Node: node(i), Zone: zone})
+	f.t.Stores = append(f.t.Stores, metadata.Drive{ID: store(i), Node: node(i), Zone: zone})
 	f.version++
 }
 
@@ -88,12 +88,12 @@ func (f *fakeCluster) LocalTopology() (metadata.Topology, uint64) { return f.t, 
 func (f *fakeCluster) TopologyChanged(uint64) <-chan struct{}     { return nil } // only the controller changes the topology
 
 func (f *fakeCluster) SetDuty(_ context.Context, d metadata.Duty) error {
-	if f.t.Duty(d.Store).Version != d.Version {
+	if f.t.Duty(d.Drive).Version != d.Version {
 		return metadata.ErrDutyChanged
 	}
 	states := []metadata.Duty{}
 	for _, old := range f.t.Duties {
-		if old.Store != d.Store {
+		if old.Drive != d.Drive {
 			states = append(states, old)
 		}
 	}
@@ -111,7 +111,7 @@ func (f *fakeCluster) MoveSlot(_ context.Context, s metadata.MoveSlot) error {
 		return metadata.ErrSlotChanged
 	}
 	g.Epoch++
-	g.Slots = append([]layout.StoreID(nil), g.Slots...)
+	g.Slots = append([]layout.DriveID(nil), g.Slots...)
 	if f.unsettled {
 		g.Moves = append([]layout.Move(nil), g.Moves...)
 		g.Moves = append(g.Moves, make([]layout.Move, len(g.Slots)-len(g.Moves))...)
@@ -213,7 +213,7 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6) // no spare node
-		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(7), Node: node(2), Zone: f.t.Stores[1].Zone})
+		f.t.Stores = append(f.t.Stores, metadata.Drive{ID: store(7), Node: node(2), Zone: f.t.Stores[1].Zone})
 		f.run(t, time.Minute) // the second drive of node 2 gets its share
 		had := f.held(2)
 		if had == 0 || f.held(7) == 0 {
@@ -314,7 +314,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
+		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
 			t.Fatal(err)
 		}
 		had := f.held(4)
@@ -329,14 +329,14 @@ func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
 // each new node. The recorded fault tolerance rises accordingly, and is not lowered when a zone is lost.
 func TestAClusterGrowsFromOneDrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeCluster{free: map[layout.StoreID]int64{}}
+		f := &fakeCluster{free: map[layout.DriveID]int64{}}
 		f.add(1, "a", "A")
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		f.run(t, time.Minute)
 		if len(f.moves) != 0 || f.held(1) != 32 {
 			t.Fatalf("alone, it moved %d slots and holds %d", len(f.moves), f.held(1))
 		}
-		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(2), Node: node(1), Zone: "a"})
+		f.t.Stores = append(f.t.Stores, metadata.Drive{ID: store(2), Node: node(1), Zone: "a"})
 		f.version++
 		f.run(t, time.Minute)
 		if f.held(1) != 32 || f.held(2) != 32 || len(f.moves) != 32 || f.survives() != layout.LevelDrive {
@@ -352,14 +352,14 @@ func TestAClusterGrowsFromOneDrive(t *testing.T) {
 		if f.survives() != layout.LevelZone || f.held(4) != 32 || len(f.events) != 3 {
 			t.Fatalf("with a second zone groups survive the loss of a %s; its store has %d slots; events %+v", f.survives(), f.held(4), f.events)
 		}
-		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, time.Minute)
 		if f.held(4) != 32 {
 			t.Fatalf("of a zone that drains %d slots stay; without it the loss of a zone is not survived", f.held(4))
 		}
-		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDead, Version: 1}); err != nil {
+		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDead, Version: 1}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, time.Minute)

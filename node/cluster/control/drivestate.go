@@ -32,7 +32,7 @@ func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadat
 //
 // desiredState never overrides an operator who has drained the drive or marked it out. It never marks a drive dead
 // either, because a node that runs without the drive may find the drive again.
-func (c *Controller) desiredState(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
+func (c *Controller) desiredState(t metadata.Topology, s metadata.Drive, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
 	node := c.seen[s.Node]
 	if node == nil || d.State == metadata.DutyDead {
 		return d.State, ""
@@ -84,7 +84,7 @@ func (c *Controller) answers(node layout.NodeID) bool {
 // Drives that are already out or dead do not count as other drives, and a node that has only such drives does not
 // count as unresponsive. If a condition does not hold, then either the data could not be rebuilt elsewhere, or a
 // network failure is more likely than a drive failure.
-func MayMarkOut(t metadata.Topology, lost metadata.Store, answers func(layout.NodeID) bool) bool {
+func MayMarkOut(t metadata.Topology, lost metadata.Drive, answers func(layout.NodeID) bool) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {
 		if s.Zone == lost.Zone {

@@ -41,7 +41,7 @@ type announcement struct {
 
 // subject identifies what an announcement is about.
 type subject struct {
-	store  layout.StoreID // the drive concerned; zero if the moves concern several drives
+	drive  layout.DriveID // the drive concerned; zero if the moves concern several drives
 	kind   string         // the kind of event
 	reason string         // one of the reason constants, or "" for a draining, out or dead drive
 }
@@ -52,21 +52,21 @@ type subject struct {
 // `stores` to the number of drives, and `decisions` to a sum that grows whenever the state of any drive is
 // changed.
 type trigger struct {
-	stores    int
+	drives    int
 	decisions uint64
 }
 
 // announceDeparture returns the announcement that all slots move off a draining, out or dead drive. It returns nil
 // if that has already been announced.
-func (c *Controller) announceDeparture(t metadata.Topology, store layout.StoreID, steps []layout.Step) *announcement {
-	state := t.Duty(store)
-	b := &announcement{subject: subject{store: store, kind: metadata.EventSlotsMove}, trigger: trigger{decisions: state.Version}}
+func (c *Controller) announceDeparture(t metadata.Topology, drive layout.DriveID, steps []layout.Step) *announcement {
+	state := t.Duty(drive)
+	b := &announcement{subject: subject{drive: drive, kind: metadata.EventSlotsMove}, trigger: trigger{decisions: state.Version}}
 	if c.announced[b.subject] == b.trigger {
 		return nil
 	}
-	to := map[layout.StoreID]int{}
+	to := map[layout.DriveID]int{}
 	for _, s := range steps {
-		if s.From == store {
+		if s.From == drive {
 			to[s.To]++
 		}
 	}
@@ -78,18 +78,18 @@ func (c *Controller) announceDeparture(t metadata.Topology, store layout.StoreID
 // eligible or has enough free space. It returns nil if all such drives have already been announced.
 func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announcement {
 	for _, taker := range s.fleet.Takers { // a drive that was just added takes the slots as soon as gossip shows it
-		if r, refuses := c.unwritable[taker.Store]; refuses && !r.full && c.since(r.since) < askInterval {
+		if r, refuses := c.unwritable[taker.Drive]; refuses && !r.full && c.since(r.since) < askInterval {
 			return nil
 		}
 	}
-	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
+	count, bytes := map[layout.DriveID]int{}, map[layout.DriveID]int64{}
 	for _, w := range s.Waiting {
 		count[w.From]++
 		bytes[w.From] += s.bytes[w.Group][w.Slot]
 	}
 	for _, w := range s.Waiting {
 		state := t.Duty(w.From)
-		b := &announcement{subject: subject{store: w.From, kind: metadata.EventSlotsWait}, trigger: trigger{decisions: state.Version}}
+		b := &announcement{subject: subject{drive: w.From, kind: metadata.EventSlotsWait}, trigger: trigger{decisions: state.Version}}
 		if c.announced[b.subject] != b.trigger {
 			b.setEvent(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
 				state.State, slots(count[w.From]), bytes[w.From], s.available))
@@ -101,21 +101,21 @@ func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announce
 
 // setEvent builds the event with the given text.
 func (b *announcement) setEvent(t metadata.Topology, reason string) {
-	s, _ := t.Store(b.subject.store) // if the subject has no drive, s is the zero value, so the event names no node
-	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
+	s, _ := t.Store(b.subject.drive) // if the subject has no drive, s is the zero value, so the event names no node
+	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Drive: b.subject.drive, Reason: reason}
 }
 
 // announceSeries returns the announcement for a series of moves that all have the given reason, or nil if the
 // series has already been announced. The callback `steps` lists the moves.
 func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
-	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{stores: len(t.Stores)}}
+	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{drives: len(t.Stores)}}
 	for _, d := range t.Duties {
 		b.trigger.decisions += d.Version
 	}
 	if c.announced[b.subject] == b.trigger {
 		return nil
 	}
-	from, to := map[layout.StoreID]int{}, map[layout.StoreID]int{}
+	from, to := map[layout.DriveID]int{}, map[layout.DriveID]int{}
 	for _, s := range steps() {
 		if !s.From.IsZero() {
 			from[s.From]++
@@ -157,7 +157,7 @@ func (c *Controller) record(ctx context.Context, b *announcement) error {
 	return nil
 }
 
-func sum(counts map[layout.StoreID]int) (n int) {
+func sum(counts map[layout.DriveID]int) (n int) {
 	for _, more := range counts {
 		n += more
 	}
@@ -175,14 +175,14 @@ func slots(n int) string {
 const maxShares = 8
 
 // shares formats the number of slots of each drive as a list, the largest number first.
-func shares(counts map[layout.StoreID]int) string {
-	stores := slices.SortedFunc(maps.Keys(counts), func(a, b layout.StoreID) int {
+func shares(counts map[layout.DriveID]int) string {
+	drives := slices.SortedFunc(maps.Keys(counts), func(a, b layout.DriveID) int {
 		return cmp.Or(-cmp.Compare(counts[a], counts[b]), slices.Compare(a[:], b[:]))
 	})
 	var list []string
-	for i, s := range stores {
+	for i, s := range drives {
 		if i == maxShares {
-			list = append(list, fmt.Sprintf("%d more drives", len(stores)-i))
+			list = append(list, fmt.Sprintf("%d more drives", len(drives)-i))
 			break
 		}
 		list = append(list, fmt.Sprintf("%s (%d)", s, counts[s]))

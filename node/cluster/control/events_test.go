@@ -14,7 +14,7 @@ import (
 // takenOver returns, in no particular order, the text that an event must contain for each drive that received
 // slots in moves.
 func (f *fakeCluster) takenOver(moves []metadata.MoveSlot) (shares []string) {
-	counts := map[layout.StoreID]int{}
+	counts := map[layout.DriveID]int{}
 	for _, m := range moves {
 		counts[m.To]++
 	}
@@ -26,9 +26,9 @@ func (f *fakeCluster) takenOver(moves []metadata.MoveSlot) (shares []string) {
 
 // wantEvent checks that exactly one event was recorded since the last call, that it is about drive id (zero for no
 // particular drive), and that it contains the given texts.
-func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string) {
+func (f *fakeCluster) wantEvent(t *testing.T, id layout.DriveID, says ...string) {
 	t.Helper()
-	if len(f.events) != 1 || f.events[0].Kind != metadata.EventSlotsMove || f.events[0].Store != id {
+	if len(f.events) != 1 || f.events[0].Kind != metadata.EventSlotsMove || f.events[0].Drive != id {
 		t.Fatalf("events %+v; want one of store %s", f.events, id)
 	}
 	for _, want := range says {
@@ -66,7 +66,7 @@ func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 			}
 			f.wantEvent(t, store(4), append(f.takenOver(f.moves), fmt.Sprintf("%s: %d slots to ", state, had))...)
 			decide(metadata.DutyIn)
-			f.wantEvent(t, layout.StoreID{}, append(f.takenOver(f.moves), fmt.Sprintf("rebalance, 1 new drive: %d slots from ", len(f.moves)))...)
+			f.wantEvent(t, layout.DriveID{}, append(f.takenOver(f.moves), fmt.Sprintf("rebalance, 1 new drive: %d slots from ", len(f.moves)))...)
 			had = f.held(4)
 		}
 	})
@@ -77,7 +77,7 @@ func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		had := f.held(4)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, 450*time.Millisecond)
@@ -95,7 +95,7 @@ func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.afterMove = func() {
@@ -130,7 +130,7 @@ func TestNoMoveWithoutItsEvent(t *testing.T) {
 
 // An event about a large number of drives stays within the size limit for events.
 func TestAnEventListsTheLargestShares(t *testing.T) {
-	counts := map[layout.StoreID]int{}
+	counts := map[layout.DriveID]int{}
 	for i := 1; i <= 200; i++ {
 		counts[store(i)] = 10_000 + i
 	}

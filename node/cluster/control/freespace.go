@@ -21,7 +21,7 @@ import (
 // arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
 // free space.
 type arrival struct {
-	store   layout.StoreID
+	drive   layout.DriveID
 	settled time.Time // when the controller first saw the slot settled; zero until then
 }
 
@@ -29,13 +29,13 @@ type arrival struct {
 // the drive's node has been polled again.
 func (c *Controller) noteArrivals(t metadata.Topology) {
 	for id, a := range c.arrivals {
-		store, _ := t.Store(a.store)
+		store, _ := t.Store(a.drive)
 		switch node := c.seen[store.Node]; {
-		case int(id.group) >= len(t.Groups) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != a.store:
+		case int(id.group) >= len(t.Groups) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != a.drive:
 			delete(c.arrivals, id)
 		case t.Groups[id.group].Unsettled(id.slot):
 		case a.settled.IsZero():
-			c.arrivals[id] = arrival{a.store, c.cfg.Now()}
+			c.arrivals[id] = arrival{a.drive, c.cfg.Now()}
 		case node == nil || node.at.After(a.settled):
 			delete(c.arrivals, id)
 		}
@@ -43,7 +43,7 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
 			if g.Unsettled(slot) {
-				c.arrivals[slotID{g.ID, slot}] = arrival{store: g.Slots[slot]}
+				c.arrivals[slotID{g.ID, slot}] = arrival{drive: g.Slots[slot]}
 			}
 		}
 	}
@@ -53,9 +53,9 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 // space may then be underestimated: Controller.measure subtracts the slot's whole size, although the latest report
 // may already account for some of the slot's data. So if a planned move no longer seems to fit on the drive, the
 // caller should wait for the next report before it plans again.
-func (c *Controller) awaitsReport(store layout.StoreID) bool {
+func (c *Controller) awaitsReport(drive layout.DriveID) bool {
 	for _, a := range c.arrivals {
-		if a.store == store && !a.settled.IsZero() {
+		if a.drive == drive && !a.settled.IsZero() {
 			return true
 		}
 	}
@@ -80,15 +80,15 @@ func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout
 		}
 		c.bytes, c.recount = bytes, c.cfg.Now().Add(min(max(cacheFactor*c.since(began), minCountAge), maxCountAge))
 	}
-	unreported := map[layout.StoreID]int64{}
+	unreported := map[layout.DriveID]int64{}
 	for id, a := range c.arrivals {
 		if !a.settled.IsZero() {
-			unreported[a.store] += c.bytes[id.group][id.slot]
+			unreported[a.drive] += c.bytes[id.group][id.slot]
 		}
 	}
 	f.Bytes, f.Takers, unreported = c.bytes, slices.Clone(f.Takers), f.BySpace(unreported)
 	for i, taker := range f.Takers {
-		f.Takers[i].FreeBytes -= unreported[taker.Store]
+		f.Takers[i].FreeBytes -= unreported[taker.Drive]
 	}
 	return nil
 }

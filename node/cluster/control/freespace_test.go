@@ -24,9 +24,9 @@ func (f *fakeCluster) fill(but int, free int64) {
 }
 
 // eventsAbout returns the events of a kind that are about a drive.
-func (f *fakeCluster) eventsAbout(id layout.StoreID, kind string) (events []metadata.Event) {
+func (f *fakeCluster) eventsAbout(id layout.DriveID, kind string) (events []metadata.Event) {
 	for _, e := range f.events {
-		if e.Store == id && e.Kind == kind {
+		if e.Drive == id && e.Kind == kind {
 			events = append(events, e)
 		}
 	}
@@ -74,7 +74,7 @@ func TestScarceSpaceGoesToGroupsThatLostMost(t *testing.T) {
 			}
 		}
 		f.run(t, time.Hour)
-		to := map[layout.StoreID]int{}
+		to := map[layout.DriveID]int{}
 		for i, m := range f.moves {
 			if to[m.To]++; to[m.To] > 1 {
 				t.Errorf("store %s got %d slots and had space for one", m.To, to[m.To])

@@ -45,7 +45,7 @@ func nodeInMaintenance(t *testing.T) *fakeCluster {
 func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
 	for name, duties := range map[string][]metadata.Duty{
 		"rebalancing": nil,
-		"drain":       {{Store: store(1), State: metadata.DutyDraining, Version: 1}},
+		"drain":       {{Drive: store(1), State: metadata.DutyDraining, Version: 1}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := nodeInMaintenance(t)
@@ -63,7 +63,7 @@ func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
 func TestANodeInMaintenanceGetsTheSlotsOfADeadDrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := nodeInMaintenance(t)
-		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDead, Version: 1}}
+		f.t.Duties = []metadata.Duty{{Drive: store(1), State: metadata.DutyDead, Version: 1}}
 		if f.run(t, time.Minute); f.held(1) > 0 {
 			t.Errorf("the dead drive still has %d slots", f.held(1))
 		}

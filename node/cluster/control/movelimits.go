@@ -29,7 +29,7 @@ type transit struct {
 	inMaintenance func(layout.NodeID) bool
 
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
-	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
+	arriving     map[layout.DriveID]int64 // bytes on the way to each drive
 	undoable     bool                     // true if a slot is moving off a drive that is marked out, a move that is undone if the drive returns
 	awaits       bool                     // true if a drive is awaited; see newdrives.go
 }
@@ -37,7 +37,7 @@ type transit struct {
 func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 	m := &transit{
 		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
-		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.StoreID]int64{},
+		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.DriveID]int64{},
 		awaits:        c.awaitsAny(),
 		inMaintenance: func(node layout.NodeID) bool { return inMaintenance(t, node, c.cfg.Now()) },
 	}

@@ -18,9 +18,9 @@ import (
 // poll, and the node reported it as neither missing nor fenced (refusing writes after an I/O failure). It is
 // not awaited either; see newdrives.go.
 func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
-	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}, Departures: t.Departures()}
+	f := &layout.Fleet{Places: map[layout.DriveID]layout.Candidate{}, Offline: map[layout.DriveID]bool{}, Departures: t.Departures()}
 	for _, s := range t.Stores {
-		candidate := layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes}
+		candidate := layout.Candidate{Drive: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes}
 		node := c.seen[s.Node]
 		if node != nil {
 			candidate.FreeBytes = node.report.Free[s.ID]
@@ -88,7 +88,7 @@ func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (chan
 	if c.measured == version || !c.cfg.Registry.Knows(metadata.Version3) {
 		return nil
 	}
-	places := map[layout.StoreID]layout.Candidate{}
+	places := map[layout.DriveID]layout.Candidate{}
 	for _, s := range t.Stores {
 		places[s.ID] = layout.Candidate{Node: s.Node, Zone: s.Zone}
 	}
@@ -96,7 +96,7 @@ func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (chan
 		if g.AnyUnsettled() {
 			return nil
 		}
-		if level := g.Level(func(id layout.StoreID) layout.Candidate { return places[id] }); level > g.Survives && !g.Ended {
+		if level := g.Level(func(id layout.DriveID) layout.Candidate { return places[id] }); level > g.Survives && !g.Ended {
 			changes = append(changes, metadata.GroupChange{Group: g.ID, Epoch: g.Epoch, Survives: level})
 		}
 	}

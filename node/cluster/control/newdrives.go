@@ -17,7 +17,7 @@ const awaitLimit = 30 * time.Second
 
 // noteAwaited updates c.awaited.
 func (c *Controller) noteAwaited(t metadata.Topology) {
-	var drives []layout.StoreID
+	var drives []layout.DriveID
 	for _, s := range t.Stores {
 		node := c.seen[s.Node]
 		if node == nil || !node.answers || node.lacks(s.ID) {
@@ -33,18 +33,18 @@ func (c *Controller) noteAwaited(t metadata.Topology) {
 
 // replacesSoon reports whether a drive was added to replace the drive old, but the registry does not say so yet.
 // If it got another slot of a group meanwhile, it could never take the old drive's slot in that group.
-func replacesSoon(t metadata.Topology, drive, old layout.StoreID) bool {
+func replacesSoon(t metadata.Topology, drive, old layout.DriveID) bool {
 	if old.IsZero() {
 		return false
 	}
-	holds := func(s layout.StoreID) bool {
+	holds := func(s layout.DriveID) bool {
 		return slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return slices.Contains(g.Slots, s) })
 	}
 	state := t.Duty(old)
 	return state.State != metadata.DutyDead && layout.SuccessorIn(state.Reason).IsZero() && !holds(drive) && holds(old)
 }
 
-func (c *Controller) awaits(drive layout.StoreID) bool {
+func (c *Controller) awaits(drive layout.DriveID) bool {
 	since, awaited := c.awaited[drive]
 	return awaited && c.since(since) < awaitLimit
 }

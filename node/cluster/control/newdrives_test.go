@@ -16,7 +16,7 @@ func mirrorWithNewDrive(t *testing.T, n int) *fakeCluster {
 	f.add(1, "a", "A")
 	for i := 2; i <= n+1; i++ {
 		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
-		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(i), Node: node(1), Zone: "a"})
+		f.t.Stores = append(f.t.Stores, metadata.Drive{ID: store(i), Node: node(1), Zone: "a"})
 	}
 	return f
 }
@@ -25,9 +25,9 @@ func TestTheOnlyDriveIsReplacedAndNotMirrored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 1)
 		f.unsettled = true
-		f.replaces = map[layout.StoreID]layout.StoreID{store(2): store(1)}
+		f.replaces = map[layout.DriveID]layout.DriveID{store(2): store(1)}
 		f.run(t, awaitLimit/2)
-		f.t.Duties = []metadata.Duty{{Store: store(1), State: metadata.DutyDraining, Version: 1, Reason: layout.ReplacedBy + store(2).String()}}
+		f.t.Duties = []metadata.Duty{{Drive: store(1), State: metadata.DutyDraining, Version: 1, Reason: layout.ReplacedBy + store(2).String()}}
 		f.run(t, awaitLimit/2)
 		if f.held(1) != 0 || f.held(2) != len(f.t.Groups) {
 			t.Errorf("the old drive holds %d slots, and the new one %d", f.held(1), f.held(2))
@@ -38,7 +38,7 @@ func TestTheOnlyDriveIsReplacedAndNotMirrored(t *testing.T) {
 func TestBalancingWaitsUntilTheDisksAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 2)
-		f.disks = map[layout.StoreID]string{store(1): "A", store(3): "B"}
+		f.disks = map[layout.DriveID]string{store(1): "A", store(3): "B"}
 		if f.run(t, awaitLimit/2); len(f.moves) > 0 {
 			t.Fatalf("%d slots moved while a disk was unknown", len(f.moves))
 		}
@@ -52,7 +52,7 @@ func TestBalancingWaitsUntilTheDisksAreKnown(t *testing.T) {
 func TestADriveOnAnUnknownDiskIsUsedInTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := mirrorWithNewDrive(t, 2)
-		f.disks = map[layout.StoreID]string{store(1): "A", store(2): "B"}
+		f.disks = map[layout.DriveID]string{store(1): "A", store(2): "B"}
 		if f.run(t, awaitLimit+time.Minute); f.held(3) == 0 {
 			t.Error("the new drive got no slots")
 		}

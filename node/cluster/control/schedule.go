@@ -41,12 +41,12 @@ type schedule struct {
 //   - Free space has changed, keepUntil has passed, and either no steps are left or slots are waiting for a drive.
 func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint64) bool {
 	s := c.planned
-	sameStore := func(a, b layout.Candidate) bool {
+	sameDrive := func(a, b layout.Candidate) bool {
 		a.FreeBytes = b.FreeBytes
 		return a == b
 	}
-	if s == nil || s.groups != len(t.Groups) || s.scheme != t.Scheme() || !slices.EqualFunc(s.fleet.Takers, f.Takers, sameStore) ||
-		!maps.EqualFunc(s.fleet.Places, f.Places, sameStore) || !maps.Equal(s.fleet.Offline, f.Offline) || !maps.Equal(s.fleet.Departures, f.Departures) {
+	if s == nil || s.groups != len(t.Groups) || s.scheme != t.Scheme() || !slices.EqualFunc(s.fleet.Takers, f.Takers, sameDrive) ||
+		!maps.EqualFunc(s.fleet.Places, f.Places, sameDrive) || !maps.Equal(s.fleet.Offline, f.Offline) || !maps.Equal(s.fleet.Departures, f.Departures) {
 		return true
 	}
 	if len(s.Steps) > 0 && len(s.Waiting) == 0 {

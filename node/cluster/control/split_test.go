@@ -87,11 +87,11 @@ func BenchmarkDecision(b *testing.B) {
 			f := &fakeCluster{}
 			var drives []layout.Candidate
 			for i := range 1000 {
-				s := metadata.Store{ID: layout.StoreID{1, byte(i), byte(i >> 8)}, Node: node(1 + i/10), Zone: string(rune('a' + i/10%zones))}
+				s := metadata.Drive{ID: layout.DriveID{1, byte(i), byte(i >> 8)}, Node: node(1 + i/10), Zone: string(rune('a' + i/10%zones))}
 				if i%10 == 0 {
 					f.t.Members = append(f.t.Members, metadata.Member{ID: s.Node})
 				}
-				f.t.Stores, drives = append(f.t.Stores, s), append(drives, layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone})
+				f.t.Stores, drives = append(f.t.Stores, s), append(drives, layout.Candidate{Drive: s.ID, Node: s.Node, Zone: s.Zone})
 			}
 			groups, err := layout.NewGroups(layout.Scheme{Data: 4, Parity: 2}, drives[:990], 2048)
 			if err != nil {

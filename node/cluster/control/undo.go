@@ -64,7 +64,7 @@ func (c *Controller) isStuck(s layout.Candidate) bool {
 	if node == nil {
 		return false
 	}
-	since, full := node.full[s.Store]
+	since, full := node.full[s.Drive]
 	return full && node.at.Sub(since) >= stuckAfter
 }
 
@@ -100,7 +100,7 @@ func (c *Controller) isGoneSinceRestore(drive layout.Candidate) bool {
 	if node == nil || c.cfg.RestoreHold == nil {
 		return false
 	}
-	gone := slices.Contains(node.report.Missing, drive.Store) || !node.answers && c.since(node.asked) >= startDelay
+	gone := slices.Contains(node.report.Missing, drive.Drive) || !node.answers && c.since(node.asked) >= startDelay
 	return gone && c.cfg.RestoreHold()
 }
 
@@ -108,14 +108,14 @@ func (c *Controller) isGoneSinceRestore(drive layout.Candidate) bool {
 // which the caller must record first. The event is nil if it has already been recorded for the same drive and
 // reason. `stuck` is true if the slot moves because its holder is full.
 func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *announcement, error) {
-	store, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
-	at := trigger{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
+	drive, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
+	at := trigger{drives: 1, decisions: t.Duty(drive).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
 	if stuck {
-		store, reason, text = change.Group.Slots[change.Slot], reasonStuck, "the drive is full, so the slots that have not finished moving leave it"
-		s, _ := t.Store(store)
-		at.decisions = uint64(c.seen[s.Node].full[store].Unix())
+		drive, reason, text = change.Group.Slots[change.Slot], reasonStuck, "the drive is full, so the slots that have not finished moving leave it"
+		s, _ := t.Store(drive)
+		at.decisions = uint64(c.seen[s.Node].full[drive].Unix())
 	}
-	b := &announcement{subject: subject{store: store, kind: metadata.EventSlotsMove, reason: reason}, trigger: at}
+	b := &announcement{subject: subject{drive: drive, kind: metadata.EventSlotsMove, reason: reason}, trigger: at}
 	if c.announced[b.subject] == b.trigger {
 		return moveOf(change, reason), nil, nil
 	}

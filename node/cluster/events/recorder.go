@@ -32,8 +32,8 @@ const maxQueued = 64
 
 // Record logs an event of this node and queues it for the registry. The argument store is the drive that the event
 // concerns, or zero. Record never blocks: if the queue is full, the event is only logged.
-func (r *Recorder) Record(kind string, store layout.StoreID, reason string) {
-	r.RecordEvent(metadata.Event{Kind: kind, Node: r.self, Store: store, Reason: reason})
+func (r *Recorder) Record(kind string, drive layout.DriveID, reason string) {
+	r.RecordEvent(metadata.Event{Kind: kind, Node: r.self, Drive: drive, Reason: reason})
 }
 
 // queuedEvent is an event that waits in the queue. Run closes done once the registry has stored the event or
@@ -53,8 +53,8 @@ func (r *Recorder) RecordEvent(e metadata.Event) <-chan struct{} {
 // a failure as a warning or error if the caller does not log that failure itself.
 func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} {
 	attrs := []any{"kind", e.Kind, "reason", e.Reason}
-	if !e.Store.IsZero() {
-		attrs = append(attrs, "store", e.Store)
+	if !e.Drive.IsZero() {
+		attrs = append(attrs, "store", e.Drive)
 	}
 	r.log.Log(context.Background(), level, "event", attrs...)
 	e.At = time.Now() // set here, because the registry may store the event much later

@@ -39,7 +39,7 @@ type Retirer struct {
 	// Responds calls a node, even if gossip shows it as offline.
 	Responds          func(context.Context, layout.NodeID) bool
 	CheckNotRestoring func(context.Context) error
-	AllReadable       func(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.StoreID) (bool, error)
+	AllReadable       func(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.DriveID) (bool, error)
 	RecordChange      func(ctx context.Context, kind, reason string)
 }
 
@@ -129,7 +129,7 @@ func (r *Retirer) prove(ctx context.Context, members metadata.Members, id layout
 }
 
 // unusedDrives returns the present topology and the drives of a node, if all are out or dead and their slots have settled elsewhere.
-func (r *Retirer) unusedDrives(ctx context.Context, id layout.NodeID) (t metadata.Topology, drives []layout.StoreID, err error) {
+func (r *Retirer) unusedDrives(ctx context.Context, id layout.NodeID) (t metadata.Topology, drives []layout.DriveID, err error) {
 	if t, err = r.Registry.Topology(ctx); err != nil {
 		return t, nil, err
 	}

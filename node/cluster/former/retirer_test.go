@@ -12,7 +12,7 @@ import (
 
 var (
 	old, successor     = layout.NodeID{1}, layout.NodeID{2}
-	oldDrive, newDrive = layout.StoreID{1}, layout.StoreID{2}
+	oldDrive, newDrive = layout.DriveID{1}, layout.DriveID{2}
 )
 
 // fakeCluster begins as three machines, of which one has a former identity that may be retired.
@@ -33,9 +33,9 @@ type fakeCluster struct {
 func newFakeCluster() *fakeCluster {
 	f := &fakeCluster{candidates: []layout.NodeID{old}, duringCount: func() {}}
 	f.topology = metadata.Topology{
-		Stores: []metadata.Store{{ID: oldDrive, Node: old}, {ID: newDrive, Node: successor}},
-		Duties: []metadata.Duty{{Store: oldDrive, State: metadata.DutyOut}},
-		Groups: []layout.Group{{Slots: []layout.StoreID{newDrive}}},
+		Stores: []metadata.Drive{{ID: oldDrive, Node: old}, {ID: newDrive, Node: successor}},
+		Duties: []metadata.Duty{{Drive: oldDrive, State: metadata.DutyOut}},
+		Groups: []layout.Group{{Slots: []layout.DriveID{newDrive}}},
 	}
 	f.nodes = []admin.Node{{ID: old, Successor: successor}}
 	f.members = []metadata.RaftMember{{Node: old}}
@@ -72,7 +72,7 @@ func (f *fakeCluster) retire(ctx context.Context) error {
 		Responds:          func(context.Context, layout.NodeID) bool { return f.responds },
 		CheckNotRestoring: func(context.Context) error { return f.holdErr },
 		RecordChange:      func(context.Context, string, string) { f.events++ },
-		AllReadable: func(context.Context, metadata.Topology, []admin.Node, []layout.StoreID) (bool, error) {
+		AllReadable: func(context.Context, metadata.Topology, []admin.Node, []layout.DriveID) (bool, error) {
 			f.duringCount()
 			return !f.unreadable, f.countErr
 		},

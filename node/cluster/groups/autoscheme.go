@@ -65,7 +65,7 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 				k.cfg.Logger.Info("cannot change the scheme yet; will retry", "err", err)
 				return
 			}
-			k.cfg.Events.Record(metadata.EventScheme, layout.StoreID{}, fmt.Sprintf("changed to %s from %s because there are %d drives", to, class.Scheme, len(drives)))
+			k.cfg.Events.Record(metadata.EventScheme, layout.DriveID{}, fmt.Sprintf("changed to %s from %s because there are %d drives", to, class.Scheme, len(drives)))
 		}
 	})
 }
@@ -84,7 +84,7 @@ func (k *Keeper) stableDrives(t metadata.Topology) (drives []layout.Candidate, s
 	view := k.cfg.View.Current()
 	drives = plan.Candidates(t)
 	for _, s := range drives {
-		if !view.Stores[s.Store].Alive {
+		if !view.Drives[s.Drive].Alive {
 			return drives, false
 		}
 	}

@@ -37,8 +37,8 @@ func (k *Keeper) withDisks(ctx context.Context, drives []layout.Candidate) (iden
 		if r := reports[d.Node]; r == nil {
 			complete = false
 		} else if disks := r.Disks; disks != nil {
-			identified[i].Disk = disks[d.Store]
-			complete = complete && disks[d.Store] != ""
+			identified[i].Disk = disks[d.Drive]
+			complete = complete && disks[d.Drive] != ""
 		}
 	}
 	return identified, complete

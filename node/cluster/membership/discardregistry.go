@@ -65,7 +65,7 @@ func EndsGeneration(err error) bool {
 // nothing if node.json says that the registry was already created, so a registry that has gone missing is never
 // silently replaced. firstDrive is the ID of the drive inside the data directory. If the node is new, makeRegistry
 // records that ID in node.json. A new node that was created from a backup keeps the registry that it has.
-func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) error {
+func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.DriveID) error {
 	f := a.formation
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -82,8 +82,8 @@ func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) err
 	}
 	return f.set(func(id *datadir.Identity) {
 		id.FromBackup = false
-		if id.Registry = id.CurrentGeneration(); id.Store.IsZero() {
-			id.Store = firstDrive
+		if id.Registry = id.CurrentGeneration(); id.Drive.IsZero() {
+			id.Drive = firstDrive
 		}
 	})
 }

@@ -40,7 +40,7 @@ func (a *Agent) testRegistry() metadata.Config {
 // start completes the replacement. The old files must be intact in a quarantine directory, and the new registry
 // must be empty and have the next generation.
 func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
-	store := layout.NewStoreID()
+	drive := layout.NewDriveID()
 	mark := func(t *testing.T, dir string) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(dir, datadir.RegistryDir, "mark"), []byte("old"), 0o600); err != nil {
@@ -78,7 +78,7 @@ func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
 	for crash := range len(steps) + 1 {
 		dir := t.TempDir()
 		a := rejoiner(t, dir)
-		if err := a.makeRegistry(a.testRegistry(), store); err != nil {
+		if err := a.makeRegistry(a.testRegistry(), drive); err != nil {
 			t.Fatal(err)
 		}
 		mark(t, dir)
@@ -92,11 +92,11 @@ func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
 			}
 			continue
 		}
-		if err := a.makeRegistry(a.testRegistry(), store); err != nil {
+		if err := a.makeRegistry(a.testRegistry(), drive); err != nil {
 			t.Fatalf("crash after step %d: %v", crash, err)
 		}
 		id := a.formation.Identity()
-		if id.CurrentGeneration() != 2 || !id.Made() || id.Damage != "a bit flipped" || id.Store != store {
+		if id.CurrentGeneration() != 2 || !id.Made() || id.Damage != "a bit flipped" || id.Drive != drive {
 			t.Errorf("crash after step %d: %+v", crash, id)
 		}
 		if b, err := os.ReadFile(filepath.Join(dir, datadir.QuarantinedPrefix+"1", "mark")); err != nil || string(b) != "old" {
@@ -112,7 +112,7 @@ func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
 		if err := a.discardRegistry(nil, errors.New("again")); err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(a.makeRegistry(a.testRegistry(), store), datadir.SweepQuarantined(dir)); err != nil {
+		if err := errors.Join(a.makeRegistry(a.testRegistry(), drive), datadir.SweepQuarantined(dir)); err != nil {
 			t.Fatal(err)
 		}
 		left, err := filepath.Glob(filepath.Join(dir, datadir.QuarantinedPrefix+"*"))
@@ -130,7 +130,7 @@ func TestALostRegistryIsRefused(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		a := rejoiner(t, dir)
-		if err := a.makeRegistry(a.testRegistry(), layout.NewStoreID()); err != nil {
+		if err := a.makeRegistry(a.testRegistry(), layout.NewDriveID()); err != nil {
 			t.Fatal(err)
 		}
 		if err := lose(filepath.Join(dir, datadir.RegistryDir)); err != nil {

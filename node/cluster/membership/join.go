@@ -128,8 +128,8 @@ func (mb *Member) checkName(ctx context.Context, name string, requester layout.N
 
 // hasNeededDrive reports whether node has a drive that is in service or draining, or a drive that is marked out
 // but whose data has not all been moved to other drives.
-func hasNeededDrive(t metadata.Topology, slots map[layout.StoreID]plan.SlotCount, node layout.NodeID) bool {
-	return slices.ContainsFunc(t.Stores, func(s metadata.Store) bool {
+func hasNeededDrive(t metadata.Topology, slots map[layout.DriveID]plan.SlotCount, node layout.NodeID) bool {
+	return slices.ContainsFunc(t.Stores, func(s metadata.Drive) bool {
 		if s.Node != node {
 			return false
 		}

@@ -36,10 +36,10 @@ func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked m
 	var due []*datadir.Peer
 	var announced []int
 	for i, p := range peers {
-		if m, alive := mb.cfg.Calls.Gossip.Member(p.Node); !alive || m.StoreCount() == 0 {
+		if m, alive := mb.cfg.Calls.Gossip.Member(p.Node); !alive || m.DriveCount() == 0 {
 			delete(asked, p.Node)
-		} else if asked[p.Node] != m.StoreCount() && len(due) < maxDriveQueries {
-			due, announced = append(due, &peers[i]), append(announced, m.StoreCount())
+		} else if asked[p.Node] != m.DriveCount() && len(due) < maxDriveQueries {
+			due, announced = append(due, &peers[i]), append(announced, m.DriveCount())
 		}
 	}
 	for i, drives := range fanout.Map(due, func(p *datadir.Peer) *[]datadir.PeerDrive { return drivesOf(ctx, p.Node) }) {

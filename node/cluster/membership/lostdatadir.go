@@ -54,17 +54,17 @@ type driveOwner struct {
 	Name string        `json:"name"`
 	// the owner's generation according to the Raft configuration; 1 if the configuration does not list the owner
 	Generation metadata.Generation  `json:"generation"`
-	Drives     []datadir.KnownStore `json:"drives"` // all of the owner's drives; their Dir fields are empty
+	Drives     []datadir.KnownDrive `json:"drives"` // all of the owner's drives; their Dir fields are empty
 	Removed    bool                 `json:"removed,omitempty"`
 	Online     bool                 `json:"online,omitempty"`
 }
 
-func (o driveOwner) has(store layout.StoreID) bool {
-	return slices.ContainsFunc(o.Drives, func(k datadir.KnownStore) bool { return k.Store == store })
+func (o driveOwner) has(drive layout.DriveID) bool {
+	return slices.ContainsFunc(o.Drives, func(k datadir.KnownDrive) bool { return k.Drive == drive })
 }
 
 // findOwners handles a formOwners request. Its reads are linearizable, so it needs a quorum.
-func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*ownersReply, error) {
+func (mb *Member) findOwners(ctx context.Context, drives []layout.DriveID) (*ownersReply, error) {
 	t, err := mb.registry.Topology(ctx)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 		o := driveOwner{Node: m.ID, Name: m.Name, Generation: 1, Removed: slices.Contains(members.Removed, m.ID)}
 		for _, s := range t.Stores {
 			if s.Node == m.ID {
-				o.Drives = append(o.Drives, datadir.KnownStore{Store: s.ID, Dead: t.Duty(s.ID).State == metadata.DutyDead})
+				o.Drives = append(o.Drives, datadir.KnownDrive{Drive: s.ID, Dead: t.Duty(s.ID).State == metadata.DutyDead})
 			}
 		}
 		if !slices.ContainsFunc(drives, o.has) {
@@ -91,7 +91,7 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 		servers := mb.registry.Status().Servers
 		if i := slices.IndexFunc(servers, func(s metadata.Server) bool { return s.Node == m.ID }); i >= 0 {
 			o.Generation = servers[i].Generation
-		} else if !slices.ContainsFunc(o.Drives, func(k datadir.KnownStore) bool { return !k.Dead }) {
+		} else if !slices.ContainsFunc(o.Drives, func(k datadir.KnownDrive) bool { return !k.Dead }) {
 			o.Removed = true // a restore empties members.Removed
 		}
 		_, o.Online = mb.cfg.Calls.Gossip.Member(m.ID)
@@ -164,7 +164,7 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []gossip.Member
 func (f *formation) askOwners(ctx context.Context, formed []gossip.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}
 	for _, d := range f.drives {
-		req.Drives = append(req.Drives, d.Store)
+		req.Drives = append(req.Drives, d.Drive)
 	}
 	replies, problems := make([]*ownersReply, len(formed)), make([]string, len(formed))
 	fanout.Each(formed, func(i int, m gossip.Member) {
@@ -197,7 +197,7 @@ func (f *formation) askOwners(ctx context.Context, formed []gossip.Member) (all 
 func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDrive) (owner driveOwner, err error) {
 	var found []string
 	for _, o := range candidates {
-		if i := slices.IndexFunc(drives, func(d datadir.UsedDrive) bool { return o.has(d.Store) }); i >= 0 {
+		if i := slices.IndexFunc(drives, func(d datadir.UsedDrive) bool { return o.has(d.Drive) }); i >= 0 {
 			owner, found = o, append(found, fmt.Sprintf("%s belongs to node %s", drives[i].Dir, o.Name))
 		}
 	}
@@ -227,7 +227,7 @@ func (f *formation) newOwner(formed []gossip.Member, drives []datadir.UsedDrive)
 		return owner, fmt.Errorf("another node named %s is running; stop that node, or correct name", f.name)
 	}
 	for _, d := range drives {
-		owner.Drives = append(owner.Drives, datadir.KnownStore{Store: d.Store})
+		owner.Drives = append(owner.Drives, datadir.KnownDrive{Drive: d.Drive})
 	}
 	return owner, nil
 }

@@ -29,10 +29,10 @@ type reclaimWorld struct {
 func newReclaimWorld(t *testing.T) *reclaimWorld {
 	w := &reclaimWorld{member: gossip.Member{ID: layout.NodeID{2}, Name: "b", Cluster: layout.ClusterID{1}, Formed: true}}
 	w.reply = ownersReply{Version: metadata.Known, Owners: []driveOwner{
-		{Node: layout.NodeID{1}, Name: "a", Generation: 3, Drives: []datadir.KnownStore{{Store: layout.StoreID{1}}, {Store: layout.StoreID{2}}}},
+		{Node: layout.NodeID{1}, Name: "a", Generation: 3, Drives: []datadir.KnownDrive{{Drive: layout.DriveID{1}}, {Drive: layout.DriveID{2}}}},
 	}}
 	w.self, w.name, w.expect, w.dataDir, w.log = layout.NodeID{9}, "a", 1, filepath.Join(t.TempDir(), "data"), slog.New(slog.DiscardHandler)
-	w.drives = []datadir.UsedDrive{{Store: layout.StoreID{1}, Cluster: w.member.Cluster, Dir: "/disk1"}}
+	w.drives = []datadir.UsedDrive{{Drive: layout.DriveID{1}, Cluster: w.member.Cluster, Dir: "/disk1"}}
 	w.identityStore = &identityStore{save: func(id datadir.Identity) error { w.saved = append(w.saved, id); return nil }}
 	w.call = func(context.Context, string, formRequest) (formReply, error) {
 		return formReply{Owners: &w.reply}, w.err
@@ -43,11 +43,11 @@ func newReclaimWorld(t *testing.T) *reclaimWorld {
 func TestReclaimTakesTheIdentityOfTheDrives(t *testing.T) {
 	w := newReclaimWorld(t)
 	w.name, w.hostNamed, w.reply.RestoreHold = "new-host", true, true
-	w.drives = append(w.drives, datadir.UsedDrive{Store: layout.StoreID{7}, Cluster: layout.ClusterID{7}, Dir: "/foreign"})
+	w.drives = append(w.drives, datadir.UsedDrive{Drive: layout.DriveID{7}, Cluster: layout.ClusterID{7}, Dir: "/foreign"})
 	want := []datadir.Identity{{
 		Version: metadata.Known, Node: layout.NodeID{1}, Name: "a", Cluster: w.member.Cluster, Formed: true,
 		Generation: 4, Damage: "the data directory was lost", RestoreHold: true,
-		Stores: []datadir.KnownStore{{Store: layout.StoreID{1}, Dir: "/disk1"}, {Store: layout.StoreID{2}}},
+		Drives: []datadir.KnownDrive{{Drive: layout.DriveID{1}, Dir: "/disk1"}, {Drive: layout.DriveID{2}}},
 	}}
 	if err := w.step(t.Context(), []gossip.Member{w.member}); !errors.Is(err, ErrReclaimed) || !reflect.DeepEqual(w.saved, want) {
 		t.Errorf("%v, saved %+v; want %+v", err, w.saved, want)
@@ -64,8 +64,8 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 		"no node can read the registry":            func(w *reclaimWorld) { w.err = metadata.ErrUnavailable },
 		"install the release that the other nodes": func(w *reclaimWorld) { w.reply.Version++ },
 		"node a, /disk2 belongs to node c": func(w *reclaimWorld) {
-			w.drives = append(w.drives, datadir.UsedDrive{Store: layout.StoreID{3}, Cluster: w.member.Cluster, Dir: "/disk2"})
-			w.reply.Owners = append(w.reply.Owners, driveOwner{Name: "c", Drives: []datadir.KnownStore{{Store: layout.StoreID{3}}}})
+			w.drives = append(w.drives, datadir.UsedDrive{Drive: layout.DriveID{3}, Cluster: w.member.Cluster, Dir: "/disk2"})
+			w.reply.Owners = append(w.reply.Owners, driveOwner{Name: "c", Drives: []datadir.KnownDrive{{Drive: layout.DriveID{3}}}})
 		},
 		"was a mount point but is not mounted": func(w *reclaimWorld) {
 			if err := os.WriteFile(filepath.Dir(w.dataDir)+"-data.partstore", []byte("{}"), 0o600); err != nil {

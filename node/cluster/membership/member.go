@@ -21,7 +21,7 @@ type Member struct {
 	*Agent
 	registry *metadata.Raft
 	attempts *object.Attempts
-	drives   func(context.Context) ([]metadata.Store, error)
+	drives   func(context.Context) ([]metadata.Drive, error)
 
 	registered atomic.Uint32 // the first incarnation number that the registry gave this process; 0 until the node has registered
 }
@@ -29,7 +29,7 @@ type Member struct {
 // NewMember returns the Member for a registry that OpenRegistry has opened. The other two arguments are used when
 // the node registers itself (see Member.Register). The Member then calls the function `drives` to list the drives
 // to register, and passes the node's new incarnation number to `attempts`, the generator of attempt IDs.
-func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, drives func(context.Context) ([]metadata.Store, error)) *Member {
+func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, drives func(context.Context) ([]metadata.Drive, error)) *Member {
 	return &Member{Agent: a, registry: registry, attempts: attempts, drives: drives}
 }
 

@@ -21,7 +21,7 @@ import (
 // OpenRegistry fills in the fields of cfg that depend on the node's identity. The listener `incoming` accepts Raft
 // connections from other nodes. firstDrive is the ID of the drive that a new node has created in its data
 // directory, or zero. If the returned registry is not nil, the caller must close it, even if there is an error.
-func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming net.Listener, firstDrive layout.StoreID) (*metadata.Raft, error) {
+func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming net.Listener, firstDrive layout.DriveID) (*metadata.Raft, error) {
 	id, versions := a.cfg.Dir.Identity(), &minVersions{agent: a}
 	cfg.Dir, cfg.Existing = filepath.Join(a.cfg.Dir.cfg.Path, datadir.RegistryDir), true
 	cfg.Node, cfg.Generation, cfg.Cluster = id.Node, id.CurrentGeneration(), id.Cluster

@@ -39,7 +39,7 @@ type formRequest struct {
 	Former []layout.ClusterID `json:"former,omitempty"`
 
 	// Drives, in a formOwners request, are the drives whose owners the sender wants to know.
-	Drives []layout.StoreID `json:"drives,omitempty"`
+	Drives []layout.DriveID `json:"drives,omitempty"`
 
 	// Version, in a formMinVersion request, is the minimum version that the receiver must store. The receiver then
 	// never runs a release that does not support this cluster version. Raises is true if the cluster has not

@@ -10,18 +10,18 @@ import (
 
 // Candidates returns the drives that may be assigned to placement groups. These are the drives in state "in", as
 // opposed to draining, out or dead.
-func Candidates(t metadata.Topology) (stores []layout.Candidate) {
+func Candidates(t metadata.Topology) (drives []layout.Candidate) {
 	for _, s := range t.Stores {
 		if t.Duty(s.ID).State == metadata.DutyIn {
-			stores = append(stores, layout.Candidate{Store: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes})
+			drives = append(drives, layout.Candidate{Drive: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes})
 		}
 	}
-	return stores
+	return drives
 }
 
-// DescribeStore returns the admin API's description of the drive s, built from the registry's topology t and from
+// DescribeDrive returns the admin API's description of the drive s, built from the registry's topology t and from
 // the given slot counts and state. FreeBytes is -1 (unknown), because the registry does not record free space.
-func DescribeStore(t metadata.Topology, s metadata.Store, slots SlotCount, state admin.StoreState) admin.Store {
+func DescribeDrive(t metadata.Topology, s metadata.Drive, slots SlotCount, state admin.StoreState) admin.Store {
 	current := t.Duty(s.ID)
 	return admin.Store{
 		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,

@@ -12,7 +12,7 @@ import (
 // free space until it is back.
 func Fleet(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) *layout.Fleet {
 	f := admin.FleetOf(nodes, t.Scheme())
-	chunks := map[layout.StoreID]int{}
+	chunks := map[layout.DriveID]int{}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
 			if s.State == admin.StoreUp && s.FreeBytes >= 0 {
@@ -26,12 +26,12 @@ func Fleet(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) *lay
 
 // Pending estimates how many bytes each drive still lacks of its unsettled slots, from the number of
 // chunks that it has. A drive also has those of the slots that are leaving it.
-func Pending(groups []layout.Group, tallies []layout.Tally, chunks map[layout.StoreID]int) map[layout.StoreID]int64 {
-	pending := map[layout.StoreID]int64{}
+func Pending(groups []layout.Group, tallies []layout.Tally, chunks map[layout.DriveID]int) map[layout.DriveID]int64 {
+	pending := map[layout.DriveID]int64{}
 	if !slices.ContainsFunc(groups, layout.Group.AnyUnsettled) {
 		return pending
 	}
-	expected, arriving := map[layout.StoreID]int64{}, map[layout.StoreID]layout.Tally{}
+	expected, arriving := map[layout.DriveID]int64{}, map[layout.DriveID]layout.Tally{}
 	EachTally(tallies, groups, func(g layout.Group, t layout.Tally) {
 		for _, slot := range t.Layout.Slots {
 			holder := g.Slots[slot]

@@ -29,7 +29,7 @@ const (
 const MaxLocated = 2048
 
 // Locator returns the presence of each chunk on a drive.
-type Locator func(context.Context, layout.StoreID, []layout.ChunkID) ([]Presence, error)
+type Locator func(context.Context, layout.DriveID, []layout.ChunkID) ([]Presence, error)
 
 // PartLister lists the registry's part records.
 type PartLister interface {
@@ -42,7 +42,7 @@ type PartLister interface {
 type partSearch struct {
 	Safety
 	loss       Loss
-	drives     map[layout.StoreID]drive
+	drives     map[layout.DriveID]drive
 	now, left  *layout.View // the proven drives before and after the loss
 	mayBeWorse bool         // according to the tallies
 
@@ -94,7 +94,7 @@ func (s *partSearch) provenReadable(p metadata.OwnedPart) bool {
 }
 
 // holders returns the drives on which a read looks for chunk i. The last one is the drive that the chunk belongs on.
-func (s *partSearch) holders(l layout.Layout, i int) []layout.StoreID {
+func (s *partSearch) holders(l layout.Layout, i int) []layout.DriveID {
 	g, slot := s.Groups[layout.Resolve(s.Groups, l)], l.Slots[i]
 	if g.Slots[slot].IsZero() {
 		return nil
@@ -112,10 +112,10 @@ func (s *partSearch) recorded(l layout.Layout, i int) (proven, remains bool) {
 }
 
 // locations are the responses of the drives. A drive that was not asked, or did not respond, has no entry.
-type locations map[layout.StoreID]map[layout.ChunkID]Presence
+type locations map[layout.DriveID]map[layout.ChunkID]Presence
 
 func (s *partSearch) locate(ctx context.Context, parts []metadata.OwnedPart) locations {
-	wanted := map[layout.StoreID][]layout.ChunkID{}
+	wanted := map[layout.DriveID][]layout.ChunkID{}
 	for _, p := range parts {
 		for i := range p.Layout.Slots {
 			if proven, _ := s.recorded(p.Layout, i); proven {
@@ -129,7 +129,7 @@ func (s *partSearch) locate(ctx context.Context, parts []metadata.OwnedPart) loc
 		}
 	}
 	ids, located := slices.Collect(maps.Keys(wanted)), locations{}
-	responses := fanout.Map(ids, func(id layout.StoreID) map[layout.ChunkID]Presence { return s.ask(ctx, id, wanted[id]) })
+	responses := fanout.Map(ids, func(id layout.DriveID) map[layout.ChunkID]Presence { return s.ask(ctx, id, wanted[id]) })
 	for i, id := range ids {
 		located[id] = responses[i]
 	}
@@ -137,7 +137,7 @@ func (s *partSearch) locate(ctx context.Context, parts []metadata.OwnedPart) loc
 }
 
 // ask leaves out the chunks for which the drive gave no response.
-func (s *partSearch) ask(ctx context.Context, id layout.StoreID, chunks []layout.ChunkID) map[layout.ChunkID]Presence {
+func (s *partSearch) ask(ctx context.Context, id layout.DriveID, chunks []layout.ChunkID) map[layout.ChunkID]Presence {
 	found := make(map[layout.ChunkID]Presence, len(chunks))
 	for batch := range slices.Chunk(chunks, MaxLocated) {
 		response, err := s.Locate(ctx, id, batch)
@@ -151,7 +151,7 @@ func (s *partSearch) ask(ctx context.Context, id layout.StoreID, chunks []layout
 	return found
 }
 
-func (s *partSearch) presence(id layout.StoreID, chunk layout.ChunkID, located locations) Presence {
+func (s *partSearch) presence(id layout.DriveID, chunk layout.ChunkID, located locations) Presence {
 	if p, responded := located[id][chunk]; responded {
 		return p
 	}
@@ -188,7 +188,7 @@ func (s *partSearch) count(l layout.Layout, located locations) (c chunkCount) {
 	return c
 }
 
-func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders []layout.StoreID, located locations) {
+func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders []layout.DriveID, located locations) {
 	var offline, unconfirmed []string
 	gone, away, damaged := false, false, 0
 	for _, id := range holders {

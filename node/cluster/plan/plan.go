@@ -31,7 +31,7 @@ type Planner struct {
 	Speed func(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed
 
 	// Unresponsive tests the given drives, and returns those that fail or do not respond.
-	Unresponsive func(context.Context, []layout.StoreID) []layout.StoreID
+	Unresponsive func(context.Context, []layout.DriveID) []layout.DriveID
 	Locate       Locator
 }
 
@@ -48,7 +48,7 @@ func (p *Planner) safety(ctx context.Context, t metadata.Topology, nodes []admin
 }
 
 // AllReadable counts the parts anew, and reports whether each is proven to be readable without the given drives.
-func (p *Planner) AllReadable(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.StoreID) (bool, error) {
+func (p *Planner) AllReadable(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.DriveID) (bool, error) {
 	s, err := p.safety(ctx, t, nodes, p.Registry.PartTallies)
 	if err != nil {
 		return false, err
@@ -61,13 +61,13 @@ func (p *Planner) AllReadable(ctx context.Context, t metadata.Topology, nodes []
 }
 
 // testDrives tests the online drives that would remain, and returns those that cannot be relied on.
-func (p *Planner) testDrives(ctx context.Context, s Safety, gone []layout.StoreID) []layout.StoreID {
-	var stalled, untested []layout.StoreID
+func (p *Planner) testDrives(ctx context.Context, s Safety, gone []layout.DriveID) []layout.DriveID {
+	var stalled, untested []layout.DriveID
 	view := p.View()
 	for id, d := range s.drives() {
 		switch {
 		case d.offline() || d.Slots+d.Leaving == 0 || slices.Contains(gone, id):
-		case view.Stores[id].Pace == layout.PaceStalled:
+		case view.Drives[id].Pace == layout.PaceStalled:
 			stalled = append(stalled, id)
 		default:
 			untested = append(untested, id)

@@ -32,7 +32,7 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 	}
 	repeated := AwaitsRetirement(was) && was.State == driveStates[r.Duty] && q.Reason == ""
 	if was.State != metadata.DutyDead && !repeated {
-		change := metadata.Duty{Store: q.Store, State: driveStates[r.Duty], Version: was.Version, Reason: removalReason}
+		change := metadata.Duty{Drive: q.Store, State: driveStates[r.Duty], Version: was.Version, Reason: removalReason}
 		if q.Reason != "" {
 			change.Reason += ": " + q.Reason
 		}
@@ -69,7 +69,7 @@ func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was met
 }
 
 // currentState returns the state of a drive. Its node knows that it is missing before gossip does.
-func currentState(nodes []admin.Node, id layout.StoreID) admin.StoreState {
+func currentState(nodes []admin.Node, id layout.DriveID) admin.StoreState {
 	for _, node := range nodes {
 		for _, s := range node.Stores {
 			if s.ID == id && s.MissingSeconds == 0 {

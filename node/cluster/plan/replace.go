@@ -24,7 +24,7 @@ func AwaitsRetirement(d metadata.Duty) bool {
 
 // PlanReplacement says what follows if a drive, which its node finds in the given state, gives way to
 // a new one. A drive that can be read stays in use until its data has moved, so that costs no redundancy.
-func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state admin.StoreState, added admin.AddedDrive) (admin.ReplacedDrive, error) {
+func (p *Planner) PlanReplacement(ctx context.Context, old layout.DriveID, state admin.StoreState, added admin.AddedDrive) (admin.ReplacedDrive, error) {
 	r := admin.ReplacedDrive{New: added}
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
@@ -46,28 +46,28 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state
 	}
 	fresh := admin.Store{ID: added.ID, State: admin.StoreUp, Duty: "in", CapacityBytes: added.CapacityBytes, FreeBytes: added.FreeBytes, Volume: added.Volume}
 	if fresh.ID.IsZero() {
-		fresh.ID = layout.NewStoreID()
+		fresh.ID = layout.NewDriveID()
 	}
-	stores := slices.DeleteFunc(nodes[at].Stores, func(s admin.Store) bool { return s.ID == fresh.ID })
-	for i := range stores {
-		if stores[i].ID == old {
-			stores[i].State = state // gossip may be behind
+	drives := slices.DeleteFunc(nodes[at].Stores, func(s admin.Store) bool { return s.ID == fresh.ID })
+	for i := range drives {
+		if drives[i].ID == old {
+			drives[i].State = state // gossip may be behind
 			if assumed == metadata.DutyDraining {
-				stores[i].State = admin.StoreUp // a fenced drive still supplies its chunks
+				drives[i].State = admin.StoreUp // a fenced drive still supplies its chunks
 			}
 		}
 	}
-	nodes[at].Stores = append(stores, fresh)
+	nodes[at].Stores = append(drives, fresh)
 	if assumed == metadata.DutyDraining { // the schedule needs the successor
-		others := slices.DeleteFunc(slices.Clone(t.Duties), func(d metadata.Duty) bool { return d.Store == old })
-		t.Duties = append(others, metadata.Duty{Store: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
+		others := slices.DeleteFunc(slices.Clone(t.Duties), func(d metadata.Duty) bool { return d.Drive == old })
+		t.Duties = append(others, metadata.Duty{Drive: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
 	}
-	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
+	r.StorePlan, err = p.planDrive(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
 	return r, err
 }
 
 // Retire records the state that PlanReplacement has chosen for the old drive.
-func (p *Planner) Retire(ctx context.Context, old layout.StoreID, r admin.ReplacedDrive, reason string) error {
+func (p *Planner) Retire(ctx context.Context, old layout.DriveID, r admin.ReplacedDrive, reason string) error {
 	if reason != "" {
 		reason = ": " + reason
 	}
@@ -77,7 +77,7 @@ func (p *Planner) Retire(ctx context.Context, old layout.StoreID, r admin.Replac
 			return err
 		}
 		was := t.Duty(old)
-		change := metadata.Duty{Store: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
+		change := metadata.Duty{Drive: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
 		if was.State == metadata.DutyDead {
 			return nil
 		}

@@ -64,7 +64,7 @@ func (r *Restore) measure(view *layout.View, fleet *layout.Fleet, forecast layou
 	nodes, offline := map[layout.NodeID]bool{}, 0
 	for _, c := range fleet.Takers {
 		nodes[c.Node] = true
-		if fleet.Offline[c.Store] {
+		if fleet.Offline[c.Drive] {
 			offline++
 		}
 	}

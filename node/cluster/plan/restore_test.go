@@ -29,11 +29,11 @@ func TestSpaceForARestore(t *testing.T) {
 		{"tiny parts", coded, six, "", 40e6, 10, true},
 		{"the overhead of tiny parts", coded, six, "", 60e6, 10, false},
 	} {
-		fleet := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Pending: map[layout.StoreID]int64{}}
+		fleet := &layout.Fleet{Places: map[layout.DriveID]layout.Candidate{}, Pending: map[layout.DriveID]int64{}}
 		for i, free := range tc.freeGiB {
-			c := layout.Candidate{Store: layout.StoreID{byte(i + 1)}, CapacityBytes: (free + 1) * gib, FreeBytes: free * gib, Space: tc.space}
+			c := layout.Candidate{Drive: layout.DriveID{byte(i + 1)}, CapacityBytes: (free + 1) * gib, FreeBytes: free * gib, Space: tc.space}
 			fleet.Takers = append(fleet.Takers, c)
-			fleet.Places[c.Store] = c
+			fleet.Places[c.Drive] = c
 		}
 		added, err := NewGroups(tc.scheme, fleet.Takers)
 		if err != nil {
@@ -53,7 +53,7 @@ func TestSpaceForARestore(t *testing.T) {
 		if strings.Contains(r.Problem, "less parity") != (tc.scheme == coded) || strings.Contains(r.Problem, "offline") {
 			t.Errorf("%s: wrong advice: %s", tc.name, r.Problem)
 		}
-		fleet.Offline = map[layout.StoreID]bool{{1}: true}
+		fleet.Offline = map[layout.DriveID]bool{{1}: true}
 		r = Restore{Scheme: tc.scheme}
 		r.measure(&layout.View{}, fleet, fleet.Forecast(groups, true), awaiting)
 		if !strings.HasSuffix(r.Problem, "bring the offline drives back, or add drives or nodes") {

@@ -19,7 +19,7 @@ type Safety struct {
 	Tallies []layout.Tally
 
 	// Unresponsive are drives that Nodes lists as online, but that have just failed a test.
-	Unresponsive []layout.StoreID
+	Unresponsive []layout.DriveID
 	// ForgetsOrigins is true before cluster version 9; see WithoutMovingSlots.
 	ForgetsOrigins bool
 
@@ -29,13 +29,13 @@ type Safety struct {
 
 // Loss is a set of drives that would go away.
 type Loss struct {
-	Drives []layout.StoreID
+	Drives []layout.DriveID
 	// Permanent also gives up the chunks of those drives that are offline now. It does not rely on drives that
 	// are marked dead, because they may be removed at any time.
 	Permanent bool
 }
 
-func (l Loss) has(id layout.StoreID) bool { return slices.Contains(l.Drives, id) }
+func (l Loss) has(id layout.DriveID) bool { return slices.Contains(l.Drives, id) }
 
 // affects reports whether one of the drives may have chunks of the group.
 func (l Loss) affects(g layout.Group) bool {
@@ -68,7 +68,7 @@ type Outlook struct {
 func (s Safety) Without(ctx context.Context, loss Loss) (Outlook, error) {
 	drives := s.drives()
 	if !loss.Permanent {
-		loss.Drives = slices.DeleteFunc(slices.Clone(loss.Drives), func(id layout.StoreID) bool { return drives[id].offline() })
+		loss.Drives = slices.DeleteFunc(slices.Clone(loss.Drives), func(id layout.DriveID) bool { return drives[id].offline() })
 	}
 	left := s.proven(loss)
 	all := s.leastSpare(left, func(layout.Group) bool { return true })
@@ -119,7 +119,7 @@ func (s Safety) proven(loss Loss) *layout.View {
 	v := WithoutIncomplete(ViewWithout(s.Groups, s.Nodes, loss.Drives), s.Nodes)
 	for id, d := range s.drives() {
 		if d.AwaitsCheck() || d.mayBeDamaged || d.DamagedChunks > 0 || d.unreliable(loss) {
-			delete(v.Stores, id)
+			delete(v.Drives, id)
 		}
 	}
 	if s.ForgetsOrigins {
@@ -146,8 +146,8 @@ func (d drive) unreliable(loss Loss) bool {
 	return d.unresponsive || loss.Permanent && d.Duty == "dead"
 }
 
-func (s Safety) drives() map[layout.StoreID]drive {
-	drives := map[layout.StoreID]drive{}
+func (s Safety) drives() map[layout.DriveID]drive {
+	drives := map[layout.DriveID]drive{}
 	for _, node := range s.Nodes {
 		for _, d := range node.Stores {
 			drives[d.ID] = drive{
@@ -160,11 +160,11 @@ func (s Safety) drives() map[layout.StoreID]drive {
 }
 
 // ViewWithout returns a view in which the drives that can be read are alive, except for those in gone.
-func ViewWithout(groups []layout.Group, nodes []admin.Node, gone []layout.StoreID) *layout.View {
-	v := &layout.View{Groups: groups, Stores: map[layout.StoreID]layout.StoreState{}}
+func ViewWithout(groups []layout.Group, nodes []admin.Node, gone []layout.DriveID) *layout.View {
+	v := &layout.View{Groups: groups, Drives: map[layout.DriveID]layout.DriveStatus{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
-			v.Stores[s.ID] = layout.StoreState{ID: s.ID, Node: node.ID, Alive: s.State != admin.StoreDown && !slices.Contains(gone, s.ID)}
+			v.Drives[s.ID] = layout.DriveStatus{ID: s.ID, Node: node.ID, Alive: s.State != admin.StoreDown && !slices.Contains(gone, s.ID)}
 		}
 	}
 	return v
@@ -174,11 +174,11 @@ func ViewWithout(groups []layout.Group, nodes []admin.Node, gone []layout.StoreI
 // back between the two, and nothing is known then about whether it has its chunks.
 func AsReported(view *layout.View, nodes []admin.Node) *layout.View {
 	v := *view
-	v.Stores = maps.Clone(view.Stores)
+	v.Drives = maps.Clone(view.Drives)
 	for _, node := range nodes {
 		for _, s := range node.Stores {
 			if s.State == admin.StoreDown {
-				v.Stores[s.ID] = layout.StoreState{ID: s.ID, Node: node.ID}
+				v.Drives[s.ID] = layout.DriveStatus{ID: s.ID, Node: node.ID}
 			}
 		}
 	}
@@ -190,11 +190,11 @@ func AsReported(view *layout.View, nodes []admin.Node) *layout.View {
 // toward fault tolerance.
 func WithoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	left := *view
-	left.Stores = maps.Clone(view.Stores)
+	left.Drives = maps.Clone(view.Drives)
 	for _, node := range nodes {
 		for _, s := range node.Stores {
 			if s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 {
-				delete(left.Stores, s.ID)
+				delete(left.Drives, s.ID)
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func WithoutMovingSlots(view *layout.View) *layout.View {
 		strict.Groups[i].Slots = slices.Clone(g.Slots)
 		for slot := range uint8(len(g.Moves)) {
 			if g.Unsettled(slot) {
-				strict.Groups[i].Slots[slot] = layout.StoreID{}
+				strict.Groups[i].Slots[slot] = layout.DriveID{}
 			}
 		}
 	}

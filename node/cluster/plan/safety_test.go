@@ -25,7 +25,7 @@ type bench struct {
 
 const benchPartSize = 1 << 20
 
-func driveID(i int) layout.StoreID { return layout.StoreID{1, byte(i)} }
+func driveID(i int) layout.DriveID { return layout.DriveID{1, byte(i)} }
 func nodeID(i int) layout.NodeID   { return layout.NodeID{1, byte(i)} }
 
 // change puts a bench into some state.
@@ -62,7 +62,7 @@ func (b *bench) Garbage(after *metadata.Garbage, _ int) ([]metadata.Garbage, err
 	return b.garbage, nil
 }
 
-func (b *bench) locate(_ context.Context, id layout.StoreID, chunks []layout.ChunkID) (response []Presence, err error) {
+func (b *bench) locate(_ context.Context, id layout.DriveID, chunks []layout.ChunkID) (response []Presence, err error) {
 	if b.older {
 		return nil, errors.New("unknown service")
 	}
@@ -213,7 +213,7 @@ func (l *longList) AllParts(after *metadata.OwnedPart, limit int) ([]metadata.Ow
 }
 
 func TestAnUnfinishedSearchIsNeitherSafeNorUnreadable(t *testing.T) {
-	b, loss := newBench(), Loss{Drives: []layout.StoreID{driveID(0), driveID(1), driveID(2)}}
+	b, loss := newBench(), Loss{Drives: []layout.DriveID{driveID(0), driveID(1), driveID(2)}}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	b.Parts = &longList{b, 3, func() {}}
@@ -227,11 +227,11 @@ func TestAnUnfinishedSearchIsNeitherSafeNorUnreadable(t *testing.T) {
 }
 
 func TestADriveThatReturnsDuringALookStillCountsAsDown(t *testing.T) {
-	up, returned := layout.StoreID{1}, layout.StoreID{2}
-	later := &layout.View{Stores: map[layout.StoreID]layout.StoreState{up: {Alive: true}, returned: {Alive: true, Writable: true}}}
+	up, returned := layout.DriveID{1}, layout.DriveID{2}
+	later := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{up: {Alive: true}, returned: {Alive: true, Writable: true}}}
 	v := AsReported(later, []admin.Node{{Stores: []admin.Store{{ID: up, State: admin.StoreUp}, {ID: returned, State: admin.StoreDown}}}})
-	if !v.Stores[up].Alive || v.Stores[returned].Alive || v.Writable(returned) || !later.Stores[returned].Alive {
-		t.Errorf("drives %+v; the original view has %+v", v.Stores, later.Stores)
+	if !v.Drives[up].Alive || v.Drives[returned].Alive || v.Writable(returned) || !later.Drives[returned].Alive {
+		t.Errorf("drives %+v; the original view has %+v", v.Drives, later.Drives)
 	}
 }
 

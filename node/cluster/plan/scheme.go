@@ -183,11 +183,11 @@ func withUnknownSpace(nodes []admin.Node) (names []string) {
 // checkReturn refuses a return to the old groups of a scheme while too few drives are left for
 // any of them to accept uploads.
 func checkReturn(t metadata.Topology, to layout.Scheme, drives int) error {
-	if to == t.Scheme() || drives >= to.FewestStores() {
+	if to == t.Scheme() || drives >= to.FewestDrives() {
 		return nil
 	}
 	if slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return g.Scheme == to && !g.Ended && !g.HasEmpty() }) {
-		return fmt.Errorf("scheme %s needs %d healthy drives to accept uploads, and there are %d; add a drive or a node first", to, to.FewestStores(), drives)
+		return fmt.Errorf("scheme %s needs %d healthy drives to accept uploads, and there are %d; add a drive or a node first", to, to.FewestDrives(), drives)
 	}
 	return nil
 }
@@ -228,7 +228,7 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 		return plan, err
 	}
 	holding := max(1, len(fleet.Takers))
-	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, object.ReencodeStores(plan.From, to, holding))
+	plan.Seconds = p.Seconds(ctx, policy, plan.Bytes, holding, object.ReencodeDrives(plan.From, to, holding))
 	policy.Hurries = true // the most garbage waits at the highest speed
 	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Get().Seconds()))
 	plan.Room = max(0, growth) + waiting
@@ -253,7 +253,7 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 // are freed, if each drive keeps the clients' share. Free space on large drives does not help a group
 // whose small drive is full.
 func spaceUnder(to layout.Scheme, groups, added []layout.Group, tallies []layout.Tally, fleet *layout.Fleet) int64 {
-	freed, bytes := map[layout.StoreID]int64{}, layout.Footprints(groups, tallies)
+	freed, bytes := map[layout.DriveID]int64{}, layout.Footprints(groups, tallies)
 	var target []layout.Group
 	for _, g := range slices.Concat(groups, added) {
 		if g.Scheme == to && !g.Ended {
@@ -310,10 +310,10 @@ func (p *Planner) tryPause(ctx context.Context, pause bool) error {
 }
 
 // NewGroups places a full set of balanced groups on the given drives.
-func NewGroups(scheme layout.Scheme, stores []layout.Candidate) ([]layout.Group, error) {
-	groups, err := layout.NewGroups(scheme, stores, layout.GroupCount(len(stores), scheme.Total()))
+func NewGroups(scheme layout.Scheme, drives []layout.Candidate) ([]layout.Group, error) {
+	groups, err := layout.NewGroups(scheme, drives, layout.GroupCount(len(drives), scheme.Total()))
 	if err != nil {
 		return nil, fmt.Errorf("place groups: %w", err)
 	}
-	return layout.Balanced(groups, stores), nil // now it costs nothing
+	return layout.Balanced(groups, drives), nil // now it costs nothing
 }

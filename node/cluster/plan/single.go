@@ -12,8 +12,8 @@ import (
 
 // NeededGroups returns the groups without the slots that scheme 1+0 has made unnecessary,
 // assuming that the stores in gone are removed too.
-func NeededGroups(t metadata.Topology, gone ...layout.StoreID) []layout.Group {
-	return layout.WithoutSecondCopies(t.Groups, func(s layout.StoreID) bool {
+func NeededGroups(t metadata.Topology, gone ...layout.DriveID) []layout.Group {
+	return layout.WithoutSecondCopies(t.Groups, func(s layout.DriveID) bool {
 		return t.Duty(s).State == metadata.DutyIn && !slices.Contains(gone, s)
 	})
 }

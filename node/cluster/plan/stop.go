@@ -56,7 +56,7 @@ func isMember(t metadata.Topology, id layout.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == id })
 }
 
-func drivesOf(nodes []admin.Node, ids []layout.NodeID) (drives []layout.StoreID) {
+func drivesOf(nodes []admin.Node, ids []layout.NodeID) (drives []layout.DriveID) {
 	for _, n := range nodes {
 		for _, s := range n.Stores {
 			if slices.Contains(ids, n.ID) {
@@ -172,11 +172,11 @@ func leavesOneCopy(members []admin.Member, stop []layout.NodeID) bool {
 }
 
 // without is a view in which some drives are down.
-func without(view *layout.View, drives []layout.StoreID) *layout.View {
+func without(view *layout.View, drives []layout.DriveID) *layout.View {
 	left := *view
-	left.Stores = maps.Clone(view.Stores)
+	left.Drives = maps.Clone(view.Drives)
 	for _, id := range drives {
-		left.Stores[id] = layout.StoreState{ID: id, Node: view.Stores[id].Node}
+		left.Drives[id] = layout.DriveStatus{ID: id, Node: view.Drives[id].Node}
 	}
 	return &left
 }

@@ -23,9 +23,9 @@ func (b *bench) members() (members []admin.Member) {
 func (b *bench) view() *layout.View {
 	v := ViewWithout(b.Groups, b.Nodes, nil)
 	for id, d := range b.drives() {
-		state := v.Stores[id]
+		state := v.Drives[id]
 		state.Writable, state.Full = d.State == admin.StoreUp && !d.Full, d.Full
-		v.Stores[id] = state
+		v.Drives[id] = state
 	}
 	return v
 }
@@ -33,7 +33,7 @@ func (b *bench) view() *layout.View {
 func TestEvaluateStop(t *testing.T) {
 	silentVoter := func(b *bench) { b.Nodes[4].AppliedIndex = nil }
 	secondGroup := func(b *bench) {
-		slots := []layout.StoreID{driveID(2), driveID(3), driveID(4), driveID(5), driveID(6), driveID(7)}
+		slots := []layout.DriveID{driveID(2), driveID(3), driveID(4), driveID(5), driveID(6), driveID(7)}
 		b.Groups = append(b.Groups, layout.Group{ID: 1, Purpose: b.Groups[0].Purpose, Slots: slots})
 	}
 	for _, tc := range []struct {

@@ -38,12 +38,12 @@ func (p *Planner) SuggestScheme(ctx context.Context) (*admin.SchemeSuggestion, e
 
 // isSteady reports whether all groups have the current scheme, and all their drives are among the takers.
 func isSteady(groups []layout.Group, takers []layout.Candidate) bool {
-	takes := map[layout.StoreID]bool{}
+	takes := map[layout.DriveID]bool{}
 	for _, c := range takers {
-		takes[c.Store] = true
+		takes[c.Drive] = true
 	}
 	return !slices.ContainsFunc(groups, func(g layout.Group) bool {
-		return !g.Ended && (g.Old || slices.ContainsFunc(g.Slots, func(s layout.StoreID) bool { return !takes[s] }))
+		return !g.Ended && (g.Old || slices.ContainsFunc(g.Slots, func(s layout.DriveID) bool { return !takes[s] }))
 	})
 }
 

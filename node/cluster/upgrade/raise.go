@@ -124,7 +124,7 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 const firstRaiseTimeout = 10 * time.Minute
 
 // AwaitFirstRaise waits until a new cluster, which starts at version 1, has reached version 7. Versions before 7
-// support only gossip.MaxStores drives on a node. A node with more drives calls AwaitFirstRaise before it
+// support only gossip.MaxDrives drives on a node. A node with more drives calls AwaitFirstRaise before it
 // registers its drives, so that the cluster's first placement groups can use all of them.
 //
 // It returns without waiting if the cluster already has placement groups, or if a member holds the upgrade or does

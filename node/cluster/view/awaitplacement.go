@@ -63,7 +63,7 @@ func (tr *Tracker) awaitStart(ctx context.Context) {
 func (tr *Tracker) hasStarted() bool {
 	self, _ := tr.cfg.Gossip.Member(tr.cfg.Self)
 	t, _ := tr.cfg.Registry.LocalTopology()
-	return tr.cfg.Attempts.Begun() && (len(self.Stores) > 0 || !tr.cfg.HasDrives()) && t.Scheme() != (layout.Scheme{})
+	return tr.cfg.Attempts.Begun() && (len(self.Drives) > 0 || !tr.cfg.HasDrives()) && t.Scheme() != (layout.Scheme{})
 }
 
 // needsReassignment reports whether uploads are refused only because no placement group has enough writable
@@ -75,11 +75,11 @@ func needsReassignment(t metadata.Topology, view *layout.View) bool {
 	}
 	healthy := 0
 	for _, s := range plan.Candidates(t) {
-		if view.Writable(s.Store) {
+		if view.Writable(s.Drive) {
 			healthy++
 		}
 	}
-	return t.Scheme().Parity > 0 && healthy >= t.Scheme().FewestStores()
+	return t.Scheme().Parity > 0 && healthy >= t.Scheme().FewestDrives()
 }
 
 // refreshTimeout limits how long recheckDrives waits for nodes that seem to be offline.
@@ -90,7 +90,7 @@ const refreshTimeout = 500 * time.Millisecond
 // slow: in a rolling restart, the next node can stop before gossip reports that the previous node is back.
 func (tr *Tracker) recheckDrives(ctx context.Context) {
 	var offline []layout.NodeID
-	for _, s := range tr.Current().Stores {
+	for _, s := range tr.Current().Drives {
 		if !s.Alive {
 			offline = append(offline, s.Node)
 		}

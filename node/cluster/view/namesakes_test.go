@@ -38,7 +38,7 @@ func TestWhichNodeANameMeans(t *testing.T) {
 		}
 		for i, letter := range tc.started {
 			m := metadata.Member{ID: layout.NodeID{byte(letter)}, Name: "node3", Incarnation: layout.Incarnation(i + 1)}
-			duty := metadata.Duty{Store: layout.StoreID{byte(letter)}}
+			duty := metadata.Duty{Drive: layout.DriveID{byte(letter)}}
 			switch {
 			case letter == 'x':
 				m.Name = "node4"
@@ -48,7 +48,7 @@ func TestWhichNodeANameMeans(t *testing.T) {
 				duty.State = metadata.DutyDead
 			}
 			s.Members, s.Duties = append(s.Members, m), append(s.Duties, duty)
-			s.Stores = append(s.Stores, metadata.Store{ID: duty.Store, Node: m.ID})
+			s.Stores = append(s.Stores, metadata.Drive{ID: duty.Drive, Node: m.ID})
 			if !strings.ContainsRune(tc.removed, letter) {
 				s.servers = append(s.servers, metadata.Server{Node: m.ID})
 			}

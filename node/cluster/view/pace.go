@@ -30,9 +30,9 @@ const (
 
 // PaceReport lists the drives of one node that do not work at their normal pace. Nodes exchange it as JSON.
 type PaceReport struct {
-	Slow    []layout.StoreID `json:"slow,omitempty"`
-	Stalled []layout.StoreID `json:"stalled,omitempty"`
-	Busy    []layout.StoreID `json:"busy,omitempty"` // saturated, but working
+	Slow    []layout.DriveID `json:"slow,omitempty"`
+	Stalled []layout.DriveID `json:"stalled,omitempty"`
+	Busy    []layout.DriveID `json:"busy,omitempty"` // saturated, but working
 }
 
 // Empty reports whether all drives work at their normal pace.
@@ -45,7 +45,7 @@ type receivedReport struct {
 	at time.Time
 }
 
-func (r receivedReport) paceOf(id layout.StoreID) layout.Pace {
+func (r receivedReport) paceOf(id layout.DriveID) layout.Pace {
 	switch {
 	case time.Since(r.at) > reportLifetime:
 		return layout.PaceNormal
@@ -70,19 +70,19 @@ func (tr *Tracker) NotePace(node layout.NodeID, r PaceReport) {
 }
 
 // Busy reports whether a drive's node says that the drive is saturated but working. Its delays are then no fault.
-func (tr *Tracker) Busy(id layout.StoreID) bool {
-	return tr.cfg.Peers.Links().Busy(tr.Last().Stores[id].Node, id)
+func (tr *Tracker) Busy(id layout.DriveID) bool {
+	return tr.cfg.Peers.Links().Busy(tr.Last().Drives[id].Node, id)
 }
 
 // WriteFailed makes uploads avoid a drive until it passes a trial. If the error concerns the drive's node or the
 // network, they avoid all drives of that node. Otherwise an upload would need one try for each of them. The View is
 // up to date when WriteFailed returns, because the caller immediately chooses other drives from it.
-func (tr *Tracker) WriteFailed(id layout.StoreID, err error) {
+func (tr *Tracker) WriteFailed(id layout.DriveID, err error) {
 	view := tr.Last()
 	wholeNode := errors.Is(err, peer.ErrUnreachable) || errors.Is(err, links.ErrBlocked)
 	outdated := false
-	for _, s := range view.Stores {
-		if s.ID == id || wholeNode && s.Node == view.Stores[id].Node {
+	for _, s := range view.Drives {
+		if s.ID == id || wholeNode && s.Node == view.Drives[id].Node {
 			tr.Avoid.Add(s.ID, err)
 			outdated = outdated || s.Writable
 		}
@@ -95,9 +95,9 @@ func (tr *Tracker) WriteFailed(id layout.StoreID, err error) {
 // GiveUp reports whether an upload should stop waiting for a drive on which it has made no progress since the given
 // time. That is so if the drive is stalled or offline, and the other drives can store a part. A drive that is merely
 // slow is waited for.
-func (tr *Tracker) GiveUp(id layout.StoreID, since time.Time) bool {
+func (tr *Tracker) GiveUp(id layout.DriveID, since time.Time) bool {
 	view := tr.Last()
-	if s := view.Stores[id]; time.Since(since) < giveUpAfter || s.Alive && s.Pace != layout.PaceStalled {
+	if s := view.Drives[id]; time.Since(since) < giveUpAfter || s.Alive && s.Pace != layout.PaceStalled {
 		return false
 	}
 	p, err := layout.Place(view, layout.AttemptID{}, -1)
@@ -109,14 +109,14 @@ func (tr *Tracker) GiveUp(id layout.StoreID, since time.Time) bool {
 // avoidedFor says for how long it has done so.
 //
 // A drive that only times out is first slow, then stalled, and finally offline, unless its node reports its pace.
-func observe(state gossip.StoreState, pace layout.Pace, err error, avoidedFor time.Duration) (gossip.StoreState, layout.Pace) {
+func observe(state gossip.DriveStatus, pace layout.Pace, err error, avoidedFor time.Duration) (gossip.DriveStatus, layout.Pace) {
 	switch {
 	case !errors.Is(err, erasure.ErrSlow) && !errors.Is(err, context.DeadlineExceeded):
 		return observedState(state, err), pace
 	case pace != layout.PaceNormal:
 		return state, pace
 	case avoidedFor >= OfflineAfter:
-		return gossip.StoreMissing, pace
+		return gossip.DriveMissing, pace
 	case avoidedFor >= StalledAfter || errors.Is(err, links.ErrBlocked):
 		return state, layout.PaceStalled
 	}
@@ -125,7 +125,7 @@ func observe(state gossip.StoreState, pace layout.Pace, err error, avoidedFor ti
 
 // avoidedFor returns for how long a drive has been avoided without load to explain it, and the latest error. The
 // caller holds tr.mu.
-func (tr *Tracker) avoidedFor(node layout.NodeID, id layout.StoreID) (time.Duration, error) {
+func (tr *Tracker) avoidedFor(node layout.NodeID, id layout.DriveID) (time.Duration, error) {
 	since, why := tr.Avoid.Since(id)
 	if why == nil {
 		delete(tr.lastBusy, id)

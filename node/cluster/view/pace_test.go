@@ -26,17 +26,17 @@ func TestTimeoutsTakeADriveOfflineOnlyIfTheyLast(t *testing.T) {
 		"never responds":   {layout.PaceNormal, context.DeadlineExceeded, time.Minute, false, layout.PaceNormal},
 		"slow for an hour": {layout.PaceSlow, context.DeadlineExceeded, time.Hour, true, layout.PaceSlow},
 	} {
-		state, pace := observe(gossip.StoreWritable, tc.reported, tc.err, tc.avoidedFor)
-		if (state == gossip.StoreWritable) != tc.online || pace != tc.want {
+		state, pace := observe(gossip.DriveWritable, tc.reported, tc.err, tc.avoidedFor)
+		if (state == gossip.DriveWritable) != tc.online || pace != tc.want {
 			t.Errorf("%s: %s with pace %d, want online %t with pace %d", name, state, pace, tc.online, tc.want)
 		}
 	}
 }
 
 func TestAReportExpires(t *testing.T) {
-	id := layout.NewStoreID()
+	id := layout.NewDriveID()
 	for age, want := range map[time.Duration]layout.Pace{0: layout.PaceStalled, time.Minute: layout.PaceNormal} {
-		r := receivedReport{PaceReport{Stalled: []layout.StoreID{id}}, time.Now().Add(-age)}
+		r := receivedReport{PaceReport{Stalled: []layout.DriveID{id}}, time.Now().Add(-age)}
 		if got := r.paceOf(id); got != want {
 			t.Errorf("pace after %s = %d, want %d", age, got, want)
 		}

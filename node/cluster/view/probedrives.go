@@ -17,11 +17,11 @@ const responseTimeout = 5 * time.Second
 
 // Unresponsive tests each of the drives, and returns those that fail or do not respond in time. Nothing else
 // shows that an idle drive is broken.
-func (tr *Tracker) Unresponsive(ctx context.Context, drives []layout.StoreID) (silent []layout.StoreID) {
+func (tr *Tracker) Unresponsive(ctx context.Context, drives []layout.DriveID) (silent []layout.DriveID) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	trial := tr.probeFunc(writeOrRead)
-	results := fanout.Map(drives, func(id layout.StoreID) error {
+	results := fanout.Map(drives, func(id layout.DriveID) error {
 		done := make(chan error, 1)
 		go func() { done <- trial(ctx, id) }() // This goroutine blocks for as long as a local drive hangs.
 		select {

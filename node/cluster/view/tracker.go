@@ -36,7 +36,7 @@ type Config struct {
 	Attempts *object.Attempts
 	Logger   *slog.Logger
 
-	LocalDrive   func(layout.StoreID) (chunkstore.Store, bool) // returns an open drive of this node
+	LocalDrive   func(layout.DriveID) (chunkstore.Store, bool) // returns an open drive of this node
 	HasDrives    func() bool                                   // reports whether this node has an open drive
 	ServingSince func() time.Time                              // returns when this node began to serve clients
 
@@ -55,7 +55,7 @@ type Tracker struct {
 	cfg      Config
 	mu       sync.Mutex                       // serializes Refresh, so that an older View never replaces a newer one
 	reports  map[layout.NodeID]receivedReport // guarded by mu
-	lastBusy map[layout.StoreID]time.Time     // of avoided drives; guarded by mu
+	lastBusy map[layout.DriveID]time.Time     // of avoided drives; guarded by mu
 	steering layout.Steering                  // guarded by mu
 	view     atomic.Pointer[layout.View]
 	stale    chan struct{}
@@ -64,11 +64,11 @@ type Tracker struct {
 // NewTracker returns a Tracker with its first View.
 func NewTracker(cfg Config) *Tracker {
 	tr := &Tracker{
-		cfg: cfg, reports: map[layout.NodeID]receivedReport{}, lastBusy: map[layout.StoreID]time.Time{}, stale: make(chan struct{}, 1),
+		cfg: cfg, reports: map[layout.NodeID]receivedReport{}, lastBusy: map[layout.DriveID]time.Time{}, stale: make(chan struct{}, 1),
 	}
 	tr.Avoid = object.NewAvoidance(tr.probeFunc(object.TrialWrite), tr.invalidate, cfg.Logger.With("for", "writing"))
 	tr.AvoidReads = object.NewAvoidance(tr.probeFunc(object.TrialRead), nil, cfg.Logger.With("for", "reading"))
-	tr.Holders = &holders.Lookup{View: tr.Current, Store: tr.Store, Links: cfg.Peers.Links(), Encrypted: cfg.PeerTLS}
+	tr.Holders = &holders.Lookup{View: tr.Current, Drive: tr.Drive, Links: cfg.Peers.Links(), Encrypted: cfg.PeerTLS}
 	tr.Refresh()
 	return tr
 }
@@ -113,7 +113,7 @@ func (tr *Tracker) Refresh() uint64 {
 	v := &layout.View{
 		Self:   tr.cfg.Self,
 		Nodes:  make(map[layout.NodeID]layout.NodeState, len(topology.Members)),
-		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
+		Drives: make(map[layout.DriveID]layout.DriveStatus, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
 		Steering: tr.steering,
 	}
@@ -137,10 +137,10 @@ func (tr *Tracker) Refresh() uint64 {
 	}
 	for _, s := range topology.Stores {
 		avoidedFor, why := tr.avoidedFor(s.Node, s.ID)
-		state, pace := observe(live[s.Node].StoreState(s.ID), tr.reports[s.Node].paceOf(s.ID), why, avoidedFor)
-		v.Stores[s.ID] = layout.StoreState{
+		state, pace := observe(live[s.Node].DriveStatus(s.ID), tr.reports[s.Node].paceOf(s.ID), why, avoidedFor)
+		v.Drives[s.ID] = layout.DriveStatus{
 			ID: s.ID, Node: s.Node, Pace: pace,
-			Alive: state != 0, Writable: state == gossip.StoreWritable, Full: state == gossip.StoreFull,
+			Alive: state != 0, Writable: state == gossip.DriveWritable, Full: state == gossip.DriveFull,
 		}
 	}
 	tr.view.Store(v)
@@ -153,14 +153,14 @@ func (tr *Tracker) Refresh() uint64 {
 //
 // A failed write overrides the announced state, because gossip may lag. A drive that is full or fenced (read-only
 // after a failed fsync) can still be read, so it stays online. Any other error makes the drive count as offline.
-func observedState(state gossip.StoreState, err error) gossip.StoreState {
+func observedState(state gossip.DriveStatus, err error) gossip.DriveStatus {
 	switch {
 	case state == 0 || err == nil:
 		return state
 	case errors.Is(err, chunkstore.ErrFull):
-		return gossip.StoreFull
+		return gossip.DriveFull
 	case errors.Is(err, chunkstore.ErrFenced):
-		return gossip.StoreFenced
+		return gossip.DriveFenced
 	}
 	return 0
 }
@@ -183,17 +183,17 @@ func (tr *Tracker) Current() *layout.View {
 	return &fresh
 }
 
-// Store returns the chunk store of the drive id: the drive itself if it is open on this node, and otherwise a
+// Drive returns the chunk store of the drive id: the drive itself if it is open on this node, and otherwise a
 // client for the node that owns it.
-func (tr *Tracker) Store(id layout.StoreID) (chunkstore.Store, error) {
+func (tr *Tracker) Drive(id layout.DriveID) (chunkstore.Store, error) {
 	if s, ours := tr.cfg.LocalDrive(id); ours {
 		return s, nil
 	}
-	s, ok := tr.Current().Stores[id]
+	s, ok := tr.Current().Drives[id]
 	if !ok {
 		return nil, fmt.Errorf("drive %s is not known to this node yet: %w", id, chunkstore.ErrUnavailable)
 	}
-	return tr.cfg.Peers.Store(s.Node, id), nil
+	return tr.cfg.Peers.Drive(s.Node, id), nil
 }
 
 // Ref returns the ID and name of a node. It takes the name from gossip, or else from the registry. The name is
@@ -242,9 +242,9 @@ func allDrivesDead(t metadata.Topology, node layout.NodeID) (dead bool) {
 
 // probeFunc returns the function with which an object.Avoidance (a set of avoided drives) tests whether a drive
 // works again. The function runs trial, a test read or write, on the drive with a new attempt ID.
-func (tr *Tracker) probeFunc(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.StoreID) error {
-	return func(ctx context.Context, id layout.StoreID) error {
-		store, err := tr.Store(id)
+func (tr *Tracker) probeFunc(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.DriveID) error {
+	return func(ctx context.Context, id layout.DriveID) error {
+		drive, err := tr.Drive(id)
 		if err != nil {
 			return err
 		}
@@ -252,6 +252,6 @@ func (tr *Tracker) probeFunc(trial func(context.Context, chunkstore.Store, layou
 		if err != nil {
 			return err
 		}
-		return trial(ctx, store, attempt)
+		return trial(ctx, drive, attempt)
 	}
 }

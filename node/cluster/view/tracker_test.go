@@ -13,18 +13,18 @@ import (
 // or fenced (read-only after a failed fsync), stays online. Any other error makes it count as offline, and no
 // error brings an offline drive online.
 func TestObservedState(t *testing.T) {
-	const offline = gossip.StoreState(0)
+	const offline = gossip.DriveStatus(0)
 	for _, tc := range []struct {
-		announced gossip.StoreState
+		announced gossip.DriveStatus
 		err       error
-		want      gossip.StoreState
+		want      gossip.DriveStatus
 	}{
-		{gossip.StoreWritable, nil, gossip.StoreWritable},
-		{gossip.StoreFull, nil, gossip.StoreFull},
-		{gossip.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFull), gossip.StoreFull},
-		{gossip.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFenced), gossip.StoreFenced},
-		{gossip.StoreWritable, chunkstore.ErrUnavailable, offline},
-		{gossip.StoreFull, errors.New("slow"), offline},
+		{gossip.DriveWritable, nil, gossip.DriveWritable},
+		{gossip.DriveFull, nil, gossip.DriveFull},
+		{gossip.DriveWritable, fmt.Errorf("write: %w", chunkstore.ErrFull), gossip.DriveFull},
+		{gossip.DriveWritable, fmt.Errorf("write: %w", chunkstore.ErrFenced), gossip.DriveFenced},
+		{gossip.DriveWritable, chunkstore.ErrUnavailable, offline},
+		{gossip.DriveFull, errors.New("slow"), offline},
 		{offline, nil, offline},
 		{offline, chunkstore.ErrFull, offline},
 	} {

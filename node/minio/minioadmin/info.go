@@ -58,15 +58,15 @@ func (c *call) info(ctx context.Context) (any, error) {
 			s.Uptime = int64(time.Since(c.Started).Seconds())
 		}
 		network[s.Endpoint] = s.State
-		for _, store := range n.Stores {
-			if store.Retired() {
+		for _, drive := range n.Stores {
+			if drive.Retired() {
 				continue
 			}
-			d := driveInfo{Path: store.Dir, State: "offline", UUID: store.ID.String(), Total: store.CapacityBytes, Index: drives}
-			if store.FreeBytes >= 0 {
-				d.Available, d.Used = store.FreeBytes, max(store.CapacityBytes-store.FreeBytes, 0)
+			d := driveInfo{Path: drive.Dir, State: "offline", UUID: drive.ID.String(), Total: drive.CapacityBytes, Index: drives}
+			if drive.FreeBytes >= 0 {
+				d.Available, d.Used = drive.FreeBytes, max(drive.CapacityBytes-drive.FreeBytes, 0)
 			}
-			if drives++; store.State == admin.StoreUp {
+			if drives++; drive.State == admin.StoreUp {
 				d.State = "ok"
 				online++
 			}

@@ -104,11 +104,11 @@ func (c *call) addUser(ctx context.Context) (any, error) {
 	if !c.actions.HasAny(policy.ManageAccess) { // a user must not undo being disabled during this request
 		return nil, nil
 	}
-	return nil, c.storeStatus(ctx, row, isDisabled)
+	return nil, c.driveStatus(ctx, row, isDisabled)
 }
 
-// storeStatus disables or enables a user. Enabling includes the password key, which partctl can disable separately.
-func (c *call) storeStatus(ctx context.Context, u metadata.User, isDisabled bool) error {
+// driveStatus disables or enables a user. Enabling includes the password key, which partctl can disable separately.
+func (c *call) driveStatus(ctx context.Context, u metadata.User, isDisabled bool) error {
 	if err := c.IAM.SetUser(ctx, u.ID, isDisabled); err != nil || isDisabled {
 		return err
 	}
@@ -224,7 +224,7 @@ func (c *call) setStatus(ctx context.Context, isDisabled bool) (metadata.User, e
 		return u, errSelf
 	}
 	c.note("id", u.ID)
-	return u, c.storeStatus(ctx, u, isDisabled)
+	return u, c.driveStatus(ctx, u, isDisabled)
 }
 
 func (c *call) setUserStatus(ctx context.Context) (any, error) {

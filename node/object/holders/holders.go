@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/node/peer/links"
 )
 
-// Stores finds the stores of a part's chunks.
-type Stores interface {
+// Drives finds the stores of a part's chunks.
+type Drives interface {
 	// Holder returns the store that holds chunk i.
 	Holder(l layout.Layout, i int) (chunkstore.Store, error)
 	// Formers returns the stores that may have chunk i while the holder has not:
@@ -22,11 +22,11 @@ type Stores interface {
 }
 
 // Open opens chunk i with its holder, or else with a former one.
-func Open(ctx context.Context, s Stores, l layout.Layout, i int, first, count int64) (chunkstore.Reader, error) {
-	store, err := s.Holder(l, i)
+func Open(ctx context.Context, s Drives, l layout.Layout, i int, first, count int64) (chunkstore.Reader, error) {
+	drive, err := s.Holder(l, i)
 	if err == nil {
 		var r chunkstore.Reader
-		if r, err = store.Open(ctx, l.Chunk(i), first, count); err == nil {
+		if r, err = drive.Open(ctx, l.Chunk(i), first, count); err == nil {
 			return r, nil
 		}
 	}
@@ -43,7 +43,7 @@ func Open(ctx context.Context, s Stores, l layout.Layout, i int, first, count in
 // Lookup finds the stores in what a node believes now. It implements Stores.
 type Lookup struct {
 	View  func() *layout.View
-	Store func(layout.StoreID) (chunkstore.Store, error) // of this node or another
+	Drive func(layout.DriveID) (chunkstore.Store, error) `json:"Store"` // of this node or another
 	Links *links.Monitor                                 // nil: Prefer has no preference
 	// Encrypted says that nodes use TLS. Fetching a chunk then costs more than decoding it, even on one host.
 	Encrypted bool
@@ -51,7 +51,7 @@ type Lookup struct {
 
 // ID returns which store holds chunk i, zero if its slot has none yet or the part awaits its data;
 // known is false if this node has not heard of the chunk's group yet.
-func (f *Lookup) ID(l layout.Layout, i int) (id layout.StoreID, known bool) {
+func (f *Lookup) ID(l layout.Layout, i int) (id layout.DriveID, known bool) {
 	view := f.View()
 	group, known := view.GroupOf(l)
 	if !known || int(l.Slots[i]) >= len(group.Slots) {
@@ -72,15 +72,15 @@ func (f *Lookup) Holder(l layout.Layout, i int) (chunkstore.Store, error) {
 	if id.IsZero() {
 		return nil, fmt.Errorf("slot %d of group %d has no drive yet: %w", l.Slots[i], l.Group, chunkstore.ErrNotFound)
 	}
-	return f.Store(id)
+	return f.Drive(id)
 }
 
 // Formers implements Stores.
 func (f *Lookup) Formers(l layout.Layout, i int) (formers []chunkstore.Store) {
 	group, _ := f.View().GroupOf(l)
 	for _, id := range group.Formers(l.Slots[i]) {
-		if store, err := f.Store(id); err == nil {
-			formers = append(formers, store)
+		if drive, err := f.Drive(id); err == nil {
+			formers = append(formers, drive)
 		}
 	}
 	return formers

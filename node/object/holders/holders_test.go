@@ -11,15 +11,15 @@ import (
 // A chunk is with the holder of its slot, or with who held the slot before, until that
 // has settled.
 func TestChunksAreFoundWhereTheyWere(t *testing.T) {
-	now, before := layout.NewStoreID(), layout.NewStoreID()
-	stores := map[layout.StoreID]*chunkstore.Memory{now: chunkstore.NewMemory(), before: chunkstore.NewMemory()}
-	group := layout.Group{Slots: []layout.StoreID{now}}
+	now, before := layout.NewDriveID(), layout.NewDriveID()
+	drives := map[layout.DriveID]*chunkstore.Memory{now: chunkstore.NewMemory(), before: chunkstore.NewMemory()}
+	group := layout.Group{Slots: []layout.DriveID{now}}
 	lookup := &Lookup{
 		View:  func() *layout.View { return &layout.View{Groups: []layout.Group{group}} },
-		Store: func(id layout.StoreID) (chunkstore.Store, error) { return stores[id], nil },
+		Drive: func(id layout.DriveID) (chunkstore.Store, error) { return drives[id], nil },
 	}
 	l := layout.Layout{Attempt: layout.NewAttemptID(1, 1, 1), Scheme: layout.Scheme{Data: 1}, Size: 1, Slots: []uint8{0}}
-	w, err := stores[before].Create(t.Context(), l.Chunk(0), nil)
+	w, err := drives[before].Create(t.Context(), l.Chunk(0), nil)
 	if err == nil {
 		err = errors.Join(w.WriteBlock([]byte{1}), w.Commit())
 	}

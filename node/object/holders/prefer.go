@@ -34,7 +34,7 @@ func (f *Lookup) Prefer(l layout.Layout) (p erasure.Preference) {
 	now, fastest, nearest := time.Now(), 0.0, time.Hour
 	loopback, network := false, false
 	for i, slot := range l.Slots {
-		node := view.Stores[group.Slots[slot]].Node
+		node := view.Drives[group.Slots[slot]].Node
 		if node == view.Self {
 			continue
 		}
@@ -58,7 +58,7 @@ func (f *Lookup) Prefer(l layout.Layout) (p erasure.Preference) {
 	p.KeepData = loopback && !network && (!f.Encrypted || l.Size < int64(l.Scheme.StripeSize())) && l.Scheme.Data > 1
 	distance, slots, drives := p.Distance, l.Slots, group.Slots
 	p.Better = func(spare, current int) bool {
-		node := func(i int) layout.NodeID { return view.Stores[drives[slots[i]]].Node }
+		node := func(i int) layout.NodeID { return view.Drives[drives[slots[i]]].Node }
 		return f.better(node(spare), node(current), distance[spare] < distance[current])
 	}
 	return p

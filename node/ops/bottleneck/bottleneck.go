@@ -18,7 +18,7 @@ import (
 type Report struct {
 	Writes     int              `json:"writes,omitempty"` // parts that the node is writing
 	Sent       []links.Usage    `json:"sent,omitempty"`
-	BusyDrives []layout.StoreID `json:"busy_drives,omitempty"`
+	BusyDrives []layout.DriveID `json:"busy_drives,omitempty"`
 	Memory     admin.Queue      `json:"memory,omitzero"`
 	Turns      admin.Queue      `json:"turns,omitzero"`
 }

@@ -50,7 +50,7 @@ func TestFind(t *testing.T) {
 		},
 		"busy drive": {
 			sent:   sent{{free(1, 50), unread(2, 50)}},
-			change: func(n []Node) { n[0].SlowPeers, n[2].BusyDrives = []admin.NodeRef{n[2].Ref()}, []layout.StoreID{{2}} },
+			change: func(n []Node) { n[0].SlowPeers, n[2].BusyDrives = []admin.NodeRef{n[2].Ref()}, []layout.DriveID{{2}} },
 			want:   "drive false: drives at full load: n2:/d",
 		},
 		"slow drive":  {change: func(n []Node) { n[1].Stores[0].SlowLatencySeconds = 0.2 }, want: "drive true: slow drives: n1:/d (200 ms"},
@@ -62,7 +62,7 @@ func TestFind(t *testing.T) {
 	} {
 		var nodes []Node
 		for i, usage := range tc.sent {
-			drive := admin.Store{ID: layout.StoreID{byte(i)}, Dir: "/d", Duty: "in"}
+			drive := admin.Store{ID: layout.DriveID{byte(i)}, Dir: "/d", Duty: "in"}
 			n := admin.Node{ID: layout.NodeID{byte(i)}, Name: fmt.Sprint("n", i), Stores: []admin.Store{drive}}
 			nodes = append(nodes, Node{n, Report{Sent: usage}})
 		}

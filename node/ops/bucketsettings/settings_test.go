@@ -15,10 +15,10 @@ import (
 	"github.com/partstore/partstore/node/transfer/remote"
 )
 
-// store has the subresources of the bucket "b", and the pseudo-subresources "owner" and "format".
-type store map[string]string
+// drive has the subresources of the bucket "b", and the pseudo-subresources "owner" and "format".
+type drive map[string]string
 
-func (s store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s drive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(s3.FormatHeader, s["format"])
 	switch document := s[strings.TrimSuffix(r.URL.RawQuery, "=")]; {
 	case r.URL.Path == "/":
@@ -32,12 +32,12 @@ func (s store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s store) read(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (Plan, error) {
+func (s drive) read(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (Plan, error) {
 	from, to := s.open(t, now, current)
 	return Read(t.Context(), from, to)
 }
 
-func (s store) open(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (source.Bucket, Destination) {
+func (s drive) open(t *testing.T, now time.Time, current map[metadata.Setting][]byte) (source.Bucket, Destination) {
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	c, err := remote.New(remote.Config{Endpoint: server.URL, Bucket: "b", AccessKeyID: "id", Secret: "secret"})
@@ -56,19 +56,19 @@ const (
 	expire = `<Expiration><Days>7</Days></Expiration>`
 )
 
-func withPolicy(owner string, statements ...string) store {
-	return store{"owner": owner, "policy": `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`}
+func withPolicy(owner string, statements ...string) drive {
+	return drive{"owner": owner, "policy": `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`}
 }
 
-func withRule(rule string) store {
-	return store{"lifecycle": `<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>` + rule + `</Rule></LifecycleConfiguration>`}
+func withRule(rule string) drive {
+	return drive{"lifecycle": `<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>` + rule + `</Rule></LifecycleConfiguration>`}
 }
 
 func TestConversions(t *testing.T) {
 	edit := strings.ReplaceAll
 	const tier = `<Transition><Days>1</Days><StorageClass>WARM</StorageClass></Transition>`
 	for name, c := range map[string]struct {
-		from                 store
+		from                 drive
 		stored, warning, err string // parts; "" means that there is none
 	}{
 		"public":            {from: withPolicy("minio", allow), stored: allow},
@@ -82,9 +82,9 @@ func TestConversions(t *testing.T) {
 		"anonymous deny":    {from: withPolicy("minio", allow, deny), stored: `"arn:aws:s3:::b"],"Condition":{"StringEquals":{"aws:PrincipalType":"Anonymous"}}`},
 		"lost deny, MinIO":  {from: withPolicy("minio", allow, edit(deny, "Action", "NotAction")), warning: "private"},
 		"lost deny":         {from: withPolicy("", allow, edit(deny, "Action", "NotAction")), err: "Deny in statement 2"},
-		"old policy format": {from: store{"format": "legacy"}, err: "could grant more"},
+		"old policy format": {from: drive{"format": "legacy"}, err: "could grant more"},
 		"blocked": {
-			from:    store{"policy": withPolicy("", allow)["policy"], "publicAccessBlock": "<C><RestrictPublicBuckets>true</RestrictPublicBuckets></C>"},
+			from:    drive{"policy": withPolicy("", allow)["policy"], "publicAccessBlock": "<C><RestrictPublicBuckets>true</RestrictPublicBuckets></C>"},
 			warning: "Block Public Access",
 		},
 		"unknown filter":        {from: withRule(`<Filter><Suffix>.tmp</Suffix></Filter>` + expire), warning: "Suffix"},
@@ -92,12 +92,12 @@ func TestConversions(t *testing.T) {
 		"tier":                  {from: withRule(`<Filter/>` + tier + expire), stored: expire + "<Given>", warning: "transitions"},
 		"only a tier":           {from: withRule(`<Filter/>` + tier), warning: "no storage tiers"},
 		"all versions":          {from: withRule(`<Filter/><DelMarkerExpiration><Days>1</Days></DelMarkerExpiration>`), warning: "object lock"},
-		"invalid tag":           {from: store{"tagging": "<Tagging><TagSet><Tag><Key>aws:a</Key></Tag></TagSet></Tagging>"}, warning: "System tags"},
-		"website":               {from: store{"website": "<WebsiteConfiguration><IndexDocument><Suffix>i</Suffix></IndexDocument></WebsiteConfiguration>"}, stored: "<Suffix>i<"},
-		"hidden website":        {from: store{"website": "denied"}},
-		"unreadable":            {from: store{"lifecycle": "denied"}, err: "AccessDenied"},
-		"no default encryption": {from: store{"encryption": "<BlockedEncryptionTypes><EncryptionType>NONE</EncryptionType></BlockedEncryptionTypes>"}},
-		"cannot encrypt":        {from: store{"encryption": "<SSEAlgorithm>AES256</SSEAlgorithm>"}, err: "no key"},
+		"invalid tag":           {from: drive{"tagging": "<Tagging><TagSet><Tag><Key>aws:a</Key></Tag></TagSet></Tagging>"}, warning: "System tags"},
+		"website":               {from: drive{"website": "<WebsiteConfiguration><IndexDocument><Suffix>i</Suffix></IndexDocument></WebsiteConfiguration>"}, stored: "<Suffix>i<"},
+		"hidden website":        {from: drive{"website": "denied"}},
+		"unreadable":            {from: drive{"lifecycle": "denied"}, err: "AccessDenied"},
+		"no default encryption": {from: drive{"encryption": "<BlockedEncryptionTypes><EncryptionType>NONE</EncryptionType></BlockedEncryptionTypes>"}},
+		"cannot encrypt":        {from: drive{"encryption": "<SSEAlgorithm>AES256</SSEAlgorithm>"}, err: "no key"},
 	} {
 		p, err := c.from.read(t, time.Now(), nil)
 		var stored, failure string
@@ -131,7 +131,7 @@ func TestAnInterruptedStartCanBeRepeated(t *testing.T) {
 }
 
 // inOrder returns the same settings for both orders of "Get" and "Put".
-func inOrder(a, b string) store {
+func inOrder(a, b string) drive {
 	s := withPolicy("minio", strings.Replace(allow, "GetObject", a+`Object","s3:`+b+"Object", 1))
 	s["tagging"] = "<Tagging><TagSet><Tag><Key>" + a + "</Key><Value>v</Value></Tag><Tag><Key>" + b + "</Key><Value>v</Value></Tag></TagSet></Tagging>"
 	s["lifecycle"] = withRule(`<Filter/>` + expire)["lifecycle"]
@@ -170,7 +170,7 @@ func TestAPublicBucketTakesOnlyPublicData(t *testing.T) {
 	if p, err := withPolicy("minio", listing, allow).read(t, time.Now(), public); err != nil || len(p.Documents)+len(p.Copied) != 0 || len(p.Warnings) != 1 {
 		t.Errorf("a public source: %+v, %v", p, err)
 	}
-	for _, s := range []store{
+	for _, s := range []drive{
 		{},
 		withPolicy("minio", listing),
 		withPolicy("", allow, deny),

@@ -25,10 +25,10 @@ func newScene() *scene {
 	s := &scene{Status: admin.Status{Leader: &admin.NodeRef{}, Scheme: layout.Scheme{Data: 2, Parity: 1}, Groups: admin.GroupCounts{Total: 8}}}
 	var nodes []admin.Node
 	for i := range byte(4) {
-		drive := admin.Store{ID: layout.StoreID{i + 1}, Dir: "/mnt/d", State: admin.StoreUp, Duty: "in", Slots: 6}
+		drive := admin.Store{ID: layout.DriveID{i + 1}, Dir: "/mnt/d", State: admin.StoreUp, Duty: "in", Slots: 6}
 		nodes = append(nodes, admin.Node{ID: layout.NodeID{i + 1}, Name: fmt.Sprint("n", i+1), Alive: true, AppliedIndex: new(uint64), Stores: []admin.Store{drive}})
 	}
-	s.Evidence = admin.Evidence{Nodes: nodes, Stuck: map[layout.StoreID]bool{}, Received: map[layout.StoreID]bool{}}
+	s.Evidence = admin.Evidence{Nodes: nodes, Stuck: map[layout.DriveID]bool{}, Received: map[layout.DriveID]bool{}}
 	s.node = &s.Evidence.Nodes[2]
 	s.drive = &s.node.Stores[0]
 	return s
@@ -86,7 +86,7 @@ func (s *scene) confined() {
 func (s *scene) successorMissing() {
 	s.missing()
 	s.Evidence.Stuck[s.drive.ID] = true
-	s.drive.Replaces = layout.StoreID{9}
+	s.drive.Replaces = layout.DriveID{9}
 	s.node.Stores = append(s.node.Stores, admin.Store{ID: s.drive.Replaces, Dir: "/mnt/old", State: admin.StoreUp, Duty: "draining", Retiring: true, Leaving: 6})
 }
 
@@ -144,7 +144,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"successor":  {(*scene).successorMissing, "n3: /mnt/d is missing", "drive in n3:/mnt/old", "Nothing to do"},
 		"deleted":    {func(s *scene) { s.drive.Full = true; s.Freeing = admin.Freeing{Bytes: 1, Enough: true} }, "n3: /mnt/d is full", "skip-grace", "elete objects"},
 		"held":       {func(s *scene) { s.drive.Full = true; s.Freeing = admin.Freeing{Bytes: 1, Hold: "a hold"} }, "n3: /mnt/d is full", "a hold", "skip-grace"},
-		"moved":      {func(s *scene) { s.drive.Full = true; s.Evidence.Received[layout.StoreID{1}] = true }, "n3: /mnt/d is full", "old copies", "drive add"},
+		"moved":      {func(s *scene) { s.drive.Full = true; s.Evidence.Received[layout.DriveID{1}] = true }, "n3: /mnt/d is full", "old copies", "drive add"},
 		"process":    {func(s *scene) { s.stopped(admin.Installation{}) }, "n3 is down", "partd on n3", "systemctl"},
 		"systemd":    {func(s *scene) { s.stopped(unit) }, "n3 is down", "systemctl start partstore", "mount"},
 		"Compose":    {func(s *scene) { s.stopped(admin.Installation{Container: true, Compose: true}) }, "n3 is down", "docker compose start n3", "systemctl"},

@@ -75,7 +75,7 @@ func handOverLastResort(s *admin.Status, r admin.Reason) (kept [][]string) {
 
 func namedBy(c *admin.Cause, command []string) bool {
 	return slices.Contains(command, c.Node.Name) ||
-		slices.ContainsFunc(c.Drives, func(id layout.StoreID) bool { return slices.Contains(command, id.String()) })
+		slices.ContainsFunc(c.Drives, func(id layout.DriveID) bool { return slices.Contains(command, id.String()) })
 }
 
 // maxCausesInAdvice is how many causes the advice of one finding covers.

@@ -83,8 +83,8 @@ func (s causeSearch) driveCauses(n admin.Node) (causes []admin.Cause) {
 	if !reportsDrives(n) {
 		return nil
 	}
-	for _, store := range n.Stores {
-		d := nodeDrive{store, n}
+	for _, drive := range n.Stores {
+		d := nodeDrive{drive, n}
 		c := s.describeDrive(d)
 		if c.Summary == "" {
 			continue

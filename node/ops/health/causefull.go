@@ -15,8 +15,8 @@ const maxFullNamed = 6
 func (s causeSearch) fullDrives() []admin.Cause {
 	var drives, nodes []string
 	for _, n := range s.Evidence.Nodes {
-		for _, store := range n.Stores {
-			if d := (nodeDrive{store, n}); d.Full && !d.Retired() && !d.givenUp() {
+		for _, drive := range n.Stores {
+			if d := (nodeDrive{drive, n}); d.Full && !d.Retired() && !d.givenUp() {
 				drives = append(drives, d.title())
 				nodes = append(nodes, n.Name)
 			}

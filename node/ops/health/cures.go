@@ -31,7 +31,7 @@ func endAlone(s *admin.Status) [][]string {
 	switch {
 	case len(s.Down) == 0: // the other node is catching up
 		return nil
-	case s.Stores.Up < s.Scheme.FewestStores():
+	case s.Stores.Up < s.Scheme.FewestDrives():
 		return resumeUploads(s)
 	}
 	return replaceLost(s)

@@ -28,9 +28,9 @@ func (n eventNames) describe(events []admin.Event) {
 type eventNames map[string]string
 
 func namesIn(events []admin.Event, nodes []admin.Node) eventNames {
-	lastDir := map[layout.StoreID]string{} // for drives that their nodes no longer report
+	lastDir := map[layout.DriveID]string{} // for drives that their nodes no longer report
 	for _, e := range events {
-		if dir, _, found := strings.Cut(e.Reason, ": "); found && e.Kind == metadata.EventStoreMissing && e.Store != nil {
+		if dir, _, found := strings.Cut(e.Reason, ": "); found && e.Kind == metadata.EventDriveMissing && e.Store != nil {
 			lastDir[*e.Store] = dir
 		}
 	}
@@ -79,7 +79,7 @@ func (n eventNames) sentence(e admin.Event) string {
 		return "Health no longer reports " + head
 	case metadata.EventSlotsMove:
 		return n.moveSentence(e.Reason)
-	case metadata.EventStoreMissing:
+	case metadata.EventDriveMissing:
 		return "Drive " + node + ":" + head + " cannot be used: " + rest
 	case metadata.EventScheme:
 		return "The scheme " + e.Reason
@@ -128,10 +128,10 @@ func (n eventNames) driveSentence(e admin.Event, drive string) string {
 	case e.Kind == metadata.EventDuty:
 		rest = strings.Replace(rest, "replaced by drive "+drive, "replaced by a new drive at the same path", 1)
 		return "Drive " + drive + " was marked " + head + when(rest != "", ": "+rest)
-	case e.Kind == metadata.EventStoreMissing:
+	case e.Kind == metadata.EventDriveMissing:
 		_, why, _ := strings.Cut(e.Reason, ": ")
 		return "Drive " + drive + when(!strings.HasPrefix(why, "is "), " went offline:") + " " + why
-	case e.Kind == metadata.EventStoreFenced:
+	case e.Kind == metadata.EventDriveFenced:
 		return "Drive " + drive + " was fenced, and takes no writes: " + e.Reason
 	case e.Kind == metadata.EventSlotsMove && hasRest:
 		rest = strings.Replace(rest, " "+drive+" (", " the new drive at that path (", 1)

@@ -9,11 +9,11 @@ import (
 )
 
 func TestEventsAreSentences(t *testing.T) {
-	drive, other := layout.StoreID{1}, layout.StoreID{2}
+	drive, other := layout.DriveID{1}, layout.DriveID{2}
 	node := admin.Node{ID: layout.NodeID{3}, Name: "n3", Stores: []admin.Store{{ID: drive, Dir: "/a"}, {ID: other, Dir: "/b"}}}
 	fill := strings.NewReplacer("DRIVE", drive.String(), "OTHER", other.String(), "NODE", node.ID.String(), "WHO", `(token "a (b)", from ::1)`)
 	for _, tc := range []struct {
-		drive              *layout.StoreID
+		drive              *layout.DriveID
 		kind, reason, want string
 	}{
 		{&drive, "store-duty", "dead: replaced by drive OTHER", "Drive n3:/a was marked dead: replaced by drive n3:/b."},

@@ -108,7 +108,7 @@ var findings = []finding{
 		risk:  "all uploads are refused",
 		do:    "delete objects or add drives; see [Drives are full](../guides/troubleshooting.md#drives-are-full). If one drive still has free space, [scheme 1+0](../guides/drives.md#use-all-drives-without-redundancy) can use it, without redundancy",
 		found: func(s *admin.Status) string {
-			return when(s.Groups.Refusing && s.Stores.Full > 0, storeCountsFull(s.Stores)+", and uploads are refused; reads and deletes continue")
+			return when(s.Groups.Refusing && s.Stores.Full > 0, driveCountsFull(s.Stores)+", and uploads are refused; reads and deletes continue")
 		},
 		cure: resumeUploads,
 	},
@@ -141,7 +141,7 @@ var findings = []finding{
 		found: func(s *admin.Status) string {
 			explained := s.Leader == nil || s.Alone || s.Groups.Unreadable+s.Stores.Full+s.Stores.Fenced > 0 // by a finding above
 			return when(s.Groups.Refusing && !explained, fmt.Sprintf("uploads are refused: no group has the %d writable drives that scheme %s needs%s",
-				s.Scheme.FewestStores(), s.Scheme, whoIsDown(s)))
+				s.Scheme.FewestDrives(), s.Scheme, whoIsDown(s)))
 		},
 		nodes: downNodes,
 		cure:  resumeUploads,
@@ -472,7 +472,7 @@ var findings = []finding{
 		risk:  "uploads will be refused when too many drives are full",
 		do:    "delete objects or add drives; see [Drives are full](../guides/troubleshooting.md#drives-are-full)",
 		found: func(s *admin.Status) string {
-			return when(!s.Groups.Refusing && s.Stores.Full > 0, storeCountsFull(s.Stores)+"; new data goes to the other drives")
+			return when(!s.Groups.Refusing && s.Stores.Full > 0, driveCountsFull(s.Stores)+"; new data goes to the other drives")
 		},
 		cure: inviteNode,
 	},

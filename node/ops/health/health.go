@@ -59,7 +59,7 @@ func digestDiffers(d *admin.Digest) string {
 	return fmt.Sprintf("the registry of %d of %d nodes differs from this node's at index %d: %s", len(d.Other), d.Asked, d.Index, names(d.Other))
 }
 
-func storeCountsFull(c admin.StoreCounts) string {
+func driveCountsFull(c admin.StoreCounts) string {
 	return fmt.Sprintf("%d of %d drives full", c.Full, c.Total-c.Retired)
 }
 

@@ -16,11 +16,11 @@ func counts(v *layout.View) admin.GroupCounts {
 }
 
 func TestCountGroups(t *testing.T) {
-	stores := make([]layout.StoreID, 7)
-	v := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
-	for i := range stores {
-		stores[i] = layout.NewStoreID()
-		v.Stores[stores[i]] = layout.StoreState{ID: stores[i], Alive: i < 4, Writable: i < 4} // 4, 5, 6 are down
+	drives := make([]layout.DriveID, 7)
+	v := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
+	for i := range drives {
+		drives[i] = layout.NewDriveID()
+		v.Drives[drives[i]] = layout.DriveStatus{ID: drives[i], Alive: i < 4, Writable: i < 4} // 4, 5, 6 are down
 	}
 	for id, slots := range [][]int{
 		{0, 1, 2, 3},          // a group of a scheme of four: whole
@@ -30,7 +30,7 @@ func TestCountGroups(t *testing.T) {
 	} {
 		g := layout.Group{ID: layout.GroupID(id), Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}}
 		for _, s := range slots {
-			g.Slots = append(g.Slots, stores[s])
+			g.Slots = append(g.Slots, drives[s])
 		}
 		v.Groups = append(v.Groups, g)
 	}
@@ -38,7 +38,7 @@ func TestCountGroups(t *testing.T) {
 	if got := counts(v); got != want {
 		t.Errorf("CountGroups = %+v, want %+v", got, want)
 	}
-	v.Stores[stores[4]] = layout.StoreState{Alive: true, Writable: true}
+	v.Drives[drives[4]] = layout.DriveStatus{Alive: true, Writable: true}
 	want = admin.GroupCounts{Total: 4, Whole: 1, Degraded: 2, WithoutMargin: 1, AtRisk: 3}
 	if got := counts(v); got != want {
 		t.Errorf("CountGroups with one more store up = %+v, want %+v", got, want)
@@ -47,27 +47,27 @@ func TestCountGroups(t *testing.T) {
 
 // Drives that refuse writes still count as readable. Refused uploads are reported separately.
 func TestReadableIsNotWritable(t *testing.T) {
-	writable := layout.StoreState{Alive: true, Writable: true}
-	full := layout.StoreState{Alive: true, Full: true}
-	fenced, down := layout.StoreState{Alive: true}, layout.StoreState{}
+	writable := layout.DriveStatus{Alive: true, Writable: true}
+	full := layout.DriveStatus{Alive: true, Full: true}
+	fenced, down := layout.DriveStatus{Alive: true}, layout.DriveStatus{}
 	tests := []struct {
 		name   string
-		stores [6]layout.StoreState
+		drives [6]layout.DriveStatus
 		want   admin.GroupCounts
 	}{
-		{"all full", [6]layout.StoreState{full, full, full, full, full, full}, admin.GroupCounts{Whole: 1, Refusing: true}},
-		{"two full", [6]layout.StoreState{full, full, writable, writable, writable, writable}, admin.GroupCounts{Whole: 1}},
-		{"all full, two down", [6]layout.StoreState{full, full, full, full, down, down}, admin.GroupCounts{WithoutMargin: 1, AtRisk: 1, Refusing: true}},
-		{"all full, three down", [6]layout.StoreState{full, full, full, down, down, down}, admin.GroupCounts{Unreadable: 1, AtRisk: 1, Refusing: true}},
-		{"one fenced", [6]layout.StoreState{fenced, writable, writable, writable, writable, writable}, admin.GroupCounts{Degraded: 1, AtRisk: 1}},
-		{"all read-only", [6]layout.StoreState{fenced, fenced, fenced, fenced, fenced, fenced}, admin.GroupCounts{WithoutMargin: 1, AtRisk: 1, Refusing: true}},
-		{"three down", [6]layout.StoreState{writable, writable, writable, down, down, down}, admin.GroupCounts{Unreadable: 1, AtRisk: 1, Refusing: true}},
+		{"all full", [6]layout.DriveStatus{full, full, full, full, full, full}, admin.GroupCounts{Whole: 1, Refusing: true}},
+		{"two full", [6]layout.DriveStatus{full, full, writable, writable, writable, writable}, admin.GroupCounts{Whole: 1}},
+		{"all full, two down", [6]layout.DriveStatus{full, full, full, full, down, down}, admin.GroupCounts{WithoutMargin: 1, AtRisk: 1, Refusing: true}},
+		{"all full, three down", [6]layout.DriveStatus{full, full, full, down, down, down}, admin.GroupCounts{Unreadable: 1, AtRisk: 1, Refusing: true}},
+		{"one fenced", [6]layout.DriveStatus{fenced, writable, writable, writable, writable, writable}, admin.GroupCounts{Degraded: 1, AtRisk: 1}},
+		{"all read-only", [6]layout.DriveStatus{fenced, fenced, fenced, fenced, fenced, fenced}, admin.GroupCounts{WithoutMargin: 1, AtRisk: 1, Refusing: true}},
+		{"three down", [6]layout.DriveStatus{writable, writable, writable, down, down, down}, admin.GroupCounts{Unreadable: 1, AtRisk: 1, Refusing: true}},
 	}
 	for _, tc := range tests {
-		g, v := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}}, &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
-		for i, s := range tc.stores {
-			id := layout.StoreID{byte(i + 1)}
-			g.Slots, v.Stores[id] = append(g.Slots, id), s
+		g, v := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}}, &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
+		for i, s := range tc.drives {
+			id := layout.DriveID{byte(i + 1)}
+			g.Slots, v.Drives[id] = append(g.Slots, id), s
 		}
 		v.Groups, tc.want.Total = []layout.Group{g}, 1
 		if got := counts(v); got != tc.want {
@@ -78,13 +78,13 @@ func TestReadableIsNotWritable(t *testing.T) {
 
 // The chunks of an unsettled slot are there while all that held it are.
 func TestAnUnsettledSlotCountsWithAllThatHeldIt(t *testing.T) {
-	a, b, c := layout.StoreID{1}, layout.StoreID{2}, layout.StoreID{3}
+	a, b, c := layout.DriveID{1}, layout.DriveID{2}, layout.DriveID{3}
 	v := &layout.View{Groups: []layout.Group{{
 		Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 1, Parity: 1}},
-		Slots:   []layout.StoreID{c}, Moves: []layout.Move{{Former: b, Epoch: 3}}, Past: []layout.Past{{Slot: 0, Store: a}},
+		Slots:   []layout.DriveID{c}, Moves: []layout.Move{{Former: b, Epoch: 3}}, Past: []layout.Past{{Slot: 0, Store: a}},
 	}}}
 	for _, there := range []bool{true, false} {
-		v.Stores = map[layout.StoreID]layout.StoreState{a: {Alive: there}, b: {Alive: true}, c: {Alive: true}}
+		v.Drives = map[layout.DriveID]layout.DriveStatus{a: {Alive: there}, b: {Alive: true}, c: {Alive: true}}
 		if got := admin.CountGroups(v); got.Whole == 1 != there || got.Moving != 1 {
 			t.Errorf("with the first holder %t: %+v", there, got)
 		}

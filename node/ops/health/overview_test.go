@@ -32,12 +32,12 @@ func TestTheSummary(t *testing.T) {
 }
 
 func TestOnlyDrivesThatTakeChunksHaveSpace(t *testing.T) {
-	store := func(state admin.StoreState, driveState string, free int64) admin.Store {
+	drive := func(state admin.StoreState, driveState string, free int64) admin.Store {
 		return admin.Store{State: state, Duty: driveState, CapacityBytes: 1000, FreeBytes: free}
 	}
 	nodes := []admin.Node{
-		{Name: "node1", Stores: []admin.Store{store(admin.StoreUp, "in", 750), store(admin.StoreUp, "draining", 900), store(admin.StoreFenced, "in", 900)}},
-		{Name: "node2", Stores: []admin.Store{store(admin.StoreUp, "in", 250), store(admin.StoreUp, "in", -1)}},
+		{Name: "node1", Stores: []admin.Store{drive(admin.StoreUp, "in", 750), drive(admin.StoreUp, "draining", 900), drive(admin.StoreFenced, "in", 900)}},
+		{Name: "node2", Stores: []admin.Store{drive(admin.StoreUp, "in", 250), drive(admin.StoreUp, "in", -1)}},
 	}
 	if s := space(nodes, admin.Growth{BytesPerDay: 100, Seconds: 24 * 3600}, nil); s.CapacityBytes != 2000 || *s.DaysToFull != 10 || s.Fullest.Node.Name != "node2" || s.FullestPercent != 75 {
 		t.Errorf("%+v", s)

@@ -28,7 +28,7 @@ type hardware struct {
 }
 
 func hardwareOf(nodes []admin.Node) hardware {
-	h := hardware{Hardware: layout.Hardware{Disks: map[layout.StoreID]string{}, Hosts: map[layout.NodeID]string{}}, dataDisks: map[layout.NodeID]string{}}
+	h := hardware{Hardware: layout.Hardware{Disks: map[layout.DriveID]string{}, Hosts: map[layout.NodeID]string{}}, dataDisks: map[layout.NodeID]string{}}
 	for _, n := range nodes {
 		h.Hosts[n.ID], h.dataDisks[n.ID] = n.Host, n.DataVolume.Disk
 		for _, s := range n.Stores {

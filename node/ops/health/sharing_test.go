@@ -13,7 +13,7 @@ import (
 // described as "HOST/DISK/FILESYSTEM", or as "" if it reports nothing.
 func clusterOn(scheme layout.Scheme, voters int, where ...string) admin.Status {
 	g := layout.Group{Purpose: layout.Purpose{Scheme: scheme}}
-	v := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
+	v := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
 	s := admin.Status{Survives: "node", Leader: &admin.NodeRef{}, Nodes: admin.NodeCounts{Total: len(where), Up: len(where)}}
 	var nodes []admin.Node
 	for i, fs := range where {
@@ -21,9 +21,9 @@ func clusterOn(scheme layout.Scheme, voters int, where ...string) admin.Status {
 		if parts := strings.Split(fs, "/"); fs != "" {
 			n.Host, n.DataVolume = parts[0], admin.DriveVolume{FileSystem: fs, Space: fs, Disk: parts[0] + "/" + parts[1]}
 		}
-		drive := admin.Store{ID: layout.StoreID{byte(i + 1)}, Dir: "/data", State: admin.StoreUp, Duty: "in", CapacityBytes: 100, FreeBytes: 40, Volume: n.DataVolume}
+		drive := admin.Store{ID: layout.DriveID{byte(i + 1)}, Dir: "/data", State: admin.StoreUp, Duty: "in", CapacityBytes: 100, FreeBytes: 40, Volume: n.DataVolume}
 		n.Stores = []admin.Store{drive}
-		v.Stores[drive.ID] = layout.StoreState{Node: n.ID, Alive: true, Writable: true}
+		v.Drives[drive.ID] = layout.DriveStatus{Node: n.ID, Alive: true, Writable: true}
 		if nodes, g.Slots = append(nodes, n), append(g.Slots, drive.ID); i < voters {
 			s.Voters = append(s.Voters, n.Ref())
 		}
@@ -74,11 +74,11 @@ func TestSharedHardwareCountsOnce(t *testing.T) {
 func TestAMirrorOnAnotherPartitionDoesNotCount(t *testing.T) {
 	for dataDisk, want := range map[string]int{"ssd": 1, "sda": 0} {
 		n := admin.Node{ID: layout.NodeID{1}, Mirror: "/mnt/a/mirror", DataVolume: admin.DriveVolume{Disk: dataDisk}, Stores: []admin.Store{
-			{ID: layout.StoreID{1}, Dir: "/mnt/a/", Volume: admin.DriveVolume{Disk: "sda"}}, {ID: layout.StoreID{2}, Dir: "/mnt/b", Volume: admin.DriveVolume{Disk: "sdb"}},
+			{ID: layout.DriveID{1}, Dir: "/mnt/a/", Volume: admin.DriveVolume{Disk: "sda"}}, {ID: layout.DriveID{2}, Dir: "/mnt/b", Volume: admin.DriveVolume{Disk: "sdb"}},
 		}}
 		v := &layout.View{
-			Groups: []layout.Group{{Slots: []layout.StoreID{{1}, {2}}, Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 1, Parity: 1}}}},
-			Stores: map[layout.StoreID]layout.StoreState{{1}: {Node: n.ID, Alive: true}, {2}: {Node: n.ID, Alive: true}},
+			Groups: []layout.Group{{Slots: []layout.DriveID{{1}, {2}}, Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 1, Parity: 1}}}},
+			Drives: map[layout.DriveID]layout.DriveStatus{{1}: {Node: n.ID, Alive: true}, {2}: {Node: n.ID, Alive: true}},
 		}
 		s := admin.Status{Survives: "drive", Voters: []admin.NodeRef{n.Ref()}, Mirror: n.Mirror}
 		if CountToleranceOn(&s, v, []admin.Node{n}); s.Tolerance.Drives != want || s.Tolerance.DataDrives != 1 {

@@ -41,10 +41,10 @@ func TestFaultTolerance(t *testing.T) {
 		{"a part lacks two", 4, six, 5, func(s *admin.Status) { s.Margins.BySpare = []admin.SpareCount{{Spare: 0, Parts: 1}} }, "none. A drive failure will lose data."},
 	} {
 		g := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: tc.data, Parity: uint8(len(tc.nodes)) - tc.data}}}
-		v := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
+		v := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
 		for i, node := range tc.nodes {
-			id := layout.StoreID{byte(i + 1)}
-			g.Slots, v.Stores[id] = append(g.Slots, id), layout.StoreState{ID: id, Node: layout.NodeID{node}, Alive: node > 0, Writable: node > 0}
+			id := layout.DriveID{byte(i + 1)}
+			g.Slots, v.Drives[id] = append(g.Slots, id), layout.DriveStatus{ID: id, Node: layout.NodeID{node}, Alive: node > 0, Writable: node > 0}
 		}
 		v.Groups = []layout.Group{g}
 		s := admin.Status{Groups: admin.CountGroups(v), Survives: min(v.Survives(), layout.LevelNode).String(), Voters: make([]admin.NodeRef, tc.voters)}

@@ -30,8 +30,8 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 		if !e.Node.IsZero() {
 			events[i].Node = new(o.Ref(e.Node))
 		}
-		if !e.Store.IsZero() {
-			events[i].Store = &e.Store
+		if !e.Drive.IsZero() {
+			events[i].Store = &e.Drive
 		}
 	}
 	return events, nil

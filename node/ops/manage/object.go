@@ -64,10 +64,10 @@ func (o *Operator) inspectSlot(ctx context.Context, l layout.Layout, i int) admi
 		report.State, report.Detail = admin.ChunkNotWritten, "the slot has no drive yet"
 		return report
 	}
-	report.Node = o.Ref(view.Stores[report.Store].Node)
-	store, err := o.Holders.Store(report.Store)
+	report.Node = o.Ref(view.Drives[report.Store].Node)
+	drive, err := o.Holders.Drive(report.Store)
 	if err == nil {
-		report.State, err = inspectChunk(ctx, store, l.Chunk(i), l.Scheme.ChunkSize(l.Size), l.IsDurable(i))
+		report.State, err = inspectChunk(ctx, drive, l.Chunk(i), l.Scheme.ChunkSize(l.Size), l.IsDurable(i))
 	}
 	for _, former := range o.Holders.Formers(l, i) {
 		if report.State == admin.ChunkOK {

@@ -34,7 +34,7 @@ func (o *Operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admi
 		return o.Planner.DecideStore(ctx, d) // which refuses both
 	}
 	unfence := calls.Question[drives.UnfenceRequest, drives.UnfenceReply]{Service: calls.Unfence, Local: o.open.Drives.HandleUnfence, Timeout: unfenceTimeout}
-	reply, err := unfence.AskOne(ctx, o.cfg.Calls, node.ID, drives.UnfenceRequest{Store: d.Store, Version: state.Version, Reason: d.Reason, DryRun: d.DryRun})
+	reply, err := unfence.AskOne(ctx, o.cfg.Calls, node.ID, drives.UnfenceRequest{Drive: d.Store, Version: state.Version, Reason: d.Reason, DryRun: d.DryRun})
 	switch {
 	case reply.Fenced:
 		return admin.StorePlan{Unfences: true}, nil
@@ -49,7 +49,7 @@ func (o *Operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admi
 	return o.Planner.DecideStore(ctx, d)
 }
 
-func findDrive(nodes []admin.Node, id layout.StoreID) (admin.Node, admin.Store, bool) {
+func findDrive(nodes []admin.Node, id layout.DriveID) (admin.Node, admin.Store, bool) {
 	for _, node := range nodes {
 		for _, drive := range node.Stores {
 			if drive.ID == id {

@@ -26,9 +26,9 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	nodes := admin.Present(o.open.Status.Nodes(ctx))
 	s.Freeing = o.open.Background.Freeing(nodes)
 	for _, node := range nodes {
-		for _, store := range node.Stores {
-			share := admin.GarbageShare{Store: store.ID, Node: node.Ref(), Freed: store.Freed, UncompactedBytes: store.UncompactedBytes}
-			if waiting := survey.Stores[store.ID]; waiting != nil {
+		for _, drive := range node.Stores {
+			share := admin.GarbageShare{Store: drive.ID, Node: node.Ref(), Freed: drive.Freed, UncompactedBytes: drive.UncompactedBytes}
+			if waiting := survey.Drives[drive.ID]; waiting != nil {
 				share.Waiting = admin.Amount(*waiting)
 			}
 			s.Stores = append(s.Stores, share)

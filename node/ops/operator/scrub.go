@@ -12,7 +12,7 @@ import (
 
 // RunScrub asks the node that has the drive to start a scrub now. A scrub reads all
 // chunks of the drive to find corruption.
-func (o *Operator) RunScrub(ctx context.Context, id layout.StoreID) error {
+func (o *Operator) RunScrub(ctx context.Context, id layout.DriveID) error {
 	t, err := o.open.Registry.Topology(ctx)
 	if err != nil {
 		return err
@@ -22,9 +22,9 @@ func (o *Operator) RunScrub(ctx context.Context, id layout.StoreID) error {
 		return fmt.Errorf("%w: drive %s", admin.ErrNotFound, id)
 	}
 	if s.Node == o.cfg.Self {
-		_, err = o.open.Background.HandleScrub(ctx, o.cfg.Self, background.ScrubRequest{Store: id})
+		_, err = o.open.Background.HandleScrub(ctx, o.cfg.Self, background.ScrubRequest{Drive: id})
 	} else {
-		_, err = calls.Ask[struct{}](ctx, o.cfg.Calls, s.Node, calls.Scrub, background.ScrubRequest{Store: id})
+		_, err = calls.Ask[struct{}](ctx, o.cfg.Calls, s.Node, calls.Scrub, background.ScrubRequest{Drive: id})
 	}
 	if err != nil {
 		return fmt.Errorf("%w: drive %s: %w", admin.ErrUnavailable, id, err)

@@ -45,8 +45,8 @@ func (o *Operator) skipGrace(ctx context.Context, _ admin.None) (admin.GarbageSw
 func (o *Operator) awaitSpace(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
-	for id := range o.open.View.Current().Stores {
-		for o.open.View.Current().Stores[id].Full {
+	for id := range o.open.View.Current().Drives {
+		for o.open.View.Current().Drives[id].Full {
 			if tick.Sleep(ctx, drives.PollInterval) != nil {
 				return
 			}

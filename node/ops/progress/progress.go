@@ -51,9 +51,9 @@ type intake struct {
 	deferred bool // a planned slot waits until the maintenance of the drive's node ends
 }
 
-type intakes map[layout.StoreID]*intake
+type intakes map[layout.DriveID]*intake
 
-func (all intakes) of(drive layout.StoreID) *intake {
+func (all intakes) of(drive layout.DriveID) *intake {
 	if all[drive] == nil {
 		all[drive] = &intake{}
 	}
@@ -182,9 +182,9 @@ func (c Cluster) addLacking(all intakes, fleet *layout.Fleet) {
 	}
 }
 
-func (c Cluster) reportOf(node layout.NodeID, drive layout.StoreID) (census.DriveReport, bool) {
+func (c Cluster) reportOf(node layout.NodeID, drive layout.DriveID) (census.DriveReport, bool) {
 	if report := c.Reports[node]; report != nil {
-		if i := slices.IndexFunc(report.Drives, func(d census.DriveReport) bool { return d.Store == drive }); i >= 0 {
+		if i := slices.IndexFunc(report.Drives, func(d census.DriveReport) bool { return d.Drive == drive }); i >= 0 {
 			return report.Drives[i], true
 		}
 	}

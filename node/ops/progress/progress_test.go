@@ -13,18 +13,18 @@ import (
 
 const slotSize = 100 << 20
 
-var old, partner, spare = layout.StoreID{1}, layout.StoreID{2}, layout.StoreID{3}
+var old, partner, spare = layout.DriveID{1}, layout.DriveID{2}, layout.DriveID{3}
 
 // mirrored returns three nodes with one drive each. The drives old and partner hold four groups of 1+1.
 func mirrored() *Cluster {
 	c := &Cluster{Now: 100_000, Reports: map[layout.NodeID]*census.Report{}}
-	for _, id := range []layout.StoreID{old, partner, spare} {
+	for _, id := range []layout.DriveID{old, partner, spare} {
 		drive := admin.Store{ID: id, State: admin.StoreUp, Duty: "in", Slots: 4, CapacityBytes: 1 << 40, FreeBytes: 1 << 39}
 		c.Nodes = append(c.Nodes, admin.Node{ID: layout.NodeID{id[0]}, AppliedIndex: new(uint64), Stores: []admin.Store{drive}})
 	}
 	scheme := layout.Scheme{Data: 1, Parity: 1}
 	for id := range layout.GroupID(4) {
-		c.Topology.Groups = append(c.Topology.Groups, layout.Group{ID: id, Slots: []layout.StoreID{old, partner}, Purpose: layout.Purpose{Scheme: scheme}})
+		c.Topology.Groups = append(c.Topology.Groups, layout.Group{ID: id, Slots: []layout.DriveID{old, partner}, Purpose: layout.Purpose{Scheme: scheme}})
 		l := layout.Layout{Group: id, Scheme: scheme, Slots: []uint8{0, 1}, Durable: 0b11}
 		c.Tallies = append(c.Tallies, layout.Tally{Layout: l, Parts: 100, Bytes: slotSize, ChunkBytes: slotSize})
 	}
@@ -32,7 +32,7 @@ func mirrored() *Cluster {
 }
 
 func (c *Cluster) markOld(state metadata.DutyState) {
-	c.Topology.Duties = []metadata.Duty{{Store: old, State: state, Since: c.Now}}
+	c.Topology.Duties = []metadata.Duty{{Drive: old, State: state, Since: c.Now}}
 	c.Nodes[0].Stores[0].Duty = state.String()
 }
 
@@ -45,11 +45,11 @@ func (c *Cluster) move(group int) {
 func (c *Cluster) settle(group int) {
 	c.Now += 3_600_000
 	m := &c.Topology.Groups[group].Moves[0]
-	m.Former, m.Settled = layout.StoreID{}, c.Now
+	m.Former, m.Settled = layout.DriveID{}, c.Now
 }
 
 func (c *Cluster) report(d census.DriveReport) {
-	c.Reports[layout.NodeID{d.Store[0]}] = &census.Report{NewestMove: c.Now, Drives: []census.DriveReport{d}}
+	c.Reports[layout.NodeID{d.Drive[0]}] = &census.Report{NewestMove: c.Now, Drives: []census.DriveReport{d}}
 }
 
 func (c *Cluster) want(t *testing.T, when, want string) {
@@ -62,12 +62,12 @@ func (c *Cluster) want(t *testing.T, when, want string) {
 
 func TestADrainAdvancesThroughItsBatches(t *testing.T) {
 	c := mirrored()
-	c.report(census.DriveReport{Store: spare})
+	c.report(census.DriveReport{Drive: spare})
 	c.markOld(metadata.DutyDraining)
 	c.want(t, "before the first move", "moving data: 0 %, 400.0 MiB left")
 	c.move(0)
 	c.want(t, "before the next census", "moving data: 0 %, 400.0 MiB left")
-	c.report(census.DriveReport{Store: spare, Left: slotSize / 2})
+	c.report(census.DriveReport{Drive: spare, Left: slotSize / 2})
 	c.want(t, "within a batch", "moving data: 12 %, 350.0 MiB left")
 	c.settle(0)
 	c.want(t, "between batches", "moving data: 25 %, 300.0 MiB left")
@@ -129,7 +129,7 @@ func TestARebuildSaysWhenItCannotProceed(t *testing.T) {
 	added.State, added.Dir = admin.StoreDown, "/new"
 	added.Slots = 0
 	c.want(t, "before gossip shows it", "rebuilding: 0 %, 400.0 MiB left")
-	c.report(census.DriveReport{Store: spare, Blocked: true})
+	c.report(census.DriveReport{Drive: spare, Blocked: true})
 	c.want(t, "without sources", "rebuilding: 0 %, 400.0 MiB left, stalled")
 	c.Nodes = c.Nodes[:2]
 	c.want(t, "without a spare drive", "rebuilding: 400.0 MiB left, waiting for a drive that can take it")
@@ -138,10 +138,10 @@ func TestARebuildSaysWhenItCannotProceed(t *testing.T) {
 func TestHealingAfterAnOutageCounts(t *testing.T) {
 	c := mirrored()
 	c.Tallies[0].Layout.Durable = 0b10
-	c.Pending.Skipped = map[layout.StoreID]int64{old: 100}
+	c.Pending.Skipped = map[layout.DriveID]int64{old: 100}
 	c.want(t, "before a census", "rebuilding: 0 %, 100.0 MiB left")
-	c.report(census.DriveReport{Store: old, Done: slotSize, Left: slotSize})
-	c.report(census.DriveReport{Store: partner, Done: 2 * slotSize})
+	c.report(census.DriveReport{Drive: old, Done: slotSize, Left: slotSize})
+	c.report(census.DriveReport{Drive: partner, Done: 2 * slotSize})
 	c.want(t, "when one drive has finished", "rebuilding: 75 %, 100.0 MiB left")
 	c.Nodes[0].Stores[0].State = admin.StoreDown
 	if drives := c.Rebuilding().Drives; len(drives) > 0 {

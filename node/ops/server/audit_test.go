@@ -16,7 +16,7 @@ import (
 
 func TestChangesAreAudited(t *testing.T) {
 	const actor = ` (token "admin_token", account "night", from 192.0.2.1)`
-	store := layout.NewStoreID().String()
+	store := layout.NewDriveID().String()
 	decide := "/v1/store?duty=out&no_room=false&version=1&store=" + store
 	for _, tc := range []struct {
 		name, target  string

@@ -72,8 +72,8 @@ func (f *fakeService) Garbage(context.Context) (admin.GarbageStatus, error) {
 	return f.garbage, f.err
 }
 
-func (f *fakeService) RunScrub(_ context.Context, store layout.StoreID) error {
-	f.asked = store
+func (f *fakeService) RunScrub(_ context.Context, drive layout.DriveID) error {
+	f.asked = drive
 	return nil
 }
 
@@ -177,7 +177,7 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 		},
 		nodes: []admin.Node{{
 			ID: self.ID, Name: "node1", Zone: "z", Alive: true, Role: admin.RoleLeader, AppliedIndex: &applied,
-			Stores: []admin.Store{{ID: layout.NewStoreID(), State: admin.StoreUp, FreeBytes: -1}},
+			Stores: []admin.Store{{ID: layout.NewDriveID(), State: admin.StoreUp, FreeBytes: -1}},
 			Freed:  &admin.Amount{Chunks: 3, Bytes: 4},
 			Heal:   &admin.Heal{Chunks: 9, Recorded: 1, Rebuilt: 2, Left: 3, AllRecorded: 4, AllRebuilt: 5},
 			Scrub:  &admin.Scrub{Began: created, Verified: created, Damaged: 6},
@@ -186,11 +186,11 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 		}},
 		garbage: admin.GarbageStatus{
 			GraceSeconds: 600, Entries: 1, Parts: 2, Waiting: admin.Amount{Chunks: 12, Bytes: 5}, Due: admin.Amount{Chunks: 6}, OldestSeconds: 1.5,
-			Stores: []admin.GarbageShare{{Store: layout.NewStoreID(), Node: self, Waiting: admin.Amount{Chunks: 2, Bytes: 1}, Freed: &admin.Amount{Bytes: 7}}},
+			Stores: []admin.GarbageShare{{Store: layout.NewDriveID(), Node: self, Waiting: admin.Amount{Chunks: 2, Bytes: 1}, Freed: &admin.Amount{Bytes: 7}}},
 		},
 		swept: admin.GarbageSwept{Freed: admin.Amount{Chunks: 6, Bytes: 3}, Parts: 1, Waiting: 2, Refused: 3, Unfinished: true},
 		events: []admin.Event{
-			{Sequence: 8, Time: created, AgeSeconds: 1.5, RegistryMillis: 1 << 40, Kind: metadata.EventStoreFenced, Node: &self, Store: &layout.StoreID{4}, Reason: "ü"},
+			{Sequence: 8, Time: created, AgeSeconds: 1.5, RegistryMillis: 1 << 40, Kind: metadata.EventDriveFenced, Node: &self, Store: &layout.DriveID{4}, Reason: "ü"},
 			{Sequence: 9, Kind: metadata.EventHealClear},
 		},
 		policy: admin.RepairPolicy{Paused: true, BytesPerSecond: 1 << 40, TotalBytesPerSecond: 1 << 39, Nodes: 6},
@@ -202,9 +202,9 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 		report: admin.ObjectReport{Bucket: "photos", Key: upload.Key, Size: 5, Modified: created, Parts: []admin.PartReport{{
 			Part: part,
 			Chunks: []admin.ChunkReport{
-				{Index: 0, Slot: 4, Store: layout.NewStoreID(), Node: self, State: admin.ChunkOK},
-				{Index: 1, Slot: 0, Store: layout.NewStoreID(), Node: self, State: admin.ChunkCorrupt, Detail: "block 3"},
-				{Index: 2, Slot: 1, Store: layout.NewStoreID(), Node: self, State: admin.ChunkNotWritten},
+				{Index: 0, Slot: 4, Store: layout.NewDriveID(), Node: self, State: admin.ChunkOK},
+				{Index: 1, Slot: 0, Store: layout.NewDriveID(), Node: self, State: admin.ChunkCorrupt, Detail: "block 3"},
+				{Index: 2, Slot: 1, Store: layout.NewDriveID(), Node: self, State: admin.ChunkNotWritten},
 			},
 		}}},
 	}
@@ -262,12 +262,12 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 		t.Errorf("a limit above the limit: %v", err)
 	}
 	stop := []layout.NodeID{{7}, {8}}
-	err = client.RunScrub(ctx, layout.StoreID{0xfe})
-	same(t, "RunScrub asked for", f.asked, err, any(layout.StoreID{0xfe}))
+	err = client.RunScrub(ctx, layout.DriveID{0xfe})
+	same(t, "RunScrub asked for", f.asked, err, any(layout.DriveID{0xfe}))
 	verdict, err := client.JudgeStop(ctx, stop)
 	same(t, "JudgeStop", verdict, err, admin.StopVerdict{Margin: 1, Voters: 4, Majority: 3, Problems: []string{"one"}})
 	same(t, "JudgeStop asked for", f.asked, nil, any(stop))
-	decision := admin.StoreDecision{Store: layout.StoreID{9}, Duty: "draining", Reason: "a b", DryRun: true, Version: 5, Besides: []layout.StoreID{{9}, {10}}}
+	decision := admin.StoreDecision{Store: layout.DriveID{9}, Duty: "draining", Reason: "a b", DryRun: true, Version: 5, Besides: []layout.DriveID{{9}, {10}}}
 	plan, err := client.DecideStore(ctx, decision)
 	same(t, "DecideStore", plan, err, admin.StorePlan{Slots: 3, Done: true})
 	same(t, "DecideStore asked for", f.asked, nil, any(decision))
@@ -391,7 +391,7 @@ func TestAStartingNodeSaysSo(t *testing.T) {
 	defer listener.Close()
 	client, ctx := dial(t, listener.URL, ""), t.Context()
 	_, status := client.Status(ctx)
-	for what, err := range map[string]error{"Status": status, "RunScrub": client.RunScrub(ctx, layout.StoreID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
+	for what, err := range map[string]error{"Status": status, "RunScrub": client.RunScrub(ctx, layout.DriveID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
 		if !errors.Is(err, admin.ErrUnavailable) || !strings.Contains(err.Error(), "no cluster yet") || f.asked != nil {
 			t.Errorf("%s = %v, and asked for %v", what, err, f.asked)
 		}

@@ -61,7 +61,7 @@ func (cl *Cluster) traffic(nodes []admin.Node) *admin.Traffic {
 
 // addForecast sets s.Usable, s.Rebuilds and s.Work, unless the cluster is still forming. It returns the drives
 // with data that must leave them, and that no other drive can take.
-func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.Topology, nodes []admin.Node, pending pendingWork) (stuck map[layout.StoreID]bool) {
+func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.Topology, nodes []admin.Node, pending pendingWork) (stuck map[layout.DriveID]bool) {
 	if t.Scheme().Data == 0 {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.
 			s.Work = append(s.Work, w)
 		}
 	}
-	stuck = map[layout.StoreID]bool{}
+	stuck = map[layout.DriveID]bool{}
 	for _, step := range r.Forecast.Waiting {
 		stuck[step.From] = true
 	}

@@ -47,14 +47,14 @@ func (cl *Cluster) ClockOf(ctx context.Context, node layout.NodeID) (time.Time, 
 // reports no drives. It implements membership.DriveLister.
 func (cl *Cluster) DrivesOf(ctx context.Context, node layout.NodeID) *[]datadir.PeerDrive {
 	s := cl.Try(ctx, node)
-	if s == nil || len(s.Stores) == 0 {
+	if s == nil || len(s.Drives) == 0 {
 		return nil
 	}
 	cl.hardware.Store(node, s.Hardware) // so that its disks are known if it fails before anyone asks for the status
 	var drives []datadir.PeerDrive
-	for _, store := range s.Stores {
-		if !store.ID.IsZero() {
-			drives = append(drives, datadir.PeerDrive{ID: store.ID, Dir: store.Dir})
+	for _, drive := range s.Drives {
+		if !drive.ID.IsZero() {
+			drives = append(drives, datadir.PeerDrive{ID: drive.ID, Dir: drive.Dir})
 		}
 	}
 	return &drives

@@ -83,13 +83,13 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 			s.Queue.Add(*node.Queue)
 		}
 		s.Stores.NoDrives += len(node.Refused)
-		for _, store := range node.Stores {
-			switch ref := (admin.StoreRef{ID: store.ID, Node: node.Ref(), Dir: store.Dir}); {
-			case store.Retired():
-			case store.State == admin.StoreFenced:
+		for _, drive := range node.Stores {
+			switch ref := (admin.StoreRef{ID: drive.ID, Node: node.Ref(), Dir: drive.Dir}); {
+			case drive.Retired():
+			case drive.State == admin.StoreFenced:
 				s.Fenced = append(s.Fenced, ref)
-			case store.State == admin.StoreDown && store.Duty != "dead":
-				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: store.Slots+store.Leaving > 0, Out: store.Duty == "out"})
+			case drive.State == admin.StoreDown && drive.Duty != "dead":
+				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: drive.Slots+drive.Leaving > 0, Out: drive.Duty == "out"})
 			}
 		}
 		if ahead := node.ClockAheadSeconds; ahead != 0 {
@@ -244,11 +244,11 @@ func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Start
 
 // recentReceivers returns the drives with a slot whose former drive may still have its old copies. They are deleted
 // after the grace period, and gossip then needs a moment to report the space.
-func (cl *Cluster) recentReceivers(t metadata.Topology) map[layout.StoreID]bool {
+func (cl *Cluster) recentReceivers(t metadata.Topology) map[layout.DriveID]bool {
 	const reportDelay = 30 * time.Second
 	kept := layout.RegistryTime((cl.open.GCGrace.Get() + reportDelay).Milliseconds())
 	now := cl.open.Registry.RunningTime()
-	drives := map[layout.StoreID]bool{}
+	drives := map[layout.DriveID]bool{}
 	for _, g := range t.Groups {
 		for slot, move := range g.Moves {
 			if move.Settled != 0 && now < move.Settled+kept {

@@ -15,16 +15,16 @@ import (
 // ForController asks a node about its drives.
 func (cl *Cluster) ForController(ctx context.Context, node layout.NodeID) (control.Report, error) {
 	s, err := cl.Of(ctx, node)
-	r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0}
+	r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.DriveID]int64{}, Starting: len(s.Drives) == 0}
 	// A removed node cannot finish its start or heal, so its drives stay out until it is a member again.
 	isMember := slices.ContainsFunc(cl.open.Registry.Status().Servers, func(s metadata.Server) bool { return s.Node == node })
 	r.Starting = r.Starting || !isMember
 	r.Spaces = s.Spaces()
 	r.Disks = disksIn(s)
-	r.Replaces = map[layout.StoreID]layout.StoreID{}
+	r.Replaces = map[layout.DriveID]layout.DriveID{}
 	// A node whose registry hangs cannot heal, so it must lose its slots like a node that is down.
 	hangs := s.RegistryStalled && s.Fault != ""
-	for _, x := range s.Stores {
+	for _, x := range s.Drives {
 		r.Free[x.ID] = x.FreeBytes
 		r.Replaces[x.ID] = x.Replaces
 		// s.Missing lists only closed drives, so add those that have disappeared or hang but are still open
@@ -37,8 +37,8 @@ func (cl *Cluster) ForController(ctx context.Context, node layout.NodeID) (contr
 
 // disksIn returns the physical disk of each drive that a report identifies. It returns nil if the node does not
 // identify disks at all, because of its release, its operating system or ignore_shared_hardware.
-func disksIn(r Report) map[layout.StoreID]string {
-	disks := map[layout.StoreID]string{}
+func disksIn(r Report) map[layout.DriveID]string {
+	disks := map[layout.DriveID]string{}
 	for _, d := range r.Hardware.Drives {
 		if d.Disk != "" {
 			disks[d.ID] = d.Disk

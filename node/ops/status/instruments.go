@@ -99,7 +99,7 @@ func (m *Instruments) RegistryObserver() func(do string, took time.Duration) {
 
 // DriveObserver is like PeerObserver, but for operations of the drive with the given ID and directory. The
 // returned function also passes each operation to m.Tap.
-func (m *Instruments) DriveObserver(id layout.StoreID, dir string) func(do string, took time.Duration) {
+func (m *Instruments) DriveObserver(id layout.DriveID, dir string) func(do string, took time.Duration) {
 	measure := observer(m.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
 	return func(do string, took time.Duration) {
 		measure(do, took)

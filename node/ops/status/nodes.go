@@ -41,10 +41,10 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 		}
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
-				store := plan.DescribeStore(topology, s, slots[s.ID], storeState(alive, member, s.ID))
+				drive := plan.DescribeDrive(topology, s, slots[s.ID], driveState(alive, member, s.ID))
 				// The view learns from a refused write, before gossip does.
-				store.Full = alive && (member.StoreState(s.ID) == gossip.StoreFull || cl.open.View.Last().Stores[s.ID].Full)
-				node.Stores = append(node.Stores, store)
+				drive.Full = alive && (member.DriveStatus(s.ID) == gossip.DriveFull || cl.open.View.Last().Drives[s.ID].Full)
+				node.Stores = append(node.Stores, drive)
 			}
 		}
 		if alive {
@@ -79,13 +79,13 @@ func markNamesakes(nodes []admin.Node, successors map[layout.NodeID]layout.NodeI
 	}
 }
 
-// storeState returns the state of the drive id according to gossip. m is the gossip entry of the drive's node.
+// driveState returns the state of the drive id according to gossip. m is the gossip entry of the drive's node.
 // m.StoreState returns 0 if the node does not announce the drive.
-func storeState(alive bool, m gossip.Member, id layout.StoreID) admin.StoreState {
-	switch state := m.StoreState(id); {
+func driveState(alive bool, m gossip.Member, id layout.DriveID) admin.StoreState {
+	switch state := m.DriveStatus(id); {
 	case !alive || state == 0:
 		return admin.StoreDown
-	case state == gossip.StoreFenced:
+	case state == gossip.DriveFenced:
 		return admin.StoreFenced
 	default:
 		return admin.StoreUp
@@ -112,7 +112,7 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	s := cl.Try(ctx, node.ID)
 	for i := range node.Stores { // gossip may still report the drives of a hung or restarting node as up
-		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0)
+		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Drives) == 0)
 	}
 	if s == nil {
 		return
@@ -151,7 +151,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	for i := range node.Stores { // a node that has not opened a drive does not report it, so its free space is unknown
 		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = -1, node.Freed, node.Scrub
 	}
-	for _, reported := range s.Stores {
+	for _, reported := range s.Drives {
 		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == reported.ID })
 		if i < 0 {
 			// The registry does not list this drive. If the node reports a fault for it, it is a directory that

@@ -36,11 +36,11 @@ type Report struct {
 	StallSeconds float64          `json:"stall_seconds,omitempty"`
 	OtherHistory string           `json:"other_history,omitempty"` // how the node's copy of the registry has diverged from the other copies; "" if it has not
 	FreedChunks  int64            `json:"freed_chunks"`
-	Fenced       []layout.StoreID `json:"fenced,omitempty"`   // drives that refuse writes because an fsync failed
-	Missing      []layout.StoreID `json:"missing,omitempty"`  // drives of the node that are not open
+	Fenced       []layout.DriveID `json:"fenced,omitempty"`   // drives that refuse writes because an fsync failed
+	Missing      []layout.DriveID `json:"missing,omitempty"`  // drives of the node that are not open
 	Outdated     string           `json:"outdated,omitempty"` // why the node needs a newer binary to open its registry
 	FreedBytes   int64            `json:"freed_bytes"`
-	Stores       []drives.Status  `json:"stores,omitempty"`
+	Drives       []drives.Status  `json:"stores,omitempty"`
 
 	Heal  admin.Heal  `json:"heal"`
 	Scrub admin.Scrub `json:"scrub"`
@@ -140,9 +140,9 @@ func (cl *Cluster) Own() Report {
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
 	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubStatus(), admin.Lifecycle(cl.open.Lifecycle.Status())
-	s.Stores, s.Fenced = cl.open.Drives.Statuses()
+	s.Drives, s.Fenced = cl.open.Drives.Statuses()
 	s.Hardware = cl.open.Drives.Hardware()
-	if len(s.Stores) > 0 {
+	if len(s.Drives) > 0 {
 		s.Missing = cl.open.Drives.Missing()
 		s.OverdueTasks = cl.open.Background.OverdueTasks()
 	}
@@ -162,8 +162,8 @@ func summarizeKMS(problems []kms.Problem) string {
 
 // Spaces returns, for each drive, the name of the file system or storage pool that provides its free space. Drives
 // with the same name share their free space.
-func (s Report) Spaces() map[layout.StoreID]string {
-	spaces := map[layout.StoreID]string{}
+func (s Report) Spaces() map[layout.DriveID]string {
+	spaces := map[layout.DriveID]string{}
 	for _, d := range s.Hardware.Drives {
 		spaces[d.ID] = d.Space
 	}

@@ -8,18 +8,18 @@ import (
 )
 
 type scrubRequest struct {
-	Store layout.StoreID `json:"store"`
+	Drive layout.DriveID `json:"store"`
 }
 
 // Handler must accept an empty request, which partctl and nodes of earlier releases send to some services. It must
 // also ignore unknown fields, and reject malformed JSON.
 func TestHandlerDecodesRequests(t *testing.T) {
 	serve := Handler(func(_ context.Context, _ layout.NodeID, r scrubRequest) (scrubRequest, error) { return r, nil })
-	store := layout.NewStoreID()
+	drive := layout.NewDriveID()
 	for request, want := range map[string]string{
-		"":   `{"store":"` + layout.StoreID{}.String() + `"}`,
-		"{}": `{"store":"` + layout.StoreID{}.String() + `"}`,
-		`{"store":"` + store.String() + `","later":1}`: `{"store":"` + store.String() + `"}`,
+		"":   `{"store":"` + layout.DriveID{}.String() + `"}`,
+		"{}": `{"store":"` + layout.DriveID{}.String() + `"}`,
+		`{"store":"` + drive.String() + `","later":1}`: `{"store":"` + drive.String() + `"}`,
 		`{"store":`: "",
 	} {
 		got, err := serve(t.Context(), layout.NodeID{}, []byte(request))

@@ -430,7 +430,7 @@ func (c *Cluster) Twins() <-chan Member { return c.duplicates }
 func (c *Cluster) Update(change func(self *Member)) error {
 	c.mu.Lock()
 	next := c.self
-	next.Stores = slices.Clone(next.Stores)
+	next.Drives = slices.Clone(next.Drives)
 	change(&next)
 	_, err := next.encode()
 	if err == nil {

@@ -19,39 +19,39 @@ const (
 	MaxHostLength = 127
 	// the maximum number of drives that can be announced with full IDs; a node with more uses the compact form
 	// (see compactdrives.go)
-	MaxStores = 12
+	MaxDrives = 12
 )
 
-// StoreState is the state that a node announces for one of its drives ("stores" in the code).
-type StoreState uint8
+// DriveStatus is the state that a node announces for one of its drives ("stores" in the code).
+type DriveStatus uint8
 
 // The states of a drive. New chunks of data are written only to writable drives.
 const (
-	StoreMissing  StoreState = iota // the drive is absent; equivalent to not announcing it
-	StoreWritable                   // the drive accepts new chunks
-	StoreFull                       // the drive has no free space for new chunks
-	StoreFenced                     // the drive refuses all writes, because a sync failed
+	DriveMissing  DriveStatus = iota // the drive is absent; equivalent to not announcing it
+	DriveWritable                    // the drive accepts new chunks
+	DriveFull                        // the drive has no free space for new chunks
+	DriveFenced                      // the drive refuses all writes, because a sync failed
 )
 
-func (s StoreState) String() string {
+func (s DriveStatus) String() string {
 	switch s {
-	case StoreMissing:
+	case DriveMissing:
 		return "missing"
-	case StoreWritable:
+	case DriveWritable:
 		return "writable"
-	case StoreFull:
+	case DriveFull:
 		return "full"
-	case StoreFenced:
+	case DriveFenced:
 		return "fenced"
 	default:
 		return "unknown"
 	}
 }
 
-// StoreInfo is the announced ID and state of a drive.
-type StoreInfo struct {
-	ID    layout.StoreID
-	State StoreState
+// DriveInfo is the announced ID and state of a drive.
+type DriveInfo struct {
+	ID    layout.DriveID
+	State DriveStatus
 }
 
 // Member is the announcement that a node gossips about itself. It may be out of date, so all fields are only
@@ -73,10 +73,10 @@ type Member struct {
 	// Host is the name or IP address at which the node is reached, without a port.
 	Host                            string
 	ClientPort, PeerPort, AdminPort uint16
-	// Stores lists the node's drives. A node with more than MaxStores drives sends hashes instead of their IDs,
+	// Drives lists the node's drives. A node with more than MaxDrives drives sends hashes instead of their IDs,
 	// which is called the compact form (see compactdrives.go). Stores is then empty on the receiving node, so use
 	// the method StoreState to look up a drive.
-	Stores []StoreInfo
+	Drives []DriveInfo
 
 	compact []byte // the drives as received in the compact form, or nil
 }
@@ -112,7 +112,7 @@ func (m Member) encode() ([]byte, error) {
 	if len(m.Name) > MaxNameLength || len(m.Zone) > MaxZoneLength || len(m.Host) > MaxHostLength {
 		return nil, fmt.Errorf("%w: name, zone or host too long", errMeta)
 	}
-	stores, flags, err := m.encodeStores()
+	stores, flags, err := m.encodeDrives()
 	if err != nil {
 		return nil, err
 	}
@@ -138,18 +138,18 @@ func (m Member) encode() ([]byte, error) {
 	return append(b, stores...), nil
 }
 
-// encodeStores returns the encoded list of drives. flag is flagCompact if the list is in the compact form, and 0
+// encodeDrives returns the encoded list of drives. flag is flagCompact if the list is in the compact form, and 0
 // otherwise.
-func (m Member) encodeStores() (b []byte, flag byte, err error) {
+func (m Member) encodeDrives() (b []byte, flag byte, err error) {
 	switch {
 	case m.compact != nil:
 		return m.compact, flagCompact, nil
-	case len(m.Stores) > MaxStores:
-		b, err = encodeCompact(m.Stores)
+	case len(m.Drives) > MaxDrives:
+		b, err = encodeCompact(m.Drives)
 		return b, flagCompact, err
 	}
-	b = append(b, byte(len(m.Stores)))
-	for _, s := range m.Stores {
+	b = append(b, byte(len(m.Drives)))
+	for _, s := range m.Drives {
 		b = append(append(b, s.ID[:]...), byte(s.State))
 	}
 	return b, 0, nil
@@ -189,12 +189,12 @@ func decodeMember(id layout.NodeID, b []byte) (Member, error) {
 		m.compact = slices.Clone(b)
 		return m, nil
 	}
-	const storeSize = 16 + 1
-	if len(b) < 1 || b[0] > MaxStores || len(b) != 1+int(b[0])*storeSize {
+	const driveSize = 16 + 1
+	if len(b) < 1 || b[0] > MaxDrives || len(b) != 1+int(b[0])*driveSize {
 		return Member{}, fmt.Errorf("%w: truncated drive list", errMeta)
 	}
-	for b = b[1:]; len(b) > 0; b = b[storeSize:] {
-		m.Stores = append(m.Stores, StoreInfo{ID: layout.StoreID(b[:16]), State: StoreState(b[16])})
+	for b = b[1:]; len(b) > 0; b = b[driveSize:] {
+		m.Drives = append(m.Drives, DriveInfo{ID: layout.DriveID(b[:16]), State: DriveStatus(b[16])})
 	}
 	return m, nil
 }

@@ -14,7 +14,7 @@ func sampleMember() Member {
 	return Member{
 		ID: layout.NewNodeID(), Name: "node1", Zone: "a", Cluster: layout.NewClusterID(), Formed: true, TLS: true, Predecessor: layout.NewClusterID(),
 		Host: "node1.example.com", ClientPort: 7070, PeerPort: 7071, AdminPort: 7073,
-		Stores: []StoreInfo{{layout.NewStoreID(), StoreWritable}, {layout.NewStoreID(), StoreFenced}},
+		Drives: []DriveInfo{{layout.NewDriveID(), DriveWritable}, {layout.NewDriveID(), DriveFenced}},
 	}
 }
 
@@ -32,7 +32,7 @@ func TestMemberRoundTrip(t *testing.T) {
 func TestMemberFitsIntoGossip(t *testing.T) {
 	m := sampleMember()
 	m.Name, m.Zone, m.Host = strings.Repeat("n", MaxNameLength), strings.Repeat("z", MaxZoneLength), strings.Repeat("h", MaxHostLength)
-	m.Stores = make([]StoreInfo, MaxStores)
+	m.Drives = make([]DriveInfo, MaxDrives)
 	b, err := m.encode()
 	if err != nil || len(b) > 512 {
 		t.Errorf("longest announcement has %d bytes (%v), memberlist takes 512", len(b), err)
@@ -62,7 +62,7 @@ func FuzzDecodeMember(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(b)
-	if b, err = memberWithDrives(MaxCompactStores).encode(); err != nil {
+	if b, err = memberWithDrives(MaxCompactDrives).encode(); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(b)

@@ -12,7 +12,7 @@ const MaxBusyWait = 5 * time.Minute
 
 // NoteBusy records which drives of a node are saturated but working, according to that node. A stream cannot see this,
 // because it stands still while its data waits in the peer's buffers. The list applies until the given time.
-func (m *Monitor) NoteBusy(node layout.NodeID, drives []layout.StoreID, until time.Time) {
+func (m *Monitor) NoteBusy(node layout.NodeID, drives []layout.DriveID, until time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peer(node)
@@ -20,7 +20,7 @@ func (m *Monitor) NoteBusy(node layout.NodeID, drives []layout.StoreID, until ti
 }
 
 // Busy reports whether a drive's load explains its delays.
-func (m *Monitor) Busy(node layout.NodeID, drive layout.StoreID) bool {
+func (m *Monitor) Busy(node layout.NodeID, drive layout.DriveID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peers[node]
@@ -41,6 +41,6 @@ func (m *Monitor) AnyBusy() bool {
 }
 
 // isBusy ignores the report of a peer that data does not reach, because reports are small enough to pass a broken link.
-func (p *peer) isBusy(drive layout.StoreID, now time.Time) bool {
+func (p *peer) isBusy(drive layout.DriveID, now time.Time) bool {
 	return now.Before(p.busyUntil) && !p.blocked.After(p.acked) && slices.Contains(p.busy, drive)
 }

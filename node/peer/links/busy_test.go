@@ -16,7 +16,7 @@ func TestAStreamWaitsForABusyDriveWhileItsNodeResponds(t *testing.T) {
 			m.ping = func(context.Context, layout.NodeID) bool { return responds }
 			s, socket := fakeStream(t, m)
 			socket.acked.Store(minWindow)
-			m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))
+			m.NoteBusy(s.peer.id, []layout.DriveID{s.drive}, time.Now().Add(time.Minute))
 			s.Wait(false)
 			_, err := s.conn.Read(make([]byte, 1))
 			if waited := time.Since(s.began).Round(time.Second); waited != want {
@@ -30,7 +30,7 @@ func TestABusyDriveDoesNotExcuseABrokenLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := fakeMonitor()
 		s, socket := fakeStream(t, m)
-		m.NoteBusy(s.peer.id, []layout.StoreID{s.drive}, time.Now().Add(time.Minute))
+		m.NoteBusy(s.peer.id, []layout.DriveID{s.drive}, time.Now().Add(time.Minute))
 		s.Wait(true)
 		time.Sleep(6 * time.Second)
 		if !s.Progress().Blocked || m.Busy(s.peer.id, s.drive) || m.AnyBusy() {

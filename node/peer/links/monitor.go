@@ -59,13 +59,13 @@ type peer struct {
 	acked    time.Time     // when it last acknowledged a full-size packet, on any stream
 	pinged   time.Time
 	tried    time.Time                       // when a read last switched to it to learn its rate
-	progress [2]map[layout.StoreID]time.Time // of each drive on any stream, by direction
+	progress [2]map[layout.DriveID]time.Time // of each drive on any stream, by direction
 	rates    [2]rate
 	window   window
 	probe    probe
 	usage    usageLog
 
-	busy      []layout.StoreID // see NoteBusy
+	busy      []layout.DriveID // see NoteBusy
 	busyUntil time.Time
 	blocked   time.Time // when a stream was last found to be blocked
 }
@@ -89,7 +89,7 @@ func (m *Monitor) Close() {
 func (m *Monitor) peer(id layout.NodeID) *peer {
 	p := m.peers[id]
 	if p == nil {
-		p = &peer{id: id, progress: [2]map[layout.StoreID]time.Time{{}, {}}, window: window{size: minWindow, holders: map[*Stream]int64{}}}
+		p = &peer{id: id, progress: [2]map[layout.DriveID]time.Time{{}, {}}, window: window{size: minWindow, holders: map[*Stream]int64{}}}
 		m.peers[id] = p
 	}
 	return p

@@ -41,18 +41,18 @@ func simulate(t *testing.T, data, parity uint8, test func(*network)) {
 		n.own = &n.links[self]
 		n.view = &layout.View{
 			Self: nodeID(self), Groups: make([]layout.Group, 1),
-			Nodes: map[layout.NodeID]layout.NodeState{}, Stores: map[layout.StoreID]layout.StoreState{},
+			Nodes: map[layout.NodeID]layout.NodeState{}, Drives: map[layout.DriveID]layout.DriveStatus{},
 		}
 		defer time.Sleep(time.Minute) // for the packets that are still in flight
 		cluster := func() layout.ClusterID { return layout.ClusterID{1} }
 		var listeners []testpipe.Listener
 		var local chunkstore.Store
 		for i := range n.links {
-			drive, store := layout.StoreID(nodeID(i)), chunkstore.NewMemory()
-			n.view.Nodes[nodeID(i)], n.view.Stores[drive] = layout.NodeState{}, layout.StoreState{Node: nodeID(i)}
+			drive, store := layout.DriveID(nodeID(i)), chunkstore.NewMemory()
+			n.view.Nodes[nodeID(i)], n.view.Drives[drive] = layout.NodeState{}, layout.DriveStatus{Node: nodeID(i)}
 			n.view.Groups[0].Slots = append(n.view.Groups[0].Slots, drive)
 			server, err := peer.NewServer(peer.ServerConfig{
-				Self: nodeID(i), Cluster: cluster, Secret: "secret", Stores: func(layout.StoreID) (chunkstore.Store, bool) { return store, true },
+				Self: nodeID(i), Cluster: cluster, Secret: "secret", Drives: func(layout.DriveID) (chunkstore.Store, bool) { return store, true },
 			})
 			n.must(err)
 			listeners, local = append(listeners, make(testpipe.Listener)), store
@@ -73,11 +73,11 @@ func simulate(t *testing.T, data, parity uint8, test func(*network)) {
 		defer synctest.Wait()
 		defer client.Close()
 		defer n.engine.Close()
-		n.lookup = holders.Lookup{Links: client.Links(), View: func() *layout.View { return n.view }, Store: func(id layout.StoreID) (chunkstore.Store, error) {
+		n.lookup = holders.Lookup{Links: client.Links(), View: func() *layout.View { return n.view }, Drive: func(id layout.DriveID) (chunkstore.Store, error) {
 			if layout.NodeID(id) == n.view.Self {
 				return local, nil
 			}
-			return client.Store(layout.NodeID(id), id), nil
+			return client.Drive(layout.NodeID(id), id), nil
 		}}
 		test(n)
 	})
@@ -104,8 +104,8 @@ func (n *network) write(number int, size int64) (layout.Layout, error) {
 	body := n.engine.NewEncoder(bytes.NewReader(content(size)))
 	defer body.Close()
 	chunks, err := body.Write(n.t.Context(), erasure.Sink{Scheme: n.scheme, Create: func(ctx context.Context, i int) (erasure.ShardWriter, error) {
-		store, _ := n.lookup.Holder(l, i)
-		return store.Create(ctx, l.Chunk(i), nil)
+		drive, _ := n.lookup.Holder(l, i)
+		return drive.Create(ctx, l.Chunk(i), nil)
 	}})
 	if err == nil {
 		l.Durable, err = chunks.Commit()

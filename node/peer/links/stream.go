@@ -17,7 +17,7 @@ const slowStartTrips = 8
 type Stream struct {
 	monitor   *Monitor
 	peer      *peer
-	drive     layout.StoreID
+	drive     layout.DriveID
 	direction Direction
 	began     time.Time
 	windowed  bool // its writes wait for the peer's window
@@ -39,7 +39,7 @@ type Stream struct {
 }
 
 // Begin starts to watch a stream, which at first waits for its connection. The caller must End it.
-func (m *Monitor) Begin(ctx context.Context, node layout.NodeID, drive layout.StoreID, d Direction) *Stream {
+func (m *Monitor) Begin(ctx context.Context, node layout.NodeID, drive layout.DriveID, d Direction) *Stream {
 	now := time.Now()
 	s := &Stream{monitor: m, drive: drive, direction: d, began: now, waiting: true, since: now, own: now}
 	m.mu.Lock()

@@ -32,7 +32,7 @@ func fakeMonitor() *Monitor {
 
 func fakeStream(t *testing.T, m *Monitor) (*Stream, *fakeSocket) {
 	conn, _ := net.Pipe()
-	s, socket := m.Begin(t.Context(), layout.NodeID{1}, layout.StoreID{1}, Send), new(fakeSocket)
+	s, socket := m.Begin(t.Context(), layout.NodeID{1}, layout.DriveID{1}, Send), new(fakeSocket)
 	s.Use(conn, socket)
 	t.Cleanup(func() { s.End(false) })
 	return s, socket

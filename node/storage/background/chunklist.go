@@ -4,7 +4,7 @@ import "github.com/partstore/partstore/internal/layout"
 
 // chunkList names chunks of one drive in a request to its node.
 type chunkList struct {
-	Store  layout.StoreID `json:"store"`
+	Drive  layout.DriveID `json:"store"`
 	Chunks []listedChunk  `json:"chunks"`
 }
 
@@ -13,8 +13,8 @@ type listedChunk struct {
 	Index   uint8            `json:"index"`
 }
 
-func newChunkList(store layout.StoreID, ids []layout.ChunkID) chunkList {
-	l := chunkList{Store: store}
+func newChunkList(drive layout.DriveID, ids []layout.ChunkID) chunkList {
+	l := chunkList{Drive: drive}
 	for _, id := range ids {
 		l.Chunks = append(l.Chunks, listedChunk{id.Attempt, id.Index})
 	}

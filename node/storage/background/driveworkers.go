@@ -59,7 +59,7 @@ func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
 		View:     w.cfg.View.Current,
 
 		// How chunks are read and rebuilt.
-		Stores:   w.cfg.View.Holders,
+		Drives:   w.cfg.View.Holders,
 		Prefer:   w.cfg.View.Holders.Prefer,
 		Prefetch: w.prefetch,
 		Engine:   w.cfg.Engine,
@@ -84,10 +84,10 @@ func (w *Work) newHealer(d *drives.Drive) *repair.Healer {
 
 func (w *Work) newOrphans(d *drives.Drive, healer *repair.Healer) *repair.Orphans {
 	file := w.stateFile("orphans", d.ID())
-	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: healer, PartOf: object.PartOf, Reach: w.cfg.View.Store})
+	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: healer, PartOf: object.PartOf, Reach: w.cfg.View.Drive})
 	return repair.NewOrphans(repair.OrphansConfig{
 		Cluster: w.cfg.Dir.Identity().Cluster,
-		Store:   d,
+		Drive:   d,
 		Owner:   object.Owner,
 
 		// No orphan is deleted if the gate refuses, or if a part can be recovered from it.
@@ -158,9 +158,9 @@ func (w *Work) orphanTask(d *drives.Drive) schedule.Task {
 
 // stateFile returns the path of the file in which the named worker saves its progress on the drive with the given
 // ID. The file is in the data directory.
-func (w *Work) stateFile(worker string, id layout.StoreID) string {
+func (w *Work) stateFile(worker string, id layout.DriveID) string {
 	name := worker + ".json" // used for the drive inside the data directory; the file names for other drives include the drive's ID
-	if id != w.cfg.Dir.Identity().Store {
+	if id != w.cfg.Dir.Identity().Drive {
 		name = fmt.Sprintf("%s-%s.json", worker, id)
 	}
 	return filepath.Join(w.cfg.DataDir, name)
@@ -198,12 +198,12 @@ func (w *Work) Reencoded() (sum repair.ReencoderState) {
 
 // ScrubRequest asks the node that owns a drive to scrub the whole drive now.
 type ScrubRequest struct {
-	Store layout.StoreID `json:"store"`
+	Drive layout.DriveID `json:"store"`
 }
 
 // HandleScrub serves calls.Scrub. It starts the scrub without waiting for it, and fails if the drive is not open.
 func (w *Work) HandleScrub(_ context.Context, _ layout.NodeID, req ScrubRequest) (struct{}, error) {
-	d, ours := w.cfg.Drives.Get(req.Store)
+	d, ours := w.cfg.Drives.Get(req.Drive)
 	if !ours {
 		return struct{}{}, errors.New("it is not open")
 	}

@@ -36,7 +36,7 @@ func (w *Work) Freeing(nodes []admin.Node) admin.Freeing {
 	var needed int64
 	t, _ := w.cfg.Registry.LocalTopology()
 	for _, s := range t.Stores {
-		if view.Stores[s.ID].Alive {
+		if view.Drives[s.ID].Alive {
 			needed += drives.Hysteresis(s.CapacityBytes)
 		}
 	}
@@ -78,7 +78,7 @@ func (w *Work) forecastGarbage(blocked bool) repair.Forecast {
 func allDrivesDelete(view *layout.View) bool {
 	for _, g := range view.Groups {
 		for _, id := range g.Slots {
-			if s := view.Stores[id]; !g.Ended && !id.IsZero() && !s.Writable && !s.Full {
+			if s := view.Drives[id]; !g.Ended && !id.IsZero() && !s.Writable && !s.Full {
 				return false
 			}
 		}

@@ -35,21 +35,21 @@ type chunkHolders struct{ *Work }
 //   - The cluster has changed to the scheme 1+0 (a single copy), so the drive might never be needed again.
 //
 // If the drive returns, its scan for orphans deletes the chunk, because no record references the chunk.
-func (w chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
-	store, known := w.cfg.View.Holders.ID(l, i)
+func (w chunkHolders) Holder(l layout.Layout, i int) (layout.DriveID, bool) {
+	drive, known := w.cfg.View.Holders.ID(l, i)
 	view := w.cfg.View.Current()
-	if g, _ := view.GroupOf(l); !known || !g.Old || view.Stores[store].Alive {
-		return store, known
+	if g, _ := view.GroupOf(l); !known || !g.Old || view.Drives[drive].Alive {
+		return drive, known
 	}
-	if t, _ := w.cfg.Registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(store).State >= metadata.DutyOut {
-		return layout.StoreID{}, true
+	if t, _ := w.cfg.Registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(drive).State >= metadata.DutyOut {
+		return layout.DriveID{}, true
 	}
-	return store, true
+	return drive, true
 }
 
 // dropRequest asks a node to delete chunks from one of its drives. The response is a dropReply.
 type dropRequest struct {
-	Store  layout.StoreID `json:"store"`
+	Drive  layout.DriveID `json:"store"`
 	Chunks []dropChunk    `json:"chunks"`
 }
 
@@ -65,15 +65,15 @@ type dropReply struct {
 
 // Drop implements repair.Stores. It deletes chunks from a drive of this or another node, and reports for each
 // chunk whether it is gone.
-func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
-	if d, ours := w.cfg.Drives.Get(store); ours {
+func (w chunkHolders) Drop(ctx context.Context, drive layout.DriveID, chunks []repair.Chunk) ([]bool, error) {
+	if d, ours := w.cfg.Drives.Get(drive); ours {
 		return w.drop(ctx, d, chunks), ctx.Err()
 	}
-	state, ok := w.cfg.View.Current().Stores[store]
+	state, ok := w.cfg.View.Current().Drives[drive]
 	if !ok {
-		return nil, fmt.Errorf("drive %s is not known to this node yet: %w", store, chunkstore.ErrUnavailable)
+		return nil, fmt.Errorf("drive %s is not known to this node yet: %w", drive, chunkstore.ErrUnavailable)
 	}
-	req := dropRequest{Store: store, Chunks: make([]dropChunk, len(chunks))}
+	req := dropRequest{Drive: drive, Chunks: make([]dropChunk, len(chunks))}
 	for i, chunk := range chunks {
 		req.Chunks[i] = dropChunk{chunk.ID.Attempt, chunk.ID.Index, chunk.Bytes}
 	}
@@ -83,9 +83,9 @@ func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []r
 
 // HandleDrop serves calls.Drop, with which the leader deletes garbage from a drive of this node.
 func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest) (dropReply, error) {
-	d, ours := w.cfg.Drives.Get(req.Store)
+	d, ours := w.cfg.Drives.Get(req.Drive)
 	if !ours {
-		return dropReply{}, fmt.Errorf("drive %s is not on this node: %w", req.Store, chunkstore.ErrUnavailable)
+		return dropReply{}, fmt.Errorf("drive %s is not on this node: %w", req.Drive, chunkstore.ErrUnavailable)
 	}
 	chunks := make([]repair.Chunk, len(req.Chunks))
 	for i, c := range req.Chunks {
@@ -129,7 +129,7 @@ func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk)
 func (w *Work) OwnGarbage() (all repair.Amount) {
 	survey, err := w.Garbage.RecentSurvey()
 	for _, d := range w.cfg.Drives.List() {
-		if own := survey.Stores[d.ID()]; err == nil && own != nil {
+		if own := survey.Drives[d.ID()]; err == nil && own != nil {
 			all.Chunks, all.Bytes = all.Chunks+own.Chunks, all.Bytes+own.Bytes
 		}
 	}
@@ -138,7 +138,7 @@ func (w *Work) OwnGarbage() (all repair.Amount) {
 
 // GarbageWith estimates the contents of the garbage queue as if it had another grace period.
 func (w *Work) GarbageWith(grace time.Duration) (repair.Survey, error) {
-	cfg := repair.CollectorConfig{Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w}, Grace: grace}
+	cfg := repair.CollectorConfig{Queue: garbageQueue{w.cfg.Registry}, Drives: chunkHolders{w}, Grace: grace}
 	return repair.NewCollector(cfg).RecentSurvey()
 }
 

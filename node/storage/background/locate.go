@@ -11,9 +11,9 @@ import (
 )
 
 // Locate asks a drive of this or another node which of the chunks it has. It is a plan.Locator.
-func (w *Work) Locate(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) ([]plan.Presence, error) {
-	request := newChunkList(store, ids)
-	node := w.cfg.View.Current().Stores[store].Node
+func (w *Work) Locate(ctx context.Context, drive layout.DriveID, ids []layout.ChunkID) ([]plan.Presence, error) {
+	request := newChunkList(drive, ids)
+	node := w.cfg.View.Current().Drives[drive].Node
 	if node == w.cfg.Calls.Self {
 		return w.HandleLocate(ctx, node, request)
 	}
@@ -25,9 +25,9 @@ func (w *Work) HandleLocate(_ context.Context, _ layout.NodeID, request chunkLis
 	if len(request.Chunks) > plan.MaxLocated {
 		return nil, fmt.Errorf("cannot locate %d chunks; the maximum is %d", len(request.Chunks), plan.MaxLocated)
 	}
-	d, open := w.cfg.Drives.Get(request.Store)
+	d, open := w.cfg.Drives.Get(request.Drive)
 	if !open || !d.Present() {
-		return nil, fmt.Errorf("drive %s: %w", request.Store, chunkstore.ErrUnavailable)
+		return nil, fmt.Errorf("drive %s: %w", request.Drive, chunkstore.ErrUnavailable)
 	}
 	damaged, allKnown := d.Workers().Healer.Damaged()
 	response := make([]plan.Presence, len(request.Chunks))

@@ -11,8 +11,8 @@ import (
 
 // prefetch asks a drive of this or another node to read the given chunks into the page cache. It waits until the
 // drive has been given the request, but not until the data has been read.
-func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
-	if d, ours := w.cfg.Drives.Get(store); ours {
+func (w *Work) prefetch(ctx context.Context, drive layout.DriveID, ids []layout.ChunkID) error {
+	if d, ours := w.cfg.Drives.Get(drive); ours {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -24,7 +24,7 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 		}
 		return ctx.Err()
 	}
-	_, err := calls.Ask[struct{}](ctx, w.cfg.Calls, w.cfg.View.Current().Stores[store].Node, calls.Prefetch, newChunkList(store, ids))
+	_, err := calls.Ask[struct{}](ctx, w.cfg.Calls, w.cfg.View.Current().Drives[drive].Node, calls.Prefetch, newChunkList(drive, ids))
 	return err
 }
 
@@ -33,7 +33,7 @@ func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request chun
 	if len(request.Chunks) > repair.MaxPrefetchChunks {
 		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)
 	}
-	if d, ours := w.cfg.Drives.Get(request.Store); ours {
+	if d, ours := w.cfg.Drives.Get(request.Drive); ours {
 		d.Prefetch(ctx, request.ids())
 	}
 	return struct{}{}, nil

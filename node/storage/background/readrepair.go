@@ -75,7 +75,7 @@ func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect, corrupt bool
 	defer cancel()
 	b, err := json.Marshal(suspectReport{Suspect: x, Attempt: x.Chunk.Attempt, Index: x.Chunk.Index, Corrupt: corrupt})
 	if err == nil {
-		_, err = w.cfg.Calls.Peers.Call(ctx, w.cfg.View.Current().Stores[holder].Node, calls.Suspect, b)
+		_, err = w.cfg.Calls.Peers.Call(ctx, w.cfg.View.Current().Drives[holder].Node, calls.Suspect, b)
 	}
 	if err != nil {
 		w.cfg.Logger.Debug("cannot report an unreadable chunk to its node", "chunk", x.Chunk, "err", err)

@@ -14,14 +14,14 @@ func (w *Work) FreeAttempts(
 	if err := w.cfg.Gate.MayFree(ctx); err != nil {
 		return nil, err
 	}
-	cfg := repair.CollectorConfig{Queue: garbageQueue{w.cfg.Registry}, Stores: onlineHolders{chunkHolders{w}}, Logger: w.cfg.Logger}
+	cfg := repair.CollectorConfig{Queue: garbageQueue{w.cfg.Registry}, Drives: onlineHolders{chunkHolders{w}}, Logger: w.cfg.Logger}
 	return repair.FreeAttempts(ctx, cfg, attempts, since)
 }
 
 // onlineHolders leaves the chunks of offline drives in the queue, without waiting for a response.
 type onlineHolders struct{ chunkHolders }
 
-func (w onlineHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
-	store, known := w.chunkHolders.Holder(l, i)
-	return store, known && (store.IsZero() || w.cfg.View.Current().Stores[store].Alive)
+func (w onlineHolders) Holder(l layout.Layout, i int) (layout.DriveID, bool) {
+	drive, known := w.chunkHolders.Holder(l, i)
+	return drive, known && (drive.IsZero() || w.cfg.View.Current().Drives[drive].Alive)
 }

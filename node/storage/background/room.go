@@ -39,7 +39,7 @@ func shortageOf(d *drives.Drive) repair.Shortage {
 	if err != nil || free >= low {
 		return repair.Shortage{}
 	}
-	return repair.Shortage{Store: d.ID(), Wanted: 2*low - free, Lacks: max(0, drives.Hysteresis(space.CapacityBytes)+1-free)}
+	return repair.Shortage{Drive: d.ID(), Wanted: 2*low - free, Lacks: max(0, drives.Hysteresis(space.CapacityBytes)+1-free)}
 }
 
 // watchSpace keeps deleted data from filling this node's drives.
@@ -95,10 +95,10 @@ func (w *Work) HandleFreeFor(ctx context.Context, _ layout.NodeID, short repair.
 }
 
 // HandleMakeRoom serves calls.MakeRoom. It also reports space as freed if the drive already had enough.
-func (w *Work) HandleMakeRoom(ctx context.Context, _ layout.NodeID, store layout.StoreID) (repair.Room, error) {
-	d, ours := w.cfg.Drives.Get(store)
+func (w *Work) HandleMakeRoom(ctx context.Context, _ layout.NodeID, drive layout.DriveID) (repair.Room, error) {
+	d, ours := w.cfg.Drives.Get(drive)
 	if !ours {
-		return repair.Room{}, fmt.Errorf("drive %s is not on this node: %w", store, chunkstore.ErrUnavailable)
+		return repair.Room{}, fmt.Errorf("drive %s is not on this node: %w", drive, chunkstore.ErrUnavailable)
 	}
 	room := w.makeRoom(ctx, d)
 	if shortageOf(d).Lacks == 0 {
@@ -127,14 +127,14 @@ func (w *Work) AwaitSpace(ctx context.Context, fits func() bool) {
 
 // askFullDrives has room made on the drives that this node takes for full.
 func (w *Work) askFullDrives(ctx context.Context) []repair.Room {
-	var full []layout.StoreState
-	for _, s := range w.cfg.View.Current().Stores {
+	var full []layout.DriveStatus
+	for _, s := range w.cfg.View.Current().Drives {
 		if s.Full {
 			full = append(full, s)
 		}
 	}
-	question := calls.Question[layout.StoreID, repair.Room]{Service: calls.MakeRoom, Local: w.HandleMakeRoom, Timeout: uploadWait}
-	return fanout.Map(full, func(s layout.StoreState) repair.Room {
+	question := calls.Question[layout.DriveID, repair.Room]{Service: calls.MakeRoom, Local: w.HandleMakeRoom, Timeout: uploadWait}
+	return fanout.Map(full, func(s layout.DriveStatus) repair.Room {
 		return w.fullDrives.ask(ctx, s.ID, func() repair.Room {
 			room, _ := question.AskOne(ctx, w.cfg.Calls, s.Node, s.ID) // a node that cannot help leaves the drive full
 			return room

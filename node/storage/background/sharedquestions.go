@@ -21,7 +21,7 @@ const (
 // sharedQuestions lets all who want room on the same drive share one request, so that a flood of uploads to a full
 // cluster costs little. The zero value is ready.
 type sharedQuestions struct {
-	byDrive sync.Map // from layout.StoreID to *sharedQuestion
+	byDrive sync.Map // from layout.DriveID to *sharedQuestion
 }
 
 type sharedQuestion struct {
@@ -31,7 +31,7 @@ type sharedQuestion struct {
 }
 
 // ask returns the result of a request that began after ask was called, and so has seen every earlier delete.
-func (qs *sharedQuestions) ask(ctx context.Context, drive layout.StoreID, request func() repair.Room) repair.Room {
+func (qs *sharedQuestions) ask(ctx context.Context, drive layout.DriveID, request func() repair.Room) repair.Room {
 	arrived := time.Now()
 	found, _ := qs.byDrive.LoadOrStore(drive, &sharedQuestion{turn: semaphore.NewWeighted(1)})
 	q, _ := found.(*sharedQuestion)

@@ -82,10 +82,10 @@ func New(cfg Config) *Work {
 	w.Tasks = schedule.New(w.cfg.Now, statefile.Load[map[string]schedule.State](w.cfg.Logger, filepath.Join(w.cfg.DataDir, tasksFile)))
 	w.lostParts = w.openLostParts()
 	w.Garbage = repair.NewCollector(repair.CollectorConfig{
-		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w},
+		Queue: garbageQueue{w.cfg.Registry}, Drives: chunkHolders{w},
 		Leads:     func() bool { return w.cfg.Registry.Leads() && w.cfg.Gate.KnownHold(nil) == nil },
 		LiveGrace: w.cfg.GCGrace, LiveInterval: w.cfg.GCInterval, CommitsAtOnce: 8, Readers: w.askReaders, Logger: w.cfg.Logger,
-		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.StoreID{}, reason) },
+		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.DriveID{}, reason) },
 	})
 	w.walker = repair.NewWalker(repair.WalkerConfig{
 		Records: w.cfg.Registry, Garbage: w.cfg.Registry, View: w.cfg.View.Current, Now: w.cfg.Registry.Now,

@@ -25,12 +25,12 @@ type backlog struct {
 	// narrow is the same for the parts that were written with a smaller scheme than usual.
 	narrow Progress
 
-	drives     map[layout.StoreID]driveBacklog // the share of each local drive in heal
+	drives     map[layout.DriveID]driveBacklog // the share of each local drive in heal
 	newestMove layout.RegistryTime
 }
 
 // lacks adds bytes that are missing from a local drive.
-func (b *backlog) lacks(drive layout.StoreID, bytes int64) {
+func (b *backlog) lacks(drive layout.DriveID, bytes int64) {
 	b.heal.Left += bytes
 	b.drives[drive] = driveBacklog{left: b.drives[drive].left + bytes}
 }
@@ -70,15 +70,15 @@ type backlogCounter struct {
 	written int64     // total bytes that healing had written on this node when `last` was computed
 
 	scan        backlogScan                    // for the census in progress
-	scanWritten map[layout.StoreID]healerBytes // what each healer had written when that census began
+	scanWritten map[layout.DriveID]healerBytes // what each healer had written when that census began
 }
 
 // healerBytes are the totals of one healer. They differ by the chunks in progress, which a census finds missing.
 type healerBytes struct{ committed, received int64 }
 
 func (c *backlogCounter) begin() {
-	c.scan = backlogScan{view: c.cfg.View.Current(), own: map[layout.StoreID]chunkIndex{}, leaving: map[layout.StoreID]bool{}}
-	c.scanWritten = map[layout.StoreID]healerBytes{}
+	c.scan = backlogScan{view: c.cfg.View.Current(), own: map[layout.DriveID]chunkIndex{}, leaving: map[layout.DriveID]bool{}}
+	c.scanWritten = map[layout.DriveID]healerBytes{}
 	for _, s := range c.cfg.Drives.List() {
 		c.scan.own[s.ID()] = s
 		healer := s.Workers().Healer
@@ -86,7 +86,7 @@ func (c *backlogCounter) begin() {
 	}
 	topology, _ := c.cfg.Registry.LocalTopology()
 	for _, drive := range topology.Duties {
-		c.scan.leaving[drive.Store] = drive.State != metadata.DutyIn
+		c.scan.leaving[drive.Drive] = drive.State != metadata.DutyIn
 	}
 }
 
@@ -101,8 +101,8 @@ type chunkIndex interface {
 // `leaving` is true for every drive in the cluster that is draining, out or dead.
 type backlogScan struct {
 	view    *layout.View
-	own     map[layout.StoreID]chunkIndex
-	leaving map[layout.StoreID]bool
+	own     map[layout.DriveID]chunkIndex
+	leaving map[layout.DriveID]bool
 }
 
 // estimate computes the backlog from tallies, each of which counts the parts that share a layout.
@@ -115,8 +115,8 @@ type backlogScan struct {
 //     chunk size. The drive also has the chunks of the slots that are leaving it.
 func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	type expected struct{ chunks, bytes, notDurable, leaving int64 }
-	b.drives = map[layout.StoreID]driveBacklog{}
-	drives := map[layout.StoreID]*expected{}
+	b.drives = map[layout.DriveID]driveBacklog{}
+	drives := map[layout.DriveID]*expected{}
 	for id := range s.own {
 		drives[id] = &expected{}
 	}
@@ -153,7 +153,7 @@ func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 
 // missing returns the drives of this node that lack their chunk of the part with layout l. It ignores drives in
 // s.leaving.
-func (s *backlogScan) missing(l layout.Layout) (drives []layout.StoreID) {
+func (s *backlogScan) missing(l layout.Layout) (drives []layout.DriveID) {
 	group, known := s.view.GroupOf(l)
 	if !known {
 		return nil

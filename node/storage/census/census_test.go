@@ -82,12 +82,12 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 
 // conclusions returns everything that the census and the safety checks of package plan compute from tallies.
 func conclusions(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
-	left := plan.ViewWithout(t.Groups, nodes, []layout.StoreID{{2}, {3}})
+	left := plan.ViewWithout(t.Groups, nodes, []layout.DriveID{{2}, {3}})
 	census := layout.Census{}
 	for _, tally := range tallies {
 		census.Add(tally)
 	}
-	scan := backlogScan{view: left, own: map[layout.StoreID]chunkIndex{{4}: countedDrive{}}, leaving: map[layout.StoreID]bool{{5}: true}}
+	scan := backlogScan{view: left, own: map[layout.DriveID]chunkIndex{{4}: countedDrive{}}, leaving: map[layout.DriveID]bool{{5}: true}}
 	work := scan.estimate(tallies)
 	work.narrow = Progress{} // it goes by the average size of a tally's parts
 	return []any{census.BySpare(left), plan.SlotBytes(tallies, t.Groups), work}
@@ -151,7 +151,7 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	expired, cancel := context.WithCancel(ctx) // leaves no time to examine parts
 	cancel()
 	problems := func(count plan.PartCounter) int {
-		s, loss := r.safety(ctx, count), plan.Loss{Drives: []layout.StoreID{{2}, {3}}}
+		s, loss := r.safety(ctx, count), plan.Loss{Drives: []layout.DriveID{{2}, {3}}}
 		if examined, err := s.Without(ctx, loss); !examined.AllReadable || err != nil {
 			t.Errorf("with time to examine the parts: %+v, %v", examined, err)
 		}
@@ -163,8 +163,8 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	}
 	got := map[string]int{
 		"stop": problems(r.PartTallies),
-		"out":  problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyOut)),
-		"dead": problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // this check scans the part records instead of the index
+		"out":  problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DutyOut)),
+		"dead": problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DutyDead)), // this check scans the part records instead of the index
 	}
 	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 1, IndexProblems: []string{"a wrong counter"}}))
 	got["stop, after a failed audit"] = problems(r.PartTallies) // the index is no longer trusted, so the part records are scanned
@@ -189,14 +189,14 @@ type countedDrive struct {
 func (d countedDrive) Usage() chunkstore.Usage { return chunkstore.Usage{Chunks: d.chunks} }
 
 func TestBacklogOfALargeDriveIsEstimated(t *testing.T) {
-	drive := layout.StoreID{1}
-	view := &layout.View{Groups: []layout.Group{{Slots: []layout.StoreID{drive, {2}}}}}
+	drive := layout.DriveID{1}
+	view := &layout.View{Groups: []layout.Group{{Slots: []layout.DriveID{drive, {2}}}}}
 	tallies := []layout.Tally{
 		{Layout: layout.Layout{Slots: []uint8{0, 1}, Durable: 0b11}, Parts: 900, ChunkBytes: 9000},
 		{Layout: layout.Layout{Slots: []uint8{0, 1}, Durable: 0b10}, Parts: 100, ChunkBytes: 1000},
 	}
 	for chunks, want := range map[int]int64{0: 10_000, 500: 5000, 900: 1000, 5000: 1000} {
-		scan := backlogScan{view: view, own: map[layout.StoreID]chunkIndex{drive: countedDrive{chunks: chunks}}}
+		scan := backlogScan{view: view, own: map[layout.DriveID]chunkIndex{drive: countedDrive{chunks: chunks}}}
 		if got := scan.estimate(tallies).heal.Left; got != want {
 			t.Errorf("with %d chunks, %d bytes are left, want %d", chunks, got, want)
 		}

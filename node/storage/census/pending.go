@@ -17,7 +17,7 @@ import (
 // while there is work.
 type Pending struct {
 	// Skipped counts the chunks of each drive that are not recorded as durable, except in slots that are moving.
-	Skipped map[layout.StoreID]int64
+	Skipped map[layout.DriveID]int64
 	// Narrow counts the parts that have a smaller scheme than usual.
 	Narrow int64
 }
@@ -79,7 +79,7 @@ type pendingRecords interface {
 // they can include deleted parts, which nobody heals, and can count a narrow part together with smaller parts for
 // which its scheme is the usual one.
 func countPending(records pendingRecords, groups []layout.Group, tallies []layout.Tally) (Pending, error) {
-	p := Pending{Skipped: map[layout.StoreID]int64{}}
+	p := Pending{Skipped: map[layout.DriveID]int64{}}
 	index := pendingIndex{records: records, budget: pendingBudget}
 	for _, t := range tallies {
 		recorded := t.Layout.Group

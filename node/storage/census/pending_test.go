@@ -31,7 +31,7 @@ func TestPendingWorkIsThatOfLiveParts(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want %+v", when, got, err, want)
 		}
 	}
-	both := Pending{Skipped: map[layout.StoreID]int64{{3}: 1}, Narrow: 1}
+	both := Pending{Skipped: map[layout.DriveID]int64{{3}: 1}, Narrow: 1}
 	check("at first", both)
 	r.must(r.DeleteObject(ctx, "b", "skipped"))
 	r.must(r.DeleteObject(ctx, "b", "narrow"))

@@ -20,7 +20,7 @@ type Report struct {
 
 // DriveReport is what a drive lacked at the last census, brought up to date with what it has received since.
 type DriveReport struct {
-	Store layout.StoreID `json:"store"`
+	Drive layout.DriveID `json:"store"`
 	Done  int64          `json:"done,omitempty"`
 	// Left can be negative if the drive has received slots that moved after Report.NewestMove.
 	Left int64 `json:"left,omitempty"`
@@ -47,7 +47,7 @@ func (ct *Counter) Report() *Report {
 		since := counted.receivedSince(healer.Received())
 		pass, _ := healer.Last()
 		r.Drives = append(r.Drives, DriveReport{
-			Store:   s.ID(),
+			Drive:   s.ID(),
 			Done:    counted.done + since,
 			Left:    counted.left - since,
 			Blocked: pass.Left > 0 && since == 0 && time.Since(counted.active) > blockedAfter,

@@ -77,17 +77,17 @@ type routineRegistry struct {
 func newRoutineRegistry(t *testing.T) *routineRegistry {
 	r := &routineRegistry{Registry: metadatatest.New(t, metadata.Version7), t: t, chunks: map[layout.ChunkID]bool{}}
 	for i := range byte(7) {
-		node, store := layout.NodeID{i + 1}, layout.StoreID{i + 1}
+		node, drive := layout.NodeID{i + 1}, layout.DriveID{i + 1}
 		var err error
-		r.incarnation, err = r.StartNode(t.Context(), metadata.StartNode{Request: layout.NewRequestID(), Node: node, Stores: []metadata.Store{{ID: store, CapacityBytes: 1 << 50}}})
+		r.incarnation, err = r.StartNode(t.Context(), metadata.StartNode{Request: layout.NewRequestID(), Node: node, Stores: []metadata.Drive{{ID: drive, CapacityBytes: 1 << 50}}})
 		r.must(err)
-		r.nodes = append(r.nodes, admin.Node{ID: node, Stores: []admin.Store{{ID: store, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 50}}})
+		r.nodes = append(r.nodes, admin.Node{ID: node, Stores: []admin.Store{{ID: drive, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 50}}})
 	}
 	groups := make([]layout.Group, routineGroups)
 	for i := range groups {
 		groups[i].ID, groups[i].Epoch = layout.GroupID(i), 1
 		for slot := range routineScheme.Total() {
-			groups[i].Slots = append(groups[i].Slots, layout.StoreID{byte((i+slot)%7 + 1)})
+			groups[i].Slots = append(groups[i].Slots, layout.DriveID{byte((i+slot)%7 + 1)})
 		}
 	}
 	r.must(r.CreateGroups(t.Context(), routineScheme, groups))
@@ -130,17 +130,17 @@ func (r *routineRegistry) deleteOldest(objects int) {
 }
 
 // Holder implements repair.Stores.
-func (*routineRegistry) Holder(layout.Layout, int) (layout.StoreID, bool) {
-	return layout.StoreID{1}, true
+func (*routineRegistry) Holder(layout.Layout, int) (layout.DriveID, bool) {
+	return layout.DriveID{1}, true
 }
 
 // Drop implements repair.Stores.
-func (*routineRegistry) Drop(_ context.Context, _ layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
+func (*routineRegistry) Drop(_ context.Context, _ layout.DriveID, chunks []repair.Chunk) ([]bool, error) {
 	return slices.Repeat([]bool{true}, len(chunks)), nil
 }
 
 func (r *routineRegistry) collector() *repair.Collector {
-	return repair.NewCollector(repair.CollectorConfig{Queue: r.Registry, Stores: r, Logger: slog.New(slog.DiscardHandler)})
+	return repair.NewCollector(repair.CollectorConfig{Queue: r.Registry, Drives: r, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func (r *routineRegistry) freeAll() {
@@ -189,7 +189,7 @@ func (r *routineRegistry) safety(ctx context.Context, count plan.PartCounter) pl
 
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
-	view, drive := plan.ViewWithout(topology.Groups, r.nodes, nil), layout.StoreID{1}
+	view, drive := plan.ViewWithout(topology.Groups, r.nodes, nil), layout.DriveID{1}
 	change := func(state metadata.DutyState) func() error {
 		return func() error {
 			_, _, err := plan.EvaluateDriveChange(ctx, r.safety(ctx, plan.CounterFor(r, topology, drive, state)), topology, admin.StoreDecision{Store: drive}, state)
@@ -202,7 +202,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			return err
 		},
 		"census and backlog": func() error {
-			_, err := read(ctx, r, &backlogScan{view: view, own: map[layout.StoreID]chunkIndex{drive: countedDrive{}}})
+			_, err := read(ctx, r, &backlogScan{view: view, own: map[layout.DriveID]chunkIndex{drive: countedDrive{}}})
 			return err
 		},
 		"slot sizes": func() error {
@@ -210,7 +210,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			return err
 		},
 		"check before a stop": func() error {
-			_, err := r.safety(ctx, r.PartTallies).Without(ctx, plan.Loss{Drives: []layout.StoreID{drive}})
+			_, err := r.safety(ctx, r.PartTallies).Without(ctx, plan.Loss{Drives: []layout.DriveID{drive}})
 			return err
 		},
 		"check before a drain":     change(metadata.DutyDraining),
@@ -266,7 +266,7 @@ func (o *onePass) PendingParts(group layout.GroupID, slot uint8, after *metadata
 
 // healerPass runs a healer for one routine pass. It does not run the repair.Walker, whose slow background scan
 // reads every part record by design.
-func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, drive layout.StoreID) error {
+func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, drive layout.DriveID) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	log := slog.New(slog.DiscardHandler)

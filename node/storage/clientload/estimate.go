@@ -23,7 +23,7 @@ import (
 func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed {
 	return layout.Speed{
 		Rebuild: mo.healLimit(policy, nodes),
-		Copy:    mo.yieldingRate(ctx, policy, nodes, repair.CopyStores),
+		Copy:    mo.yieldingRate(ctx, policy, nodes, repair.CopyDrives),
 		Link:    mo.cfg.LinkSpeed(),
 	}
 }
@@ -37,19 +37,19 @@ func (mo *Monitor) healLimit(policy metadata.RepairPolicy, nodes int) float64 {
 
 // Seconds estimates how long the nodes together need to read and write the given number of bytes as background
 // work. The estimate includes the pauses that the work makes for clients at the current load.
-func (mo *Monitor) Seconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
-	return int64(math.Round(float64(bytes) / float64(nodes) / mo.yieldingRate(ctx, policy, nodes, stores)))
+func (mo *Monitor) Seconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, drives int) int64 {
+	return int64(math.Round(float64(bytes) / float64(nodes) / mo.yieldingRate(ctx, policy, nodes, drives)))
 }
 
 // yieldingRate returns how many bytes per second one node reads and writes for background work that pauses to make
 // way for clients. The rate is limited by the hardware and by healLimit. It is reduced further according to the
 // current client load, unless an operator has given the work high priority (policy.Hurries).
-func (mo *Monitor) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, stores int) float64 {
+func (mo *Monitor) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, drives int) float64 {
 	view := mo.cfg.View()
-	hardware := layout.Speed{Link: mo.cfg.LinkSpeed()}.NodeRate(len(view.Stores), len(view.Nodes))
+	hardware := layout.Speed{Link: mo.cfg.LinkSpeed()}.NodeRate(len(view.Drives), len(view.Nodes))
 	bandwidth := min(mo.healLimit(policy, nodes), hardware)
 	if policy.Hurries {
 		return bandwidth
 	}
-	return 1 / (1/bandwidth + (repair.Slowdown(mo.Load(ctx), stores)-1)/hardware)
+	return 1 / (1/bandwidth + (repair.Slowdown(mo.Load(ctx), drives)-1)/hardware)
 }

@@ -24,7 +24,7 @@ import (
 // request is idempotent.
 type AddRequest struct {
 	Dir            string         `json:"dir"`
-	Replaces       layout.StoreID `json:"replaces,omitzero"` // the drive that the new one replaces, or zero
+	Replaces       layout.DriveID `json:"replaces,omitzero"` // the drive that the new one replaces, or zero
 	AllowUnmounted bool           `json:"allow_unmounted,omitempty"`
 	DryRun         bool           `json:"dry_run,omitempty"`
 }
@@ -88,7 +88,7 @@ var errAskAgain = errors.New("the request has ended")
 // drive there. It does not start to open or create a drive after ctx has ended, so that a slow drive is not added
 // after the operator's command has already failed.
 func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.AddedDrive, err error) {
-	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
+	cfg := dm.drivesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
 	bootWarnings, err := dm.checkNextBoot(ctx, req.Dir, !found.ID.IsZero(), err)
 	if err != nil {
@@ -130,7 +130,7 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.Ad
 }
 
 // openOrCreate opens the drive that examineDir has found, or creates one.
-func (dm *Manager) openOrCreate(cfg datadir.StoresConfig, found datadir.Store, req AddRequest) datadir.Store {
+func (dm *Manager) openOrCreate(cfg datadir.DrivesConfig, found datadir.Drive, req AddRequest) datadir.Drive {
 	if found.ID.IsZero() {
 		return cfg.Create(req.Dir, req.Replaces)
 	}
@@ -163,7 +163,7 @@ func (dm *Manager) sharingWarnings(req AddRequest, disk string, hardware Hardwar
 //
 // The operator may have unmounted a drive that the node still has open, and mounted another at the same path.
 // examineDir then closes the old drive.
-func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found datadir.Store, err error) {
+func (dm *Manager) examineDir(cfg datadir.DrivesConfig, req AddRequest) (found datadir.Drive, err error) {
 	switch info, err := os.Stat(req.Dir); {
 	case errors.Is(err, fs.ErrNotExist):
 		return found, errors.New("the directory does not exist; create it and mount the drive there. A container or a systemd service may see other paths than you")
@@ -182,7 +182,7 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 		return found, dm.checkExisting(found, req)
 	}
 	if unlisted := (datadir.UnlistedError{}); errors.As(found.Err, &unlisted) {
-		found.ID = unlisted.Store
+		found.ID = unlisted.Drive
 		return found, cmp.Or(dm.checkUnclaimed(unlisted.UsedDrive), dm.checkExisting(found, req))
 	}
 	if !errors.Is(found.Err, fs.ErrNotExist) {
@@ -192,15 +192,15 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	for _, d := range dm.List() {
 		drive.Others = append(drive.Others, d.realDir)
 	}
-	if len(drive.Others) >= gossip.MaxCompactStores {
-		return found, fmt.Errorf("a node can have at most %d drives; remove one first", gossip.MaxCompactStores)
+	if len(drive.Others) >= gossip.MaxCompactDrives {
+		return found, fmt.Errorf("a node can have at most %d drives; remove one first", gossip.MaxCompactDrives)
 	}
 	return found, cfg.CheckNew(drive)
 }
 
 // checkExisting is called if req.Dir already holds a drive of this node, as is normal when a request is repeated.
 // `found` is that drive. checkExisting returns nil if req can proceed with it.
-func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
+func (dm *Manager) checkExisting(found datadir.Drive, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
 	d, open := dm.Get(found.ID)
 	switch {
@@ -213,15 +213,15 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive remove"`, found.ID, req.Replaces)
 	case open && d.realDir != vfs.Resolve(req.Dir):
 		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(d.Dir))
-	case !open && len(dm.List()) >= gossip.MaxCompactStores:
-		return fmt.Errorf("a node can have at most %d drives; remove one first", gossip.MaxCompactStores)
+	case !open && len(dm.List()) >= gossip.MaxCompactDrives:
+		return fmt.Errorf("a node can have at most %d drives; remove one first", gossip.MaxCompactDrives)
 	}
 	return nil
 }
 
 // localState returns the state of one of this node's drives. It checks the drive directly, because the state in
 // gossip can be out of date.
-func (dm *Manager) localState(id layout.StoreID) admin.StoreState {
+func (dm *Manager) localState(id layout.DriveID) admin.StoreState {
 	switch d, open := dm.Get(id); {
 	case !open || d.absence() != nil:
 		return admin.StoreDown

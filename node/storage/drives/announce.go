@@ -64,22 +64,22 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 
 // announced holds the drive states from the previous call of announce.
 type announced struct {
-	states []gossip.StoreInfo // states of all open drives, and of closed drives that are fenced
+	states []gossip.DriveInfo // states of all open drives, and of closed drives that are fenced
 	// gossiped is the list that was sent to the other nodes. It may omit drives, because older cluster versions
 	// limit how many drives a node can announce.
-	gossiped []gossip.StoreInfo
+	gossiped []gossip.DriveInfo
 }
 
 // announce determines the state of each drive, and compares the states with the previous ones, which are in
 // `last`. It logs each change, gossips the list if it has changed, and stores the new states in `last`. manyDrives
-// says whether the cluster version allows announcing more than gossip.MaxStores drives.
+// says whether the cluster version allows announcing more than gossip.MaxDrives drives.
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
-	var infos []gossip.StoreInfo
+	var infos []gossip.DriveInfo
 	for _, d := range drives.open {
 		before := d.fill
-		info := gossip.StoreInfo{ID: d.ID(), State: d.state()}
-		if infos = append(infos, info); info.State == gossip.StoreMissing {
+		info := gossip.DriveInfo{ID: d.ID(), State: d.state()}
+		if infos = append(infos, info); info.State == gossip.DriveMissing {
 			ds.reportMissing(d)
 		} else {
 			d.reportedMissing.Store(false)
@@ -93,13 +93,13 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	}
 	for _, c := range drives.closed {
 		if c.fenced() {
-			infos = append(infos, gossip.StoreInfo{ID: c.ID, State: gossip.StoreFenced})
+			infos = append(infos, gossip.DriveInfo{ID: c.ID, State: gossip.DriveFenced})
 		}
 	}
 	last.states = infos
 	if now := ds.announcement(infos, t, manyDrives); !slices.Equal(now, last.gossiped) {
 		last.gossiped = now
-		if err := ds.cfg.Gossip.Update(func(self *gossip.Member) { self.Stores = now }); err != nil {
+		if err := ds.cfg.Gossip.Update(func(self *gossip.Member) { self.Drives = now }); err != nil {
 			ds.cfg.Logger.Warn("cannot announce drive states to other nodes", "err", err)
 		}
 	}
@@ -116,29 +116,29 @@ func (ds *Set) reportMissing(d *Drive) {
 	}
 	if !d.reportedMissing.Swap(true) {
 		ds.cfg.Logger.Error(message, "store", d.ID(), "dir", d.Dir, "err", why)
-		ds.cfg.Events.Record(metadata.EventStoreMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
+		ds.cfg.Events.Record(metadata.EventDriveMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
 	}
 }
 
 // state returns the state to announce for the drive. It also updates d.fill, which says how full the drive is.
 // While a drive is announced as missing, other nodes treat it as if this node had started without it.
-func (d *Drive) state() gossip.StoreState {
+func (d *Drive) state() gossip.DriveStatus {
 	if d.absence() != nil {
-		return gossip.StoreMissing
+		return gossip.DriveMissing
 	}
 	if err := d.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
-		return gossip.StoreFenced
+		return gossip.DriveFenced
 	} else if err != nil { // the drive has just been closed
-		return gossip.StoreMissing
+		return gossip.DriveMissing
 	}
 	if space, err := d.LastSpace(); err == nil {
 		space.FreeBytes -= d.KeptFree()
 		d.fill = d.fill.next(space)
 	}
 	if d.fill == fillFull {
-		return gossip.StoreFull
+		return gossip.DriveFull
 	}
-	return gossip.StoreWritable
+	return gossip.DriveWritable
 }
 
 // saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
@@ -171,16 +171,16 @@ func (dm *Manager) saveDriveStates() {
 // marked dead and has no slots (positions in placement groups) left. The node can then start without that drive.
 func (dm *Manager) saveRetired(t metadata.Topology) {
 	id := dm.cfg.Dir.Identity()
-	var retired layout.StoreID
-	if t.Duty(id.Store).State == metadata.DutyDead {
-		if slots := plan.CountSlots(t)[id.Store]; slots.Held+slots.Leaving == 0 {
-			retired = id.Store
+	var retired layout.DriveID
+	if t.Duty(id.Drive).State == metadata.DutyDead {
+		if slots := plan.CountSlots(t)[id.Drive]; slots.Held+slots.Leaving == 0 {
+			retired = id.Drive
 		}
 	}
 	if retired == id.Retired {
 		return
 	}
 	if err := dm.cfg.Dir.Update(func(id *datadir.Identity) { id.Retired = retired }); err != nil {
-		dm.cfg.Logger.Warn("cannot save a drive's state in node.json", "store", id.Store, "err", err)
+		dm.cfg.Logger.Warn("cannot save a drive's state in node.json", "store", id.Drive, "err", err)
 	}
 }

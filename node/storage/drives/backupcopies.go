@@ -182,8 +182,8 @@ func (c *backupCopier) copyToEnough(ctx context.Context, goal copyGoal, candidat
 
 // spreadOverDisks offers drives to `use` until it has accepted count of them. It prefers the disks that have neither
 // the data directory nor an accepted drive. The order is otherwise that of the IDs, so a restart moves nothing.
-func spreadOverDisks[D interface{ ID() layout.StoreID }](drives []D, h Hardware, count int, use func(D) bool) {
-	disks := map[layout.StoreID]string{}
+func spreadOverDisks[D interface{ ID() layout.DriveID }](drives []D, h Hardware, count int, use func(D) bool) {
+	disks := map[layout.DriveID]string{}
 	for _, d := range h.Drives {
 		disks[d.ID] = d.Disk
 	}

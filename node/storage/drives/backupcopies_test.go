@@ -10,7 +10,7 @@ import (
 
 type numberedDrive byte
 
-func (d numberedDrive) ID() layout.StoreID { return layout.StoreID{byte(d)} }
+func (d numberedDrive) ID() layout.DriveID { return layout.DriveID{byte(d)} }
 
 func TestBackupCopiesPreferDistinctDisks(t *testing.T) {
 	h := Hardware{Data: admin.DriveVolume{Disk: "data"}}

@@ -42,7 +42,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 	failed := fenced != nil || d.absentFor() > 0
 	// The drive in the data directory stays open even if it is not needed. Closing it has no benefit, because the
 	// operator cannot unmount that file system while the node runs.
-	if dm.unfencing.running(d.ID()) || dm.needsDrive(d.ID(), failed) || !d.separate && d.ID() == dm.cfg.Dir.Identity().Store {
+	if dm.unfencing.running(d.ID()) || dm.needsDrive(d.ID(), failed) || !d.separate && d.ID() == dm.cfg.Dir.Identity().Drive {
 		d.unneededSince = time.Time{}
 		return nil
 	}
@@ -70,7 +70,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 
 // needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. `failed` is true if the
 // drive is fenced or hangs.
-func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
+func (dm *Manager) needsDrive(id layout.DriveID, failed bool) bool {
 	if !dm.open.Attempts.Begun() { // the node has not registered itself yet, so its copy of the registry may be out of date
 		return true
 	}
@@ -88,7 +88,7 @@ func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
 //     slot that another drive could take over, because the new holder would copy the slot's chunks from the dead
 //     drive.
 //   - Every other drive is needed.
-func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
+func driveNeeded(t metadata.Topology, id layout.DriveID, failed bool) bool {
 	switch state := t.Duty(id).State; {
 	case state == metadata.DutyOut && failed:
 		slots := plan.CountSlots(t)[id]
@@ -100,7 +100,7 @@ func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 	}
 	candidates := plan.Candidates(t)
 	return plan.CountSlots(t)[id].Leaving > 0 || slices.ContainsFunc(plan.NeededGroups(t), func(g layout.Group) bool {
-		return slices.Contains(g.Slots, id) && slices.ContainsFunc(candidates, func(c layout.Candidate) bool { return !slices.Contains(g.Slots, c.Store) })
+		return slices.Contains(g.Slots, id) && slices.ContainsFunc(candidates, func(c layout.Candidate) bool { return !slices.Contains(g.Slots, c.Drive) })
 	})
 }
 
@@ -112,7 +112,7 @@ func (dm *Manager) closeDrive(d *Drive, why error) {
 		fence = err
 	}
 	failed := fence != nil || d.gone.Load() == nil && d.absentFor() > 0
-	if !dm.table.remove(d, closedDrive{Store: datadir.Store{ID: d.ID(), Dir: d.Dir, Err: why}, since: dm.cfg.Now().Add(-d.absentFor()), failed: failed, fence: fence}) {
+	if !dm.table.remove(d, closedDrive{Drive: datadir.Drive{ID: d.ID(), Dir: d.Dir, Err: why}, since: dm.cfg.Now().Add(-d.absentFor()), failed: failed, fence: fence}) {
 		return
 	}
 	if d.gone.Load() != nil {

@@ -60,7 +60,7 @@ type Drive struct {
 	unneededSince   time.Time   // when the cluster stopped needing the drive, or zero while it is needed; used only by Manager.Run
 }
 
-func (ds *Set) newDrive(opened datadir.Store) *Drive {
+func (ds *Set) newDrive(opened datadir.Drive) *Drive {
 	ds.recordLabel(opened)
 	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, Drive.checkPresence later finds and reports the cause
 	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened

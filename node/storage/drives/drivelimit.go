@@ -11,13 +11,13 @@ import (
 
 // This file limits the number of drives that a node uses until the cluster has been upgraded.
 //
-// A node with more than gossip.MaxStores drives must announce them through gossip in a compact format, which
-// requires cluster version 7. Below that version, the node announces and registers only gossip.MaxStores drives.
+// A node with more than gossip.MaxDrives drives must announce them through gossip in a compact format, which
+// requires cluster version 7. Below that version, the node announces and registers only gossip.MaxDrives drives.
 // The remaining drives are "held back": they stay unregistered, and so receive no data, until the node restarts in
 // an upgraded cluster.
 
 var errDriveHeldBack = fmt.Errorf("the drive is not used: more than %d drives per node need a finished upgrade (see partctl upgrade status); finish it, then restart this node",
-	gossip.MaxStores)
+	gossip.MaxDrives)
 
 // allowsManyDrives reports whether all nodes of the cluster can decode the compact format.
 func (dm *Manager) allowsManyDrives(t metadata.Topology) bool {
@@ -33,11 +33,11 @@ func (ds *Set) minVersionAllowsManyDrives() bool {
 
 // usableDrives returns the open drives that the node may announce and register. The argument `many` says whether
 // the compact format may be used. If it may, usableDrives returns all open drives. Otherwise it returns at most
-// gossip.MaxStores, chosen in this order: registered drives that are not marked dead, dead drives, unregistered
+// gossip.MaxDrives, chosen in this order: registered drives that are not marked dead, dead drives, unregistered
 // drives.
 func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 	open := ds.List()
-	if many || len(open) <= gossip.MaxStores {
+	if many || len(open) <= gossip.MaxDrives {
 		return open
 	}
 	rank := func(d *Drive) int {
@@ -49,19 +49,19 @@ func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 		}
 		return 0
 	}
-	return slices.SortedStableFunc(slices.Values(open), func(a, b *Drive) int { return cmp.Compare(rank(a), rank(b)) })[:gossip.MaxStores]
+	return slices.SortedStableFunc(slices.Values(open), func(a, b *Drive) int { return cmp.Compare(rank(a), rank(b)) })[:gossip.MaxDrives]
 }
 
 // announcement returns the list of drive states to gossip, given the states of all open drives. The argument
 // `many` says whether the compact format may be used.
-func (ds *Set) announcement(open []gossip.StoreInfo, t metadata.Topology, many bool) []gossip.StoreInfo {
-	if len(open) <= gossip.MaxStores {
+func (ds *Set) announcement(open []gossip.DriveInfo, t metadata.Topology, many bool) []gossip.DriveInfo {
+	if len(open) <= gossip.MaxDrives {
 		return open
 	}
 	infos := slices.Clone(open)
 	if !many {
 		usable := ds.usableDrives(t, false)
-		return slices.DeleteFunc(infos, func(info gossip.StoreInfo) bool {
+		return slices.DeleteFunc(infos, func(info gossip.DriveInfo) bool {
 			return !slices.ContainsFunc(usable, func(d *Drive) bool { return d.ID() == info.ID })
 		})
 	}
@@ -69,14 +69,14 @@ func (ds *Set) announcement(open []gossip.StoreInfo, t metadata.Topology, many b
 	// an open one, other nodes would think that the closed drive is open. The encoder chooses a hash function
 	// without collisions among the listed drives, so list the closed drives too.
 	for _, id := range ds.knownDrives() {
-		infos = withMissing(infos, gossip.StoreInfo{ID: id})
+		infos = withMissing(infos, gossip.DriveInfo{ID: id})
 	}
 	return infos
 }
 
 // withMissing appends the entry `missing` to infos, unless infos already lists a drive with that ID.
-func withMissing(infos []gossip.StoreInfo, missing gossip.StoreInfo) []gossip.StoreInfo {
-	if slices.ContainsFunc(infos, func(info gossip.StoreInfo) bool { return info.ID == missing.ID }) {
+func withMissing(infos []gossip.DriveInfo, missing gossip.DriveInfo) []gossip.DriveInfo {
+	if slices.ContainsFunc(infos, func(info gossip.DriveInfo) bool { return info.ID == missing.ID }) {
 		return infos
 	}
 	return append(infos, missing)
@@ -84,7 +84,7 @@ func withMissing(infos []gossip.StoreInfo, missing gossip.StoreInfo) []gossip.St
 
 // ToRegister returns the drives that the node registers when it starts, and marks the drives over the limit as
 // held back. The local copy of the registry must have caught up with the leader.
-func (dm *Manager) ToRegister() ([]metadata.Store, error) {
+func (dm *Manager) ToRegister() ([]metadata.Drive, error) {
 	t, _ := dm.open.Registry.LocalTopology()
 	usable := dm.usableDrives(t, dm.open.Registry.Knows(metadata.Version7))
 	open := dm.List()
@@ -92,7 +92,7 @@ func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 		dm.cfg.Logger.Warn("some drives are not used until the cluster is upgraded; finish the upgrade, then restart this node",
 			"used", len(usable), "unused", unused, "required_version", metadata.Version7)
 	}
-	var stores []metadata.Store
+	var stores []metadata.Drive
 	for _, d := range open {
 		if d.heldBack.Store(!slices.Contains(usable, d)); d.heldBack.Load() {
 			continue
@@ -104,7 +104,7 @@ func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("drive %s: %w", d.Dir, err)
 		}
-		stores = append(stores, metadata.Store{ID: d.ID(), Node: dm.cfg.Self, Zone: dm.open.Zone, CapacityBytes: space.CapacityBytes})
+		stores = append(stores, metadata.Drive{ID: d.ID(), Node: dm.cfg.Self, Zone: dm.open.Zone, CapacityBytes: space.CapacityBytes})
 	}
 	return stores, nil
 }

@@ -85,7 +85,7 @@ func lentReserve(t metadata.Topology, d *Drive) int64 {
 }
 
 // isReplacing reports whether a drive is the successor of one that still has data.
-func isReplacing(t metadata.Topology, id layout.StoreID) bool {
+func isReplacing(t metadata.Topology, id layout.DriveID) bool {
 	return slices.ContainsFunc(t.Duties, func(old metadata.Duty) bool {
 		return plan.AwaitsRetirement(old) && layout.SuccessorIn(old.Reason) == id
 	})
@@ -95,7 +95,7 @@ func isReplacing(t metadata.Topology, id layout.StoreID) bool {
 // is still to be moved to the drive, and a reserve for healing (rebuilding lost chunks).
 func (dm *Manager) keepFree() {
 	t, _ := dm.open.Registry.LocalTopology()
-	chunks := map[layout.StoreID]int{}
+	chunks := map[layout.DriveID]int{}
 	for _, d := range dm.List() {
 		chunks[d.ID()] = d.Usage().Chunks
 	}

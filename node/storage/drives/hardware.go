@@ -29,7 +29,7 @@ type Hardware struct {
 }
 
 type driveVolume struct {
-	ID layout.StoreID `json:"id"`
+	ID layout.DriveID `json:"id"`
 	admin.DriveVolume
 }
 

@@ -75,7 +75,7 @@ func (d *Drive) absentFor() time.Duration {
 
 // canSpare reports whether this node has enough other writable drives to accept uploads without the drive id. It
 // returns false if the erasure coding scheme has no parity.
-func (dm *Manager) canSpare(id layout.StoreID) bool {
+func (dm *Manager) canSpare(id layout.DriveID) bool {
 	current, others := dm.open.View.Current(), 0
 	for _, d := range dm.List() {
 		if d.ID() != id && current.Writable(d.ID()) && !d.pace().stalled() {
@@ -83,7 +83,7 @@ func (dm *Manager) canSpare(id layout.StoreID) bool {
 		}
 	}
 	t, _ := dm.open.Registry.LocalTopology()
-	return t.Scheme().Parity > 0 && others >= t.Scheme().FewestStores()
+	return t.Scheme().Parity > 0 && others >= t.Scheme().FewestDrives()
 }
 
 // MirrorStalled is called when the registry has timed out writing to its mirror (a second copy of its data) in

@@ -21,7 +21,7 @@ import (
 
 const labelsFile = "disks.json"
 
-type labelsByDrive map[layout.StoreID]vfs.DiskLabel
+type labelsByDrive map[layout.DriveID]vfs.DiskLabel
 
 // diskLabels is the content of labelsFile.
 type diskLabels struct {
@@ -42,7 +42,7 @@ func (ds *Set) loadLabels() {
 }
 
 // recordLabel saves the label of the disk of a drive that has just been opened.
-func (ds *Set) recordLabel(opened datadir.Store) {
+func (ds *Set) recordLabel(opened datadir.Drive) {
 	volume, err := vfs.VolumeOf(opened.Dir)
 	if err != nil {
 		return
@@ -67,12 +67,12 @@ func (ds *Set) recordLabel(opened datadir.Store) {
 
 // KnownDrive describes a drive that the node has or had, whether or not it is there.
 type KnownDrive struct {
-	ID  layout.StoreID `json:"id"`
+	ID  layout.DriveID `json:"id"`
 	Dir string         `json:"dir"`
 	vfs.DiskLabel
 
 	// These are the same as in admin.Store.
-	Replaces layout.StoreID     `json:"replaces,omitzero"`
+	Replaces layout.DriveID     `json:"replaces,omitzero"`
 	Setting  admin.DriveSetting `json:"setting,omitempty"`
 	Closing  bool               `json:"closing,omitempty"`
 }
@@ -85,7 +85,7 @@ func (ds *Set) inventory() (drives []KnownDrive) {
 		d := KnownDrive{ID: id, Dir: known.Dir, DiskLabel: ds.labels.all()[id], Replaces: known.Replaces}
 		_, d.Closing = ds.closing.Load(id)
 		switch {
-		case id == identity.Store:
+		case id == identity.Drive:
 			d.Dir = filepath.Join(ds.cfg.DataDir, datadir.StoreDir)
 			d.Setting = admin.DriveInDataDir
 		case slices.ContainsFunc(ds.cfg.StoreDirs, func(dir string) bool { return datadir.SameDir(dir, d.Dir) }):

@@ -8,9 +8,9 @@ import (
 )
 
 func TestOnlyARunningReplacementBorrowsTheReserve(t *testing.T) {
-	old, successor := layout.StoreID{1}, layout.StoreID{2}
+	old, successor := layout.DriveID{1}, layout.DriveID{2}
 	for state, want := range map[metadata.DutyState]bool{metadata.DutyDraining: true, metadata.DutyOut: true, metadata.DutyDead: false} {
-		topology := metadata.Topology{Duties: []metadata.Duty{{Store: old, State: state, Reason: layout.ReplacedBy + successor.String()}}}
+		topology := metadata.Topology{Duties: []metadata.Duty{{Drive: old, State: state, Reason: layout.ReplacedBy + successor.String()}}}
 		if got := isReplacing(topology, successor); got != want || isReplacing(topology, old) {
 			t.Errorf("with the old drive %s, isReplacing = %t, want %t for the successor only", state, got, want)
 		}

@@ -123,7 +123,7 @@ func (dm *Manager) startDriveWorkers(ctx context.Context, d *Drive) {
 
 // useDrive adds a newly opened drive to the Set and starts its workers. If opening the drive failed, useDrive
 // returns that error.
-func (dm *Manager) useDrive(opened datadir.Store) error {
+func (dm *Manager) useDrive(opened datadir.Drive) error {
 	if opened.Err != nil {
 		return opened.Err
 	}
@@ -167,19 +167,19 @@ func (dm *Manager) finishDriveChanges(ctx context.Context) {
 		}
 	}
 	id := dm.cfg.Dir.Identity()
-	for _, store := range dm.knownDrives() {
-		state := t.Duty(store)
-		if !plan.AwaitsRetirement(state) && (state.State != metadata.DutyDead || !id.Known(store).Added) {
+	for _, drive := range dm.knownDrives() {
+		state := t.Duty(drive)
+		if !plan.AwaitsRetirement(state) && (state.State != metadata.DutyDead || !id.Known(drive).Added) {
 			continue
 		}
-		_, open := dm.Get(store)
-		switch slots := plan.CountSlots(t)[store]; {
+		_, open := dm.Get(drive)
+		switch slots := plan.CountSlots(t)[drive]; {
 		case slots.Held+slots.Leaving > 0:
 		case state.State != metadata.DutyDead:
 			state.State = metadata.DutyDead
 			err = errors.Join(err, dm.open.Registry.SetDuty(ctx, state))
 		case !open:
-			err = errors.Join(err, dm.cfg.Dir.Update(func(id *datadir.Identity) { id.Forget(store) }))
+			err = errors.Join(err, dm.cfg.Dir.Update(func(id *datadir.Identity) { id.Forget(drive) }))
 			dm.cfg.Dir.LeaveTrace()
 		}
 	}
@@ -193,7 +193,7 @@ func (dm *Manager) registerDrive(ctx context.Context, d *Drive) error {
 	if err != nil {
 		return err
 	}
-	return dm.open.Registry.AddStore(ctx, metadata.Store{ID: d.ID(), Node: dm.cfg.Self, CapacityBytes: space.CapacityBytes})
+	return dm.open.Registry.AddDrive(ctx, metadata.Drive{ID: d.ID(), Node: dm.cfg.Self, CapacityBytes: space.CapacityBytes})
 }
 
 // DirsInUse returns the configured directories of the drives outside the data directory. It omits a directory

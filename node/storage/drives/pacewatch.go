@@ -128,8 +128,8 @@ func (dm *Manager) retired(d *Drive) bool {
 // readableWithout reports whether all placement groups can be read without d.
 func (dm *Manager) readableWithout(d *Drive) bool {
 	left := *dm.open.View.Last()
-	left.Stores = maps.Clone(left.Stores)
-	delete(left.Stores, d.ID())
+	left.Drives = maps.Clone(left.Drives)
+	delete(left.Drives, d.ID())
 	return admin.CountGroups(&left).Unreadable == 0
 }
 

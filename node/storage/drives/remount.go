@@ -70,7 +70,7 @@ func (dm *Manager) scanDirs() {
 // backs off exponentially. The caller must have obtained exclusive use of dir from table.claim. The argument
 // `state` is the result of that call, and holds the backoff for dir.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
-	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
+	cfg := dm.drivesConfig(dm.cfg.Dir.Identity())
 	found := dm.identify(cfg, dir)
 	state.empty.Store(errors.Is(found.Err, fs.ErrNotExist) && cfg.HoldsEmptyDrive(dir))
 	if found.Err != nil {
@@ -130,7 +130,7 @@ func (dm *Manager) clearRetired(dir string) {
 // whyNotFound is called after scanDir has failed to identify a drive in the directory `found.Dir`, with the error
 // `found.Err`. c is a closed drive, and c.Err is the reason that the node's status gives for it. whyNotFound
 // returns a new value for c.Err, or nil to keep the current value.
-func whyNotFound(c closedDrive, found datadir.Store) error {
+func whyNotFound(c closedDrive, found datadir.Drive) error {
 	switch {
 	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):
 		return nil

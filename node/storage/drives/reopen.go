@@ -28,7 +28,7 @@ func (dm *Manager) reopenFenced(ctx context.Context, old *Drive, fence error) (*
 		if err != nil {
 			return nil, err
 		}
-		d := dm.newDrive(datadir.Store{ID: old.ID(), Dir: old.Dir, Disk: disk})
+		d := dm.newDrive(datadir.Drive{ID: old.ID(), Dir: old.Dir, Disk: disk})
 		d.formerFence.Store(&fence)
 		return d, nil
 	})
@@ -92,7 +92,7 @@ func (dm *Manager) awaitClaim(ctx context.Context, dir string) (release func(), 
 }
 
 // getAfterReopen is like Get, but waits briefly for a drive that is being reopened. It may have the only copy.
-func (ds *Set) getAfterReopen(id layout.StoreID) (*Drive, bool) {
+func (ds *Set) getAfterReopen(id layout.DriveID) (*Drive, bool) {
 	entry, _ := ds.reopening.Load(id)
 	if admitted, reopening := entry.(<-chan struct{}); reopening {
 		<-admitted

@@ -105,7 +105,7 @@ func (dm *Manager) checkDriveSize(ctx context.Context, d *Drive, registered int6
 	if !t.due(registered, size, time.Now()) || !dm.open.Registry.Knows(metadata.Version9) {
 		return
 	}
-	if err := dm.open.Registry.ResizeStore(ctx, d.ID(), registered, size); err != nil {
+	if err := dm.open.Registry.ResizeDrive(ctx, d.ID(), registered, size); err != nil {
 		dm.cfg.Logger.Debug("cannot register the new size of a drive; will retry", "store", d.ID(), "err", err)
 		return
 	}

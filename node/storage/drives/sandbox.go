@@ -40,8 +40,8 @@ func explains(c nextboot.Confinement, fault error) bool {
 
 // noteConfined records the drives that the sandbox does not allow. Once is enough, because a sandbox never changes and
 // does not cover later mounts. The status then needs no access to a drive that may hang.
-func (ds *Set) noteConfined(stores []datadir.Store) {
-	for _, s := range stores {
+func (ds *Set) noteConfined(drives []datadir.Drive) {
+	for _, s := range drives {
 		c, confined := ds.cfg.Service.Confines(s.Dir)
 		present := s.Disk != nil || errors.Is(s.Err, syscall.EROFS)
 		if confined && (present || c.Hidden) {

@@ -43,7 +43,7 @@ func TestOnlyTheSandboxRefusesANewDrive(t *testing.T) {
 
 func TestTheSandboxIsBlamedOnlyForWhatItCauses(t *testing.T) {
 	ds := sandboxedSet("minio")
-	ds.noteConfined([]datadir.Store{
+	ds.noteConfined([]datadir.Drive{
 		{Dir: "/early", Err: syscall.EROFS}, {Dir: "/late", Err: syscall.EROFS}, {Dir: "/unmounted", Err: chunkstore.ErrMissing},
 	})
 	for dir, want := range map[string]bool{"/early": true, "/late": false, "/unmounted": false} {

@@ -73,7 +73,7 @@ func (c *backupCopier) splitSecrets(ctx context.Context, goal copyGoal, working 
 }
 
 // mayHoldShare reports whether a drive is in service. A draining drive is, until its data has moved.
-func mayHoldShare(t metadata.Topology, id layout.StoreID) bool {
+func mayHoldShare(t metadata.Topology, id layout.DriveID) bool {
 	state := t.Duty(id).State
 	return state == metadata.DutyIn || state == metadata.DutyDraining
 }
@@ -81,7 +81,7 @@ func mayHoldShare(t metadata.Topology, id layout.StoreID) bool {
 // numberDisks returns the drives that should have a share, each with the number of its disk.
 func (c *backupCopier) numberDisks(t metadata.Topology, working []*Drive) map[*Drive]int {
 	h := c.hardware(working)
-	names, numbers := map[layout.StoreID]string{}, map[string]int{}
+	names, numbers := map[layout.DriveID]string{}, map[string]int{}
 	for _, d := range h.Drives {
 		names[d.ID] = d.Disk
 	}
@@ -118,7 +118,7 @@ func (c *backupCopier) currentSplit(
 		}
 	}
 	known := c.knownDrives()
-	inService := func(id layout.StoreID) bool { return slices.Contains(known, id) && mayHoldShare(t, id) }
+	inService := func(id layout.DriveID) bool { return slices.Contains(known, id) && mayHoldShare(t, id) }
 	if len(found) == len(disks) && isCurrent(found, files, need, inService) {
 		return &found[0].Share, nil
 	}
@@ -131,13 +131,13 @@ func (c *backupCopier) currentSplit(
 // heldShare is a share, with the drive that has it and the present number of that drive's disk.
 type heldShare struct {
 	datadir.Share
-	drive   layout.StoreID
+	drive   layout.DriveID
 	diskNow int
 }
 
 // isCurrent reports whether the shares are from one split of files that can stay. A holder that is missing still counts
 // until it is marked out, so that a late mount does not put plaintext on the other drives.
-func isCurrent(found []heldShare, files datadir.SecretFiles, need int, inService func(layout.StoreID) bool) bool {
+func isCurrent(found []heldShare, files datadir.SecretFiles, need int, inService func(layout.DriveID) bool) bool {
 	var shares []datadir.Share
 	for _, s := range found {
 		disk, isHolder := s.Holders[s.drive]
@@ -167,7 +167,7 @@ func countDisks[Drive comparable](disks map[Drive]int) int {
 
 // writeSplit adds the shares of a new split to the drives. If too few take theirs, it erases them again.
 func (c *backupCopier) writeSplit(ctx context.Context, files datadir.SecretFiles, need int, disks map[*Drive]int) (*datadir.Share, error) {
-	holders := map[layout.StoreID]int{}
+	holders := map[layout.DriveID]int{}
 	for d, disk := range disks {
 		holders[d.ID()] = disk
 	}

@@ -9,8 +9,8 @@ import (
 
 func TestWhenASplitCanStay(t *testing.T) {
 	files := datadir.SecretFiles{datadir.TokenName: []byte("token")}
-	a, b, c := layout.StoreID{1}, layout.StoreID{2}, layout.StoreID{3}
-	holders := map[layout.StoreID]int{a: 0, b: 1, c: 2}
+	a, b, c := layout.DriveID{1}, layout.DriveID{2}, layout.DriveID{3}
+	holders := map[layout.DriveID]int{a: 0, b: 1, c: 2}
 	shares, err := files.Split(layout.NodeID{}, holders)
 	later, errLater := files.Split(layout.NodeID{}, holders)
 	if err != nil || errLater != nil {
@@ -21,7 +21,7 @@ func TestWhenASplitCanStay(t *testing.T) {
 		name   string
 		found  []heldShare
 		parity int
-		out    layout.StoreID
+		out    layout.DriveID
 		want   bool
 	}{
 		{name: "complete", found: []heldShare{onA, onB, onC}, parity: 1, want: true},
@@ -32,7 +32,7 @@ func TestWhenASplitCanStay(t *testing.T) {
 		{name: "two drives are on one disk", found: []heldShare{onA, onB, {shares[2], c, 1}}, parity: 1},
 		{name: "a drive has another split", found: []heldShare{onA, onB, {later[2], c, 2}}, parity: 1},
 	} {
-		if got := isCurrent(tc.found, files, disksToSplit(tc.parity), func(id layout.StoreID) bool { return id != tc.out }); got != tc.want {
+		if got := isCurrent(tc.found, files, disksToSplit(tc.parity), func(id layout.DriveID) bool { return id != tc.out }); got != tc.want {
 			t.Errorf("%s: got %t", tc.name, got)
 		}
 	}

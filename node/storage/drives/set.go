@@ -36,7 +36,7 @@ type Config struct {
 
 	// Observer returns the function that records how long each read and sync of a drive takes. The argument `do`
 	// is the name of the operation, "read" or "sync".
-	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
+	Observer func(id layout.DriveID, dir string) func(do string, took time.Duration)
 	// Reopen shuts the node down with the given reason. The node is then started again in the same process.
 	Reopen func(reason error)
 	// Service is the systemd service that runs the node, if any.
@@ -80,8 +80,8 @@ func NewSet(cfg Config) *Set {
 // identity file. A drive that cannot be opened is recorded as closed, and Manager.Run tries to open it again
 // later.
 func (ds *Set) OpenAll(id datadir.Identity) error {
-	datadir.RestoreStoreIdentities(ds.cfg.DataDir, ds.cfg.StoreDirs, id, ds.cfg.Logger)
-	stores, err := datadir.OpenStores(ds.storesConfig(id))
+	datadir.RestoreDriveIdentities(ds.cfg.DataDir, ds.cfg.StoreDirs, id, ds.cfg.Logger)
+	stores, err := datadir.OpenDrives(ds.drivesConfig(id))
 	ds.noteConfined(stores)
 	if err != nil {
 		return fmt.Errorf("open drives: %w", err)
@@ -93,33 +93,33 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 			drives.open = append(drives.open, ds.newDrive(s))
 			continue
 		}
-		drives.closed = append(drives.closed, closedDrive{Store: s, since: ds.cfg.Started})
+		drives.closed = append(drives.closed, closedDrive{Drive: s, since: ds.cfg.Started})
 		if id.IsDead(s.ID) {
 			ds.cfg.Logger.Info("not using the directory of a drive that is marked dead", "store", s.ID, "dir", s.Dir, "reason", s.Err)
 		} else if id.RestoreHold && errors.As(s.Err, &datadir.UnlistedError{}) && s.ID.IsZero() {
 			ds.cfg.Logger.Info("found a drive that node.json does not list; using it unless another node has registered it", "dir", s.Dir)
 		} else {
 			ds.cfg.Logger.Error("cannot open a drive; continuing without it", "store", s.ID, "dir", s.Dir, "err", s.Err)
-			ds.cfg.Events.Record(metadata.EventStoreMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
+			ds.cfg.Events.Record(metadata.EventDriveMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
 		}
 	}
 	ds.secretsSplit.Store(id.Version >= metadata.Version12 && hasShares(drives.open))
-	ds.table.begin(drives, ds.storesConfig(ds.cfg.Dir.Identity()).Directories())
-	if !slices.Equal(id.Stores, ds.cfg.Dir.Identity().Stores) {
+	ds.table.begin(drives, ds.drivesConfig(ds.cfg.Dir.Identity()).Directories())
+	if !slices.Equal(id.Drives, ds.cfg.Dir.Identity().Drives) {
 		ds.cfg.Dir.LeaveTrace()
 	}
 	return nil
 }
 
-func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
-	return datadir.StoresConfig{
-		DataDir: ds.cfg.DataDir, Dirs: ds.cfg.StoreDirs, NoOwnStore: ds.cfg.NoChunksInDataDir, Identity: id, Change: ds.cfg.Dir.Update,
-		OnFence: func(store layout.StoreID, reason error) {
-			ds.cfg.Events.Record(metadata.EventStoreFenced, store, reason.Error())
+func (ds *Set) drivesConfig(id datadir.Identity) datadir.DrivesConfig {
+	return datadir.DrivesConfig{
+		DataDir: ds.cfg.DataDir, Dirs: ds.cfg.StoreDirs, NoOwnDrive: ds.cfg.NoChunksInDataDir, Identity: id, Change: ds.cfg.Dir.Update,
+		OnFence: func(drive layout.DriveID, reason error) {
+			ds.cfg.Events.Record(metadata.EventDriveFenced, drive, reason.Error())
 			tick.Wake(ds.changed)
 		},
-		OnDamage: func(store layout.StoreID, chunk layout.ChunkID) {
-			if d, open := ds.Get(store); open && d.Workers() != nil { // If the drive's workers have not been created yet, the periodic scrub finds the damaged chunk later.
+		OnDamage: func(drive layout.DriveID, chunk layout.ChunkID) {
+			if d, open := ds.Get(drive); open && d.Workers() != nil { // If the drive's workers have not been created yet, the periodic scrub finds the damaged chunk later.
 				d.Workers().Healer.Doubt(chunk)
 			}
 		},
@@ -134,7 +134,7 @@ func (ds *Set) Close() error { return ds.table.close() }
 func (ds *Set) List() []*Drive { return ds.table.open() }
 
 // Get returns the open drive with the given ID, and reports whether there is one.
-func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
+func (ds *Set) Get(id layout.DriveID) (*Drive, bool) {
 	for _, d := range ds.List() {
 		if d.ID() == id {
 			return d, true
@@ -146,7 +146,7 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 // Served is like Get, but returns the drive as a chunkstore.Store. It does not return a hung drive that reads
 // and healing can do without, so that they do not wait for it. One that is needed may still serve reads, as a
 // frozen file system does.
-func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
+func (ds *Set) Served(id layout.DriveID) (chunkstore.Store, bool) {
 	if d, ok := ds.getAfterReopen(id); ok && !d.watch.bypassed.Load() {
 		return d.forRequests(), true
 	}
@@ -155,7 +155,7 @@ func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 
 // Direct is like Served, but returns no hung drive at all. The node then reaches the drive as other nodes do,
 // through its peer server, because a direct call could not time out.
-func (ds *Set) Direct(id layout.StoreID) (chunkstore.Store, bool) {
+func (ds *Set) Direct(id layout.DriveID) (chunkstore.Store, bool) {
 	if d, ok := ds.getAfterReopen(id); ok && !d.pace().hung() {
 		return d.forRequests(), true
 	}
@@ -165,21 +165,21 @@ func (ds *Set) Direct(id layout.StoreID) (chunkstore.Store, bool) {
 // FirstDrive returns the ID of the drive that a new node has created inside its data directory. A node is new
 // until it has created its copy of the registry. FirstDrive returns the zero ID if the node is not new, or if it
 // stores no chunks in the data directory.
-func (ds *Set) FirstDrive() layout.StoreID {
+func (ds *Set) FirstDrive() layout.DriveID {
 	if ds.cfg.NoChunksInDataDir || ds.cfg.Dir.Identity().Registry != 0 {
-		return layout.StoreID{}
+		return layout.DriveID{}
 	}
 	return ds.List()[0].ID()
 }
 
 // knownDrives returns the IDs of all drives that node.json lists, whether or not they are open.
-func (ds *Set) knownDrives() (known []layout.StoreID) {
+func (ds *Set) knownDrives() (known []layout.DriveID) {
 	id := ds.cfg.Dir.Identity()
-	if !id.Store.IsZero() {
-		known = append(known, id.Store)
+	if !id.Drive.IsZero() {
+		known = append(known, id.Drive)
 	}
-	for _, k := range id.Stores {
-		known = append(known, k.Store)
+	for _, k := range id.Drives {
+		known = append(known, k.Drive)
 	}
 	return known
 }

@@ -17,7 +17,7 @@ import (
 // Status is a node's report on one of its drives, or on a configured directory that holds no drive. Nodes exchange
 // it as JSON to serve the admin API.
 type Status struct {
-	ID        layout.StoreID `json:"id"` // zero if Dir holds no drive of this node
+	ID        layout.DriveID `json:"id"` // zero if Dir holds no drive of this node
 	Dir       string         `json:"dir"`
 	FreeBytes int64          `json:"free_bytes"`
 	Fault     string         `json:"fault,omitempty"` // why the drive is closed or accepts no writes
@@ -33,7 +33,7 @@ type Status struct {
 	Hung               bool    `json:"hung,omitempty"`
 	SlowLatencySeconds float64 `json:"slow_latency_seconds,omitempty"`
 
-	Replaces layout.StoreID `json:"replaces,omitzero"` // the drive that this one was added to replace
+	Replaces layout.DriveID `json:"replaces,omitzero"` // the drive that this one was added to replace
 	Unfence  admin.Unfence  `json:"unfence,omitzero"`
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
@@ -56,7 +56,7 @@ type Status struct {
 
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
 // drives that are fenced, which means that they refuse writes because an fsync failed.
-func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
+func (dm *Manager) Statuses() (all []Status, fenced []layout.DriveID) {
 	unfencing := dm.unfencing.progress()
 	// take the open and closed drives from one snapshot, so that a drive that is being opened or closed is listed
 	// exactly once
@@ -111,7 +111,7 @@ func (dm *Manager) repairPaused() bool {
 }
 
 // Missing returns the IDs of this node's drives that are not open, for any reason.
-func (dm *Manager) Missing() (missing []layout.StoreID) {
+func (dm *Manager) Missing() (missing []layout.DriveID) {
 	for _, id := range dm.knownDrives() {
 		if _, open := dm.Get(id); !open {
 			missing = append(missing, id)
@@ -130,7 +130,7 @@ func (dm *Manager) CountUnopened() (missed int) {
 		if known.ID.IsZero() && dm.cfg.Dir.Identity().IsDead(s.ID) {
 			continue // it was added and removed after the backup that the registry was restored from
 		}
-		if known.ID.IsZero() || !plan.DescribeStore(topology, known, slots[s.ID], admin.StoreDown).Retired() {
+		if known.ID.IsZero() || !plan.DescribeDrive(topology, known, slots[s.ID], admin.StoreDown).Retired() {
 			missed++
 		}
 	}

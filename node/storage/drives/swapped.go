@@ -11,7 +11,7 @@ import (
 
 // Swapped reports whether a drive of this node is no longer in its directory, or is closed and has a replacement. It
 // is false for a drive that has only failed. It reads only memory.
-func (dm *Manager) Swapped(id layout.StoreID) bool {
+func (dm *Manager) Swapped(id layout.DriveID) bool {
 	if _, open := dm.Get(id); open {
 		return false
 	}
@@ -19,5 +19,5 @@ func (dm *Manager) Swapped(id layout.StoreID) bool {
 	if !listed || errors.Is(closed.Err, chunkstore.ErrMissing) {
 		return true
 	}
-	return slices.ContainsFunc(dm.cfg.Dir.Identity().Stores, func(k datadir.KnownStore) bool { return k.Replaces == id })
+	return slices.ContainsFunc(dm.cfg.Dir.Identity().Drives, func(k datadir.KnownDrive) bool { return k.Replaces == id })
 }

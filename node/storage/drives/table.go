@@ -39,7 +39,7 @@ type driveList struct {
 // closedDrive is a drive that is not open, or a configured directory that holds no drive. In the embedded Store,
 // Disk is nil and Err is the reason.
 type closedDrive struct {
-	datadir.Store
+	datadir.Drive
 	since  time.Time // when the drive became unavailable
 	failed bool      // true if, at the time it was closed, the drive was hung or fenced (read-only after a failed fsync)
 	fence  error     // why it was fenced, or nil
@@ -160,7 +160,7 @@ func (t *table) updateReasons(why func(closedDrive) error) {
 }
 
 // findClosed returns the closed drive with the given ID, and reports whether there is one.
-func (t *table) findClosed(id layout.StoreID) (closedDrive, bool) {
+func (t *table) findClosed(id layout.DriveID) (closedDrive, bool) {
 	for _, c := range t.closed() {
 		if c.ID == id {
 			return c, true

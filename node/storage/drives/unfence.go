@@ -21,7 +21,7 @@ import (
 // unfencer lifts the fence of one drive; see "Lifting a fence" in DESIGN.md.
 type unfencer struct {
 	*Manager
-	id    layout.StoreID
+	id    layout.DriveID
 	dir   string
 	fence error // why the drive is fenced
 }
@@ -76,7 +76,7 @@ func (u unfencer) openFenced(ctx context.Context) (*Drive, error) {
 		return nil, err
 	}
 	defer release()
-	cfg := u.storesConfig(u.cfg.Dir.Identity())
+	cfg := u.drivesConfig(u.cfg.Dir.Identity())
 	found := cfg.Identify(u.dir)
 	if found.Err != nil && !errors.Is(found.Err, fs.ErrNotExist) {
 		return nil, found.Err
@@ -139,7 +139,7 @@ func (u unfencer) markIn(ctx context.Context) {
 		if now.State == metadata.DutyIn || now.Auto && now.State == metadata.DutyOut || req.overruled(t) {
 			return
 		}
-		err := u.open.Registry.SetDuty(ctx, metadata.Duty{Store: u.id, State: metadata.DutyIn, Version: now.Version, Reason: req.Reason})
+		err := u.open.Registry.SetDuty(ctx, metadata.Duty{Drive: u.id, State: metadata.DutyIn, Version: now.Version, Reason: req.Reason})
 		if err == nil {
 			return
 		}

@@ -14,7 +14,7 @@ import (
 
 // UnfenceRequest asks a node to return one of its drives to service, if the drive is fenced. It is idempotent.
 type UnfenceRequest struct {
-	Store   layout.StoreID `json:"store"`
+	Drive   layout.DriveID `json:"store"`
 	Version uint64         `json:"version"` // of the drive's state, as the operator saw it
 	Reason  string         `json:"reason"`
 	DryRun  bool           `json:"dry_run,omitempty"`
@@ -22,7 +22,7 @@ type UnfenceRequest struct {
 
 // overruled reports whether an operator has taken the drive out of service since the request.
 func (req UnfenceRequest) overruled(t metadata.Topology) bool {
-	now := t.Duty(req.Store)
+	now := t.Duty(req.Drive)
 	return now.Version > req.Version && !now.Auto && now.State != metadata.DutyIn
 }
 
@@ -39,30 +39,30 @@ func (dm *Manager) HandleUnfence(_ context.Context, _ layout.NodeID, req Unfence
 	all := &dm.unfencing
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if a := all.byDrive[req.Store]; a != nil && a.progress.Running() {
+	if a := all.byDrive[req.Drive]; a != nil && a.progress.Running() {
 		if !req.DryRun {
 			a.request = req
 		}
 		return UnfenceReply{Fenced: true}, nil
 	}
-	dir, fence := dm.fenceOf(req.Store)
+	dir, fence := dm.fenceOf(req.Drive)
 	reply := UnfenceReply{Fenced: errors.Is(fence, chunkstore.ErrFenced)}
 	if !reply.Fenced || req.DryRun {
 		return reply, nil
 	}
-	cancel, started := dm.table.spawn(unfencer{Manager: dm, id: req.Store, dir: dir, fence: fence}.run)
+	cancel, started := dm.table.spawn(unfencer{Manager: dm, id: req.Drive, dir: dir, fence: fence}.run)
 	if !started {
 		return UnfenceReply{}, calls.ErrStarting
 	}
 	if all.byDrive == nil {
-		all.byDrive = map[layout.StoreID]*unfenceAttempt{}
+		all.byDrive = map[layout.DriveID]*unfenceAttempt{}
 	}
-	all.byDrive[req.Store] = &unfenceAttempt{request: req, cancel: cancel, progress: admin.Unfence{Step: admin.UnfenceVerifying}}
+	all.byDrive[req.Drive] = &unfenceAttempt{request: req, cancel: cancel, progress: admin.Unfence{Step: admin.UnfenceVerifying}}
 	return reply, nil
 }
 
 // fenceOf returns the directory of a drive, and why it accepts no writes. The reason is nil for a missing drive.
-func (dm *Manager) fenceOf(id layout.StoreID) (dir string, fence error) {
+func (dm *Manager) fenceOf(id layout.DriveID) (dir string, fence error) {
 	if d, open := dm.Get(id); open && d.absentFor() == 0 {
 		return d.Dir, d.Fenced()
 	}
@@ -75,7 +75,7 @@ func (dm *Manager) fenceOf(id layout.StoreID) (dir string, fence error) {
 // unfenceAttempts holds the latest attempt to lift the fence of each drive.
 type unfenceAttempts struct {
 	mu      sync.Mutex // also guards the attempts
-	byDrive map[layout.StoreID]*unfenceAttempt
+	byDrive map[layout.DriveID]*unfenceAttempt
 }
 
 type unfenceAttempt struct {
@@ -85,7 +85,7 @@ type unfenceAttempt struct {
 }
 
 // get returns a copy of a drive's attempt, which is zero if there is none.
-func (all *unfenceAttempts) get(id layout.StoreID) unfenceAttempt {
+func (all *unfenceAttempts) get(id layout.DriveID) unfenceAttempt {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if a := all.byDrive[id]; a != nil {
@@ -94,12 +94,12 @@ func (all *unfenceAttempts) get(id layout.StoreID) unfenceAttempt {
 	return unfenceAttempt{}
 }
 
-func (all *unfenceAttempts) running(id layout.StoreID) bool { return all.get(id).progress.Running() }
+func (all *unfenceAttempts) running(id layout.DriveID) bool { return all.get(id).progress.Running() }
 
-func (all *unfenceAttempts) progress() map[layout.StoreID]admin.Unfence {
+func (all *unfenceAttempts) progress() map[layout.DriveID]admin.Unfence {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	progress := map[layout.StoreID]admin.Unfence{}
+	progress := map[layout.DriveID]admin.Unfence{}
 	for id, a := range all.byDrive {
 		progress[id] = a.progress
 	}
@@ -114,7 +114,7 @@ func unlessOutdated(p admin.Unfence, fenced bool) admin.Unfence {
 	return p
 }
 
-func (all *unfenceAttempts) update(id layout.StoreID, change func(*admin.Unfence)) {
+func (all *unfenceAttempts) update(id layout.DriveID, change func(*admin.Unfence)) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	change(&all.byDrive[id].progress)

@@ -15,7 +15,7 @@ import (
 // "Drives that are newer than the registry" in node/datadir/DESIGN.md.
 
 // identify is like cfg.Identify, but accepts an unlisted drive during the restore hold.
-func (dm *Manager) identify(cfg datadir.StoresConfig, dir string) datadir.Store {
+func (dm *Manager) identify(cfg datadir.DrivesConfig, dir string) datadir.Drive {
 	found := cfg.Identify(dir)
 	var unlisted datadir.UnlistedError
 	if !errors.As(found.Err, &unlisted) || !dm.open.Attempts.Begun() { // until then, the local registry may be behind
@@ -31,10 +31,10 @@ func (dm *Manager) identify(cfg datadir.StoresConfig, dir string) datadir.Store 
 	return dm.accept(cfg, unlisted.UsedDrive)
 }
 
-func (dm *Manager) accept(cfg datadir.StoresConfig, drive datadir.UsedDrive) datadir.Store {
+func (dm *Manager) accept(cfg datadir.DrivesConfig, drive datadir.UsedDrive) datadir.Drive {
 	found := cfg.Accept(drive)
 	if found.Err == nil {
-		dm.cfg.Logger.Info("accepted a drive that was added after the restored backup", "store", drive.Store, "dir", drive.Dir)
+		dm.cfg.Logger.Info("accepted a drive that was added after the restored backup", "store", drive.Drive, "dir", drive.Dir)
 	}
 	return found
 }
@@ -45,24 +45,24 @@ func (dm *Manager) checkUnclaimed(drive datadir.UsedDrive) error {
 	const refusal = "cannot use drive %s: it belongs to another node, %q; %s"
 	const giveBack = "return it to that node"
 	t, _ := dm.open.Registry.LocalTopology()
-	registered, _ := t.Store(drive.Store)
+	registered, _ := t.Store(drive.Drive)
 	self := dm.cfg.Dir.Identity()
 	for _, m := range t.Members {
 		switch {
 		case m.ID != registered.Node || m.ID == self.Node:
-		case t.Duty(drive.Store).State == metadata.DutyDead:
-			return fmt.Errorf(refusal, drive.Store, m.Name, "it is marked dead there, and can be used here only if it is empty")
+		case t.Duty(drive.Drive).State == metadata.DutyDead:
+			return fmt.Errorf(refusal, drive.Drive, m.Name, "it is marked dead there, and can be used here only if it is empty")
 		case m.Name == self.Name && len(self.Predecessors) > 0:
-			return fmt.Errorf(refusal, drive.Store, m.Name,
+			return fmt.Errorf(refusal, drive.Drive, m.Name,
 				`if this machine was that node, stop all nodes and repeat "partctl registry restore" here with --store-dirs`)
 		default:
-			return fmt.Errorf(refusal, drive.Store, m.Name, giveBack)
+			return fmt.Errorf(refusal, drive.Drive, m.Name, giveBack)
 		}
 	}
 	peers, _ := datadir.LoadPeers(dm.cfg.DataDir) // they only add to what the registry knows
 	for _, p := range peers {
-		if p.Drives != nil && slices.ContainsFunc(*p.Drives, func(d datadir.PeerDrive) bool { return d.ID == drive.Store }) {
-			return fmt.Errorf(refusal, drive.Store, p.Name, giveBack)
+		if p.Drives != nil && slices.ContainsFunc(*p.Drives, func(d datadir.PeerDrive) bool { return d.ID == drive.Drive }) {
+			return fmt.Errorf(refusal, drive.Drive, p.Name, giveBack)
 		}
 	}
 	return nil
@@ -78,13 +78,13 @@ func (dm *Manager) registerMissing(ctx context.Context, t metadata.Topology) (er
 	for _, c := range dm.table.closed() {
 		known := id.Known(c.ID)
 		if _, registered := t.Store(c.ID); !registered && !c.ID.IsZero() && !known.Dead && !known.Creating {
-			err = errors.Join(err, dm.open.Registry.AddStore(ctx, metadata.Store{ID: c.ID, Node: dm.cfg.Self}))
+			err = errors.Join(err, dm.open.Registry.AddDrive(ctx, metadata.Drive{ID: c.ID, Node: dm.cfg.Self}))
 		}
 	}
 	return err
 }
 
 // openFound opens a drive with the current identity, which lists a drive that has just been accepted.
-func (dm *Manager) openFound(found datadir.Store) datadir.Store {
-	return dm.storesConfig(dm.cfg.Dir.Identity()).Open(found)
+func (dm *Manager) openFound(found datadir.Drive) datadir.Drive {
+	return dm.drivesConfig(dm.cfg.Dir.Identity()).Open(found)
 }

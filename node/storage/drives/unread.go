@@ -94,7 +94,7 @@ func (dm *Manager) openAgain(ctx context.Context, old *Drive) (*Drive, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	opened := dm.openFound(datadir.Store{ID: old.ID(), Dir: old.Dir})
+	opened := dm.openFound(datadir.Drive{ID: old.ID(), Dir: old.Dir})
 	if opened.Err != nil {
 		return nil, opened.Err
 	}

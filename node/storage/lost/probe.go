@@ -67,14 +67,14 @@ func (p *Parts) open(ctx context.Context, l layout.Layout, i int, first, count i
 		return nil, chunkstore.ErrUnavailable
 	}
 	failure := chunkstore.ErrNotFound
-	for _, id := range append([]layout.StoreID{group.Slots[l.Slots[i]]}, group.Formers(l.Slots[i])...) {
+	for _, id := range append([]layout.DriveID{group.Slots[l.Slots[i]]}, group.Formers(l.Slots[i])...) {
 		if id.IsZero() {
 			continue
 		}
-		store, err := p.cfg.Holders.Store(id)
+		drive, err := p.cfg.Holders.Drive(id)
 		if err == nil {
 			var r chunkstore.Reader
-			if r, err = store.Open(ctx, l.Chunk(i), first, count); err == nil {
+			if r, err = drive.Open(ctx, l.Chunk(i), first, count); err == nil {
 				return r, nil
 			}
 		}

@@ -13,7 +13,7 @@ import (
 type Outlook struct {
 	Nodes        []admin.Node
 	Rebuilds     []admin.Rebuild
-	Stuck        map[layout.StoreID]bool // see admin.Evidence
+	Stuck        map[layout.DriveID]bool // see admin.Evidence
 	AwaitingData bool                    // a restore onto new drives is unfinished
 }
 
@@ -34,7 +34,7 @@ func (o Outlook) mustServe(name string) bool {
 // awaitsPeer reports whether a node is offline that is expected back with its drives.
 func (o Outlook) awaitsPeer(t metadata.Topology) bool {
 	return slices.ContainsFunc(o.Nodes, func(n admin.Node) bool {
-		inService := func(s metadata.Store) bool { return s.Node == n.ID && t.Duty(s.ID).State < metadata.DutyOut }
+		inService := func(s metadata.Drive) bool { return s.Node == n.ID && t.Duty(s.ID).State < metadata.DutyOut }
 		return !n.Alive && !n.IsFormer() && slices.ContainsFunc(t.Stores, inService)
 	})
 }
@@ -74,8 +74,8 @@ func (o *obstacle) covers(slots []slot, view *layout.View) bool {
 	if o == nil {
 		return false
 	}
-	for id, drive := range view.Stores {
-		if drive.Alive && !o.view.Stores[id].Alive {
+	for id, drive := range view.Drives {
+		if drive.Alive && !o.view.Drives[id].Alive {
 			return false
 		}
 	}

@@ -12,15 +12,15 @@ import (
 type slot struct {
 	group  layout.GroupID
 	index  uint8
-	lost   layout.StoreID
-	holder layout.StoreID // equal to lost until the slot is reassigned
+	lost   layout.DriveID
+	holder layout.DriveID // equal to lost until the slot is reassigned
 }
 
 func (s slot) assigned() bool { return s.holder != s.lost }
 
 // lostDrives returns the drives whose volumes this node replaces: all those of other nodes with its name, and those
 // of its own that were swapped. It returns none if there is no other machine, whose eviction a wait could prevent.
-func (cfg Config) lostDrives(t metadata.Topology) (lost []layout.StoreID) {
+func (cfg Config) lostDrives(t metadata.Topology) (lost []layout.DriveID) {
 	names := map[layout.NodeID]string{}
 	for _, m := range t.Members {
 		names[m.ID] = m.Name
@@ -41,7 +41,7 @@ func (cfg Config) lostDrives(t metadata.Topology) (lost []layout.StoreID) {
 }
 
 // slotsOf returns the slots that the lost drives still hold, or that are being rebuilt on any other drive.
-func slotsOf(t metadata.Topology, lost []layout.StoreID) (slots []slot) {
+func slotsOf(t metadata.Topology, lost []layout.DriveID) (slots []slot) {
 	if len(lost) == 0 {
 		return nil
 	}

@@ -43,7 +43,7 @@ type Config struct {
 	Probed      func() bool // whether the readiness probe that waits has been used
 	Topology    func() (metadata.Topology, uint64)
 	View        func() *layout.View
-	Swapped     func(layout.StoreID) bool // see drives.Manager.Swapped
+	Swapped     func(layout.DriveID) bool // see drives.Manager.Swapped
 	RestoreHold func() bool
 	Outlook     func(context.Context) (o Outlook, known bool)
 }
@@ -54,7 +54,7 @@ type Wait struct {
 	saving sync.Mutex // serializes HandleSkip
 
 	mu        sync.Mutex
-	skipped   []layout.StoreID
+	skipped   []layout.DriveID
 	restoring bool
 	obstacle  *obstacle
 	confirmAt time.Time
@@ -63,7 +63,7 @@ type Wait struct {
 
 // New returns a Wait. Without Run, it also waits for a rebuild that cannot finish.
 func New(cfg Config) *Wait {
-	skipped := statefile.Load[[]layout.StoreID](cfg.Logger, filepath.Join(cfg.DataDir, skipFile))
+	skipped := statefile.Load[[]layout.DriveID](cfg.Logger, filepath.Join(cfg.DataDir, skipFile))
 	return &Wait{cfg: cfg, skipped: skipped}
 }
 
@@ -90,7 +90,7 @@ func (w *Wait) Reason() string {
 func (w *Wait) pending() (metadata.Topology, []slot) {
 	t, _ := w.cfg.Topology()
 	skipped := w.skippedDrives()
-	lost := slices.DeleteFunc(w.cfg.lostDrives(t), func(id layout.StoreID) bool { return slices.Contains(skipped, id) })
+	lost := slices.DeleteFunc(w.cfg.lostDrives(t), func(id layout.DriveID) bool { return slices.Contains(skipped, id) })
 	slots := slotsOf(t, lost)
 	if len(slots) == 0 || w.cfg.RestoreHold() {
 		return t, nil
@@ -98,7 +98,7 @@ func (w *Wait) pending() (metadata.Topology, []slot) {
 	return t, slots
 }
 
-func (w *Wait) skippedDrives() []layout.StoreID {
+func (w *Wait) skippedDrives() []layout.DriveID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.skipped)

@@ -20,7 +20,7 @@ type scene struct {
 	metadata.Topology
 	Outlook
 	now            time.Time
-	swapped        layout.StoreID
+	swapped        layout.DriveID
 	held, unprobed bool
 }
 
@@ -29,11 +29,11 @@ func newScene(t *testing.T) *scene {
 	for i, name := range []string{"a", "a", "b", "c"} {
 		id := layout.NodeID{byte(i + 1)}
 		s.Members = append(s.Members, metadata.Member{ID: id, Name: name})
-		s.Stores = append(s.Stores, metadata.Store{ID: layout.StoreID{id[0]}, Node: id})
+		s.Stores = append(s.Stores, metadata.Drive{ID: layout.DriveID{id[0]}, Node: id})
 		s.Nodes = append(s.Nodes, admin.Node{ID: id, Name: name, Alive: id[0] != former})
 	}
 	s.Nodes[former-1].Successor = layout.NodeID{self}
-	s.Groups = []layout.Group{{Slots: []layout.StoreID{{former}, {peer}, {otherPeer}}, Moves: make([]layout.Move, 3)}}
+	s.Groups = []layout.Group{{Slots: []layout.DriveID{{former}, {peer}, {otherPeer}}, Moves: make([]layout.Move, 3)}}
 	s.Groups[0].Scheme = layout.Scheme{Data: 2, Parity: 1}
 	s.Wait = New(Config{
 		Self: layout.NodeID{self}, Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
@@ -41,7 +41,7 @@ func newScene(t *testing.T) *scene {
 		Probed:      func() bool { return !s.unprobed },
 		Topology:    func() (metadata.Topology, uint64) { return s.Topology, 0 },
 		View:        s.view,
-		Swapped:     func(id layout.StoreID) bool { return id == s.swapped },
+		Swapped:     func(id layout.DriveID) bool { return id == s.swapped },
 		RestoreHold: func() bool { return s.held },
 		Outlook:     func(context.Context) (Outlook, bool) { return s.Outlook, true },
 	})
@@ -49,33 +49,33 @@ func newScene(t *testing.T) *scene {
 }
 
 func (s *scene) view() *layout.View {
-	v := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
+	v := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}
 	for _, drive := range s.Stores {
-		v.Stores[drive.ID] = layout.StoreState{Alive: s.alive(drive.Node)}
+		v.Drives[drive.ID] = layout.DriveStatus{Alive: s.alive(drive.Node)}
 	}
 	return v
 }
 
 func (s *scene) markOut() {
-	s.Duties = []metadata.Duty{{Store: layout.StoreID{former}, State: metadata.DutyOut}}
+	s.Duties = []metadata.Duty{{Drive: layout.DriveID{former}, State: metadata.DutyOut}}
 }
 
 func (s *scene) moveTo(drive byte) {
 	s.markOut()
-	s.Groups[0].Slots[0] = layout.StoreID{drive}
-	s.Groups[0].Moves[0].Former = layout.StoreID{former}
+	s.Groups[0].Slots[0] = layout.DriveID{drive}
+	s.Groups[0].Moves[0].Former = layout.DriveID{former}
 }
 
 func (s *scene) stall() {
 	s.moveTo(self)
-	s.Rebuilds = []admin.Rebuild{{Store: layout.StoreID{self}, Stalled: true}}
+	s.Rebuilds = []admin.Rebuild{{Store: layout.DriveID{self}, Stalled: true}}
 }
 
 func (s *scene) failOwnDrive() { s.Stores[former-1].Node = layout.NodeID{self} }
 
 func (s *scene) swapOwnDrive() {
 	s.failOwnDrive()
-	s.swapped = layout.StoreID{former}
+	s.swapped = layout.DriveID{former}
 }
 
 func (s *scene) expect(t *testing.T, after time.Duration, waits bool) {
@@ -109,7 +109,7 @@ func TestWhoWaits(t *testing.T) {
 		"restore onto new drives": {func(s *scene) { s.Groups[0].AwaitsData = true }, false, false},
 		"restore hold elsewhere":  {func(s *scene) { s.Nodes[2].RestoreHold = true }, true, false},
 		"lost parts":              {(*scene).stall, true, false},
-		"no space":                {func(s *scene) { s.markOut(); s.Stuck = map[layout.StoreID]bool{{former}: true} }, true, false},
+		"no space":                {func(s *scene) { s.markOut(); s.Stuck = map[layout.DriveID]bool{{former}: true} }, true, false},
 		"a peer is offline":       {func(s *scene) { s.Nodes[2].Alive = false }, true, true},
 		"nobody marks it out":     {func(s *scene) { s.Nodes[2].Alive, s.Nodes[2].Successor = false, layout.NodeID{9} }, true, false},
 		"nobody replaces it":      {func(s *scene) { s.swapOwnDrive(); s.Stores = s.Stores[1:] }, true, true},
@@ -151,6 +151,6 @@ func TestTheOverrideSurvivesARestartButNotAnotherLoss(t *testing.T) {
 	}
 	s.Wait = New(s.cfg)
 	s.expect(t, 0, false)
-	s.swapped = layout.StoreID{self}
+	s.swapped = layout.DriveID{self}
 	s.expect(t, 0, true)
 }

@@ -35,14 +35,14 @@ type Queue interface {
 	GarbageCount() (int64, error)
 }
 
-// Stores gives access to the chunks on all drives of the cluster.
-type Stores interface {
+// Drives gives access to the chunks on all drives of the cluster.
+type Drives interface {
 	// Holder returns the drive that holds chunk i of a layout, or false if this node does not know which drive
 	// that is. The ID is zero if the chunk's slot has no drive yet.
-	Holder(l layout.Layout, i int) (layout.StoreID, bool)
+	Holder(l layout.Layout, i int) (layout.DriveID, bool)
 	// Drop deletes chunks on one drive, and reports for each whether it is permanently gone. An error means that
 	// the drive is unreachable.
-	Drop(ctx context.Context, store layout.StoreID, chunks []Chunk) (gone []bool, err error)
+	Drop(ctx context.Context, drive layout.DriveID, chunks []Chunk) (gone []bool, err error)
 }
 
 // Chunk is a chunk to delete, with its payload size.
@@ -54,7 +54,7 @@ type Chunk struct {
 // CollectorConfig configures a Collector. Grace and Interval are required.
 type CollectorConfig struct {
 	Queue  Queue
-	Stores Stores
+	Drives Drives
 	// Leads reports whether this node should collect garbage. It is only a hint: if two nodes collect at once,
 	// they duplicate the work but do no harm.
 	Leads func() bool
@@ -176,7 +176,7 @@ func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 	}
 	defer c.turn.Release(1)
 	c.cursor = nil
-	return c.sweep(ctx, map[layout.StoreID]bool{})
+	return c.sweep(ctx, map[layout.DriveID]bool{})
 }
 
 // SkipGrace ends the grace period of the entries that are in the queue now. All other conditions for freeing them
@@ -185,7 +185,7 @@ func (c *Collector) SkipGrace() { c.skipBefore.Store(int64(c.cfg.Queue.Now()) + 
 
 // sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in the set
 // `unreachable`. The caller must hold c.turn.
-func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bool) (Swept, error) {
+func (c *Collector) sweep(ctx context.Context, unreachable map[layout.DriveID]bool) (Swept, error) {
 	s := sweep{Collector: c, unreachable: unreachable}
 	refused, fromHead := c.stuck.refused, c.cursor == nil
 	err := s.run(ctx)
@@ -256,9 +256,9 @@ type sweep struct {
 	*Collector
 	Swept
 	batch       []garbagePart
-	unreachable map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
+	unreachable map[layout.DriveID]bool // drives that did not respond; this sweep does not contact them again
 
-	short    layout.StoreID // the drive that MakeRoom works for, or zero
+	short    layout.DriveID // the drive that MakeRoom works for, or zero
 	gathered int64          // the space on it of the parts that have entered a batch
 }
 

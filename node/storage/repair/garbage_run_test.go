@@ -92,7 +92,7 @@ func (q *timedQueue) FreeGarbage(ctx context.Context, freed []metadata.FreedGarb
 func runCollector(t *testing.T, grace, scan, commit time.Duration) *timedQueue {
 	q := &timedQueue{fakeCluster: newFakeCluster(), began: time.Now(), scan: scan, commit: commit}
 	c := NewCollector(CollectorConfig{
-		Queue: q, Stores: q, Leads: func() bool { return true }, Grace: grace, Interval: time.Second, CommitsAtOnce: 2,
+		Queue: q, Drives: q, Leads: func() bool { return true }, Grace: grace, Interval: time.Second, CommitsAtOnce: 2,
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	var running sync.WaitGroup
@@ -186,7 +186,7 @@ func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 0)
 		const entries, sweeps = 200, 100
-		q.with(func() { q.offline[storeID(2)] = true })
+		q.with(func() { q.offline[driveID(2)] = true })
 		q.delete(entries)
 		time.Sleep(sweeps*time.Second + time.Second/2)
 		q.delete(1)
@@ -195,7 +195,7 @@ func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 			if q.partReads > entries*sweeps/5 || q.left() != entries+1 {
 				t.Errorf("%d entries were read; %d chunks are left", q.partReads, q.left())
 			}
-			q.offline[storeID(2)] = false
+			q.offline[driveID(2)] = false
 		})
 		time.Sleep(time.Second)
 		q.with(func() {

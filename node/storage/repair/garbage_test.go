@@ -29,9 +29,9 @@ type fakeCluster struct {
 	queue   []metadata.Garbage // oldest first
 	parts   map[layout.UploadID]map[layout.PartNumber]metadata.Part
 	named   map[layout.UploadID]bool // uploads that a record still references although they are queued
-	chunks  map[layout.StoreID]map[layout.ChunkID]bool
-	offline map[layout.StoreID]bool
-	calls   map[layout.StoreID]int
+	chunks  map[layout.DriveID]map[layout.ChunkID]bool
+	offline map[layout.DriveID]bool
+	calls   map[layout.DriveID]int
 	crashes int // how many of the next FreeGarbage calls fail
 	largest int // the most parts of one entry in a FreeGarbage call
 
@@ -41,15 +41,15 @@ type fakeCluster struct {
 func newFakeCluster() *fakeCluster {
 	return &fakeCluster{
 		parts: map[layout.UploadID]map[layout.PartNumber]metadata.Part{}, named: map[layout.UploadID]bool{},
-		chunks: map[layout.StoreID]map[layout.ChunkID]bool{}, offline: map[layout.StoreID]bool{}, calls: map[layout.StoreID]int{},
+		chunks: map[layout.DriveID]map[layout.ChunkID]bool{}, offline: map[layout.DriveID]bool{}, calls: map[layout.DriveID]int{},
 	}
 }
 
 func (f *fakeCluster) collector(grace time.Duration) *Collector {
-	return NewCollector(CollectorConfig{Queue: f, Stores: f, Grace: grace, Logger: slog.New(slog.DiscardHandler)})
+	return NewCollector(CollectorConfig{Queue: f, Drives: f, Grace: grace, Logger: slog.New(slog.DiscardHandler)})
 }
 
-func storeID(n int) layout.StoreID { return layout.StoreID{1, byte(n)} }
+func driveID(n int) layout.DriveID { return layout.DriveID{1, byte(n)} }
 
 func (f *fakeCluster) part(n layout.PartNumber, missing ...int) metadata.Part {
 	f.attempts++
@@ -58,12 +58,12 @@ func (f *fakeCluster) part(n layout.PartNumber, missing ...int) metadata.Part {
 		Slots: []uint8{0, 1, 2}, Durable: 7,
 	}
 	for i := range l.Slots {
-		store, _ := f.Holder(l, i)
-		if f.chunks[store] == nil {
-			f.chunks[store] = map[layout.ChunkID]bool{}
+		drive, _ := f.Holder(l, i)
+		if f.chunks[drive] == nil {
+			f.chunks[drive] = map[layout.ChunkID]bool{}
 		}
 		if !slices.Contains(missing, i) {
-			f.chunks[store][l.Chunk(i)] = true
+			f.chunks[drive][l.Chunk(i)] = true
 		}
 	}
 	return metadata.Part{Number: n, Size: l.Size, Layout: l}
@@ -145,20 +145,20 @@ func (f *fakeCluster) FreeGarbage(_ context.Context, freed []metadata.FreedGarba
 	return nil
 }
 
-func (f *fakeCluster) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
-	return storeID(int(l.Slots[i])), true
+func (f *fakeCluster) Holder(l layout.Layout, i int) (layout.DriveID, bool) {
+	return driveID(int(l.Slots[i])), true
 }
 
-func (f *fakeCluster) Drop(_ context.Context, store layout.StoreID, chunks []Chunk) ([]bool, error) {
+func (f *fakeCluster) Drop(_ context.Context, drive layout.DriveID, chunks []Chunk) ([]bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.calls[store]++
-	if f.offline[store] {
+	f.calls[drive]++
+	if f.offline[drive] {
 		return nil, errOffline
 	}
 	gone := make([]bool, len(chunks))
 	for i, c := range chunks {
-		delete(f.chunks[store], c.ID)
+		delete(f.chunks[drive], c.ID)
 		gone[i] = true
 	}
 	return gone, nil
@@ -185,7 +185,7 @@ func TestGarbageWaitsOutItsGrace(t *testing.T) {
 	}
 	survey, err := c.Survey(t.Context())
 	if err != nil || survey.Entries != 2 || survey.Parts != 3 || survey.Waiting != (Amount{9, 4500}) || survey.Due != (Amount{}) || survey.Oldest != 999 ||
-		len(survey.Stores) != 3 || *survey.Stores[storeID(0)] != (Amount{3, 1500}) {
+		len(survey.Drives) != 3 || *survey.Drives[driveID(0)] != (Amount{3, 1500}) {
 		t.Errorf("survey = %+v, %v", survey, err)
 	}
 	f.now = 1000
@@ -215,16 +215,16 @@ func TestGarbageOnAnOfflineDriveStaysQueued(t *testing.T) {
 	f := newFakeCluster()
 	c := f.collector(0)
 	f.discard(600)
-	f.offline[storeID(2)] = true
-	if swept := sweepOf(t, c); swept != (Swept{Chunks: 1200, Bytes: 600_000, Waiting: 600}) || len(f.queue) != 1 || f.calls[storeID(2)] != 1 {
-		t.Fatalf("swept %+v; %d calls to the offline drive", swept, f.calls[storeID(2)])
+	f.offline[driveID(2)] = true
+	if swept := sweepOf(t, c); swept != (Swept{Chunks: 1200, Bytes: 600_000, Waiting: 600}) || len(f.queue) != 1 || f.calls[driveID(2)] != 1 {
+		t.Fatalf("swept %+v; %d calls to the offline drive", swept, f.calls[driveID(2)])
 	}
-	calls := f.calls[storeID(0)]
-	f.offline[storeID(2)] = false
+	calls := f.calls[driveID(0)]
+	f.offline[driveID(2)] = false
 	if swept := sweepOf(t, c); swept != (Swept{Parts: 600, Chunks: 600, Bytes: 300_000}) || f.left() != 0 || len(f.queue) != 0 {
 		t.Errorf("swept %+v, %d chunks left", swept, f.left())
 	}
-	if f.calls[storeID(0)] != calls || len(c.gone) != 0 {
+	if f.calls[driveID(0)] != calls || len(c.gone) != 0 {
 		t.Errorf("a store was asked again, or %d parts are remembered", len(c.gone))
 	}
 }
@@ -262,10 +262,10 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 				queued[p.Layout.Attempt] = true
 			}
 		}
-		for store, chunks := range f.chunks {
+		for drive, chunks := range f.chunks {
 			for id := range chunks {
 				if !queued[id.Attempt] {
-					t.Fatalf("chunk %s is left on store %s and no entry references it", id, store)
+					t.Fatalf("chunk %s is left on store %s and no entry references it", id, drive)
 				}
 			}
 		}
@@ -275,7 +275,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		for range r.IntN(3) {
 			f.discard([]int{0, 0, 1, 3, 300}[r.IntN(5)])
 		}
-		f.offline[storeID(r.IntN(3))] = r.IntN(3) == 0
+		f.offline[driveID(r.IntN(3))] = r.IntN(3) == 0
 		f.crashes = max(0, r.IntN(4)-2)
 		_, err := c.Sweep(t.Context())
 		if err != nil && !errors.Is(err, errCrashed) {
@@ -286,7 +286,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		}
 		check()
 	}
-	f.offline, f.crashes, f.now = map[layout.StoreID]bool{}, 0, f.now+10
+	f.offline, f.crashes, f.now = map[layout.DriveID]bool{}, 0, f.now+10
 	sweepOf(t, c)
 	if check(); f.left() != 0 || len(f.queue) != 0 {
 		t.Errorf("%d chunks and %d entries left", f.left(), len(f.queue))

@@ -20,32 +20,32 @@ type garbageChunk struct {
 // dropAll deletes the chunks of a batch of parts on all reachable drives, and records in s.gone which chunks are
 // gone.
 func (s *sweep) dropAll(ctx context.Context, batch []garbagePart) error {
-	byStore := map[layout.StoreID][]garbageChunk{}
+	byDrive := map[layout.DriveID][]garbageChunk{}
 	for _, c := range batch {
 		if c.part == nil {
 			continue
 		}
 		l := c.part.Layout
 		for i := range l.Slots {
-			store, known := s.cfg.Stores.Holder(l, i)
-			if !known || s.unreachable[store] || s.gone[l.Attempt]&(1<<i) != 0 {
+			drive, known := s.cfg.Drives.Holder(l, i)
+			if !known || s.unreachable[drive] || s.gone[l.Attempt]&(1<<i) != 0 {
 				continue
 			}
-			if store.IsZero() { // the slot has no drive, so the chunk was never written
+			if drive.IsZero() { // the slot has no drive, so the chunk was never written
 				s.gone[l.Attempt] |= 1 << i
 				continue
 			}
-			byStore[store] = append(byStore[store], garbageChunk{Chunk{l.Chunk(i), l.Scheme.ChunkSize(l.Size)}, l})
+			byDrive[drive] = append(byDrive[drive], garbageChunk{Chunk{l.Chunk(i), l.Scheme.ChunkSize(l.Size)}, l})
 		}
 	}
 	var mu sync.Mutex // guards s
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, callsAtOnce)
-	for store, chunks := range byStore {
+	for drive, chunks := range byDrive {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			s.dropOn(ctx, &mu, store, chunks)
+			s.dropOn(ctx, &mu, drive, chunks)
 		})
 	}
 	wg.Wait()
@@ -54,7 +54,7 @@ func (s *sweep) dropAll(ctx context.Context, batch []garbagePart) error {
 }
 
 // dropOn deletes chunks on one drive. At the first error, it marks the drive as unreachable and stops.
-func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID, chunks []garbageChunk) {
+func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, drive layout.DriveID, chunks []garbageChunk) {
 	for len(chunks) > 0 {
 		call := chunks[:min(len(chunks), callChunks)]
 		chunks = chunks[len(call):]
@@ -62,12 +62,12 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 		for i, d := range call {
 			request[i] = d.Chunk
 		}
-		gone, err := s.cfg.Stores.Drop(ctx, store, request)
+		gone, err := s.cfg.Drives.Drop(ctx, drive, request)
 		mu.Lock()
 		if err != nil || len(gone) != len(call) {
-			s.unreachable[store] = true
+			s.unreachable[drive] = true
 			mu.Unlock()
-			s.cfg.Logger.Log(ctx, levelOf(err), "cannot delete garbage on a drive; will retry", "store", store, "err", err)
+			s.cfg.Logger.Log(ctx, levelOf(err), "cannot delete garbage on a drive; will retry", "store", drive, "err", err)
 			return
 		}
 		for i, d := range call {
@@ -75,7 +75,7 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 				s.gone[d.of.Attempt] |= 1 << d.ID.Index
 				s.Chunks++
 				s.Bytes += d.Bytes
-				s.freed.add(store, chunkSpace(d.Bytes))
+				s.freed.add(drive, chunkSpace(d.Bytes))
 			}
 		}
 		mu.Unlock()

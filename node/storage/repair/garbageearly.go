@@ -20,7 +20,7 @@ func FreeAttempts(
 		return nil, err
 	}
 	// The Collector is a new one, because its cache of checks assumes that no entry is left out.
-	s := sweep{Collector: NewCollector(cfg), unreachable: map[layout.StoreID]bool{}}
+	s := sweep{Collector: NewCollector(cfg), unreachable: map[layout.DriveID]bool{}}
 	for page := range slices.Chunk(entries, pageEntries) {
 		if err := s.free(ctx, page, func(metadata.Garbage) bool { return false }); err != nil {
 			return nil, err

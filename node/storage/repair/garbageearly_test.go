@@ -19,8 +19,8 @@ type attemptQueue struct {
 }
 
 func (q *attemptQueue) Now() layout.RegistryTime { return 5 }
-func (q *attemptQueue) Holder(layout.Layout, int) (layout.StoreID, bool) {
-	return layout.StoreID{1}, true
+func (q *attemptQueue) Holder(layout.Layout, int) (layout.DriveID, bool) {
+	return layout.DriveID{1}, true
 }
 
 func (q *attemptQueue) Garbage(after *metadata.Garbage, _ int) ([]metadata.Garbage, error) {
@@ -41,7 +41,7 @@ func (q *attemptQueue) FreeGarbage(_ context.Context, freed []metadata.FreedGarb
 	return nil
 }
 
-func (q *attemptQueue) Drop(_ context.Context, _ layout.StoreID, chunks []Chunk) (gone []bool, _ error) {
+func (q *attemptQueue) Drop(_ context.Context, _ layout.DriveID, chunks []Chunk) (gone []bool, _ error) {
 	for _, c := range chunks {
 		q.asked = append(q.asked, c.ID.Attempt[0])
 		gone = append(gone, c.ID.Attempt[0] != 3)
@@ -55,7 +55,7 @@ func TestFreeAttemptsLeavesOtherGarbage(t *testing.T) {
 		l := layout.Layout{Attempt: layout.AttemptID{i}, Scheme: layout.SingleCopy, Size: 1, Slots: []uint8{0}}
 		q.entries = append(q.entries, metadata.Garbage{Since: 5, Sequence: uint64(i), Part: &metadata.Part{Layout: l}})
 	}
-	cfg := CollectorConfig{Queue: q, Stores: q, Logger: slog.New(slog.DiscardHandler)}
+	cfg := CollectorConfig{Queue: q, Drives: q, Logger: slog.New(slog.DiscardHandler)}
 	left, err := FreeAttempts(t.Context(), cfg, map[layout.AttemptID]bool{{0}: true, {2}: true, {3}: true, {9}: true}, 5)
 	if err != nil || !maps.Equal(left, map[layout.AttemptID]bool{{2}: true, {3}: true}) {
 		t.Errorf("left %v, %v", left, err)

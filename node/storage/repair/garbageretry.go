@@ -31,7 +31,7 @@ type stuck struct {
 	// `waiting` counts the parts with a chunk on an unreachable drive. `refused` counts the entries that a record
 	// still references.
 	waiting, refused int
-	unreachable      map[layout.StoreID]bool // drives that did not respond
+	unreachable      map[layout.DriveID]bool // drives that did not respond
 	pause            time.Duration           // the last back-off, before retryPausePerPart was applied; the next one is twice as long
 	retry            time.Time               // when to retry the entries; zero if there are none
 }
@@ -63,17 +63,17 @@ func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 
 // probe checks whether the unreachable drives respond again, using a call that deletes nothing. It returns the
 // drives that are still unreachable, and whether any drive has come back.
-func (c *Collector) probe(ctx context.Context) (unreachable map[layout.StoreID]bool, back bool) {
-	unreachable = map[layout.StoreID]bool{}
-	stores := slices.Collect(maps.Keys(c.stuck.unreachable))
-	errs := fanout.Map(stores, func(store layout.StoreID) error {
-		_, err := c.cfg.Stores.Drop(ctx, store, nil)
+func (c *Collector) probe(ctx context.Context) (unreachable map[layout.DriveID]bool, back bool) {
+	unreachable = map[layout.DriveID]bool{}
+	drives := slices.Collect(maps.Keys(c.stuck.unreachable))
+	errs := fanout.Map(drives, func(drive layout.DriveID) error {
+		_, err := c.cfg.Drives.Drop(ctx, drive, nil)
 		return err
 	})
 	for i, err := range errs {
 		if err != nil {
-			unreachable[stores[i]] = true
+			unreachable[drives[i]] = true
 		}
 	}
-	return unreachable, len(unreachable) < len(stores)
+	return unreachable, len(unreachable) < len(drives)
 }

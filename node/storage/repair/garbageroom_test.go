@@ -28,7 +28,7 @@ type readQueue struct {
 
 func (q *readQueue) collector() *Collector {
 	return NewCollector(CollectorConfig{
-		Queue: q, Stores: q, Grace: 10 * time.Minute, Logger: slog.New(slog.DiscardHandler),
+		Queue: q, Drives: q, Grace: 10 * time.Minute, Logger: slog.New(slog.DiscardHandler),
 		Readers: func(context.Context) inuse.Report { return q.report },
 	})
 }
@@ -86,7 +86,7 @@ func TestGarbageIsFreedAsItsReadersAllow(t *testing.T) {
 			q.change(rnd)
 			var short *Shortage
 			if wanted := rnd.Int64N(12 * chunkTakes); rnd.IntN(3) > 0 {
-				short = &Shortage{Store: storeID(rnd.IntN(3)), Wanted: wanted, Lacks: wanted * rnd.Int64N(3) / 2}
+				short = &Shortage{Drive: driveID(rnd.IntN(3)), Wanted: wanted, Lacks: wanted * rnd.Int64N(3) / 2}
 			}
 			before, chunks, want := slices.Clone(q.queue), q.left(), q.survivors(short)
 			if short == nil {

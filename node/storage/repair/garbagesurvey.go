@@ -27,14 +27,14 @@ type Survey struct {
 	Parts   int                        `json:"parts"`
 	Waiting Amount                     `json:"waiting"`
 	Due     Amount                     `json:"due"` // the portion of Waiting whose grace period is over
-	Stores  map[layout.StoreID]*Amount `json:"stores"`
+	Drives  map[layout.DriveID]*Amount `json:"stores"`
 	Oldest  layout.RegistryTime        `json:"oldest"` // how long the first entry has waited
 }
 
 // Survey counts the contents of this node's copy of the garbage queue exactly, and changes nothing. Its running
 // time grows with the queue, but it holds only one page of entries in memory.
 func (c *Collector) Survey(ctx context.Context) (Survey, error) {
-	v := Survey{Stores: map[layout.StoreID]*Amount{}}
+	v := Survey{Drives: map[layout.DriveID]*Amount{}}
 	now := c.cfg.Queue.Now()
 	var last *metadata.Garbage
 	for {
@@ -82,7 +82,7 @@ const (
 
 // estimate surveys the oldest entries, and assumes that the others are like them.
 func (c *Collector) estimate() (Survey, error) {
-	v := Survey{Stores: map[layout.StoreID]*Amount{}}
+	v := Survey{Drives: map[layout.DriveID]*Amount{}}
 	now := c.cfg.Queue.Now()
 	page, err := c.cfg.Queue.Garbage(nil, sampleEntries+1)
 	if err != nil || len(page) == 0 {
@@ -103,7 +103,7 @@ func (c *Collector) estimate() (Survey, error) {
 
 // sample surveys as much of a page as the limits of a sample allow. The first `due` entries are past their grace period.
 func (c *Collector) sample(page []metadata.Garbage, due int) (Survey, error) {
-	v := Survey{Stores: map[layout.StoreID]*Amount{}}
+	v := Survey{Drives: map[layout.DriveID]*Amount{}}
 	for v.Entries < min(len(page), sampleEntries) && v.Parts < sampleParts {
 		if err := c.surveyEntry(&v, page[v.Entries], v.Entries < due); err != nil {
 			return v, err
@@ -120,7 +120,7 @@ func (v *Survey) scale(entries int, moreDue bool) {
 	if v.Waiting.scale(factor); moreDue {
 		v.Due = v.Waiting
 	}
-	for _, a := range v.Stores {
+	for _, a := range v.Drives {
 		a.scale(factor)
 	}
 }
@@ -154,17 +154,17 @@ func (c *Collector) surveyEntry(v *Survey, g metadata.Garbage, due bool) error {
 func (c *Collector) surveyPart(v *Survey, l layout.Layout, due bool) {
 	v.Parts++
 	for i := range l.Slots {
-		store, known := c.cfg.Stores.Holder(l, i)
-		if known && store.IsZero() {
+		drive, known := c.cfg.Drives.Holder(l, i)
+		if known && drive.IsZero() {
 			continue // the slot has no drive, so the chunk was never written
 		}
 		v.Waiting.add(l)
 		if due {
 			v.Due.add(l)
 		}
-		if v.Stores[store] == nil {
-			v.Stores[store] = &Amount{}
+		if v.Drives[drive] == nil {
+			v.Drives[drive] = &Amount{}
 		}
-		v.Stores[store].add(l)
+		v.Drives[drive].add(l)
 	}
 }

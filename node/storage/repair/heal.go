@@ -95,9 +95,9 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 // really missing or damaged, and not just on a drive that is temporarily offline.
 func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 	for i := range l.Slots {
-		store, err := h.cfg.Holder(l, i)
+		drive, err := h.cfg.Holder(l, i)
 		if err == nil {
-			_, err = store.Stat(ctx, l.Chunk(i))
+			_, err = drive.Stat(ctx, l.Chunk(i))
 		}
 		if err != nil && !errors.Is(err, chunkstore.ErrNotFound) && !errors.Is(err, chunkstore.ErrCorrupt) {
 			return false
@@ -215,7 +215,7 @@ func (h *Healer) source(l layout.Layout) erasure.Source {
 		Scheme: l.Scheme, Size: l.Size, Last: ^l.Durable & (1<<len(l.Slots) - 1),
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			return h.open(func(first, count int64) (chunkstore.Reader, error) {
-				return holders.Open(ctx, h.cfg.Stores, l, i, first, count)
+				return holders.Open(ctx, h.cfg.Drives, l, i, first, count)
 			}, first, count)
 		},
 	}
@@ -228,10 +228,10 @@ func (h *Healer) source(l layout.Layout) erasure.Source {
 // label returns the first readable label among the given chunks of a part.
 func (h *Healer) label(ctx context.Context, l layout.Layout, chunks []int) (label []byte, err error) {
 	for _, j := range chunks {
-		store, otherErr := h.cfg.Holder(l, j)
+		drive, otherErr := h.cfg.Holder(l, j)
 		if otherErr == nil {
 			var info chunkstore.Info
-			if info, otherErr = store.Stat(ctx, l.Chunk(j)); otherErr == nil {
+			if info, otherErr = drive.Stat(ctx, l.Chunk(j)); otherErr == nil {
 				return info.Label, nil
 			}
 		}

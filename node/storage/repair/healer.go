@@ -60,14 +60,14 @@ type HealerConfig struct {
 
 	Records PartRecords
 	Engine  *erasure.Engine
-	Self    layout.StoreID
+	Self    layout.DriveID
 	Store   chunkstore.Replacer // the local drive, whose ID is Self
 	// View returns this node's current view of the groups and drives.
 	View func() *layout.View
 	// Changed returns a channel that is closed once View().Topology differs from the given value. View().Topology
 	// is a number that changes whenever the groups or their slots change.
 	Changed func(topology uint64) <-chan struct{}
-	holders.Stores
+	holders.Drives
 	// Topology returns the registry's topology from a linearizable read. Unlike View, it is never stale.
 	Topology func(ctx context.Context) (metadata.Topology, error)
 	// Attempt returns a new attempt ID, under which a part is re-encoded.
@@ -100,7 +100,7 @@ type HealerConfig struct {
 	Budget    chunkstore.Budget
 	MaxMemory int64
 	// Prefetch, if not nil, tells a drive which chunks are about to be read. It may reorder the slice.
-	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
+	Prefetch func(context.Context, layout.DriveID, []layout.ChunkID) error
 	// Clients describes the recent client requests in the cluster, so that healing can slow down if it delays
 	// them; see throttle.go. Healing is guaranteed a minimum speed. The Healer passes aboveMinimum as true if it
 	// is running faster than that, and so may be the cause of slow requests. If Clients is nil, Load is used

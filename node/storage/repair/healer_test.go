@@ -169,15 +169,15 @@ type healBench struct {
 func newHealBench(t *testing.T) *healBench {
 	b := &healBench{
 		t: t, engine: erasure.New(erasure.Config{Hedge: time.Hour, Stall: time.Hour}), scheme: layout.Scheme{Data: 4, Parity: 2},
-		view: &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}, bodies: map[layout.AttemptID][]byte{},
+		view: &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}, bodies: map[layout.AttemptID][]byte{},
 		formers: map[uint8][]chunkstore.Store{},
 	}
 	t.Cleanup(func() { _ = b.engine.Close() }) // only waits for running work, and never fails
 	group := layout.Group{Epoch: 7, Purpose: layout.Purpose{Scheme: b.scheme}}
 	for i := range b.scheme.Total() {
 		b.stores = append(b.stores, &faultyStore{Replacer: chunkstore.NewMemory(), t: t, corrupt: map[layout.ChunkID]bool{}})
-		group.Slots = append(group.Slots, storeID(i))
-		b.view.Stores[storeID(i)] = layout.StoreState{ID: storeID(i), Node: layout.NodeID{byte(i)}, Alive: true}
+		group.Slots = append(group.Slots, driveID(i))
+		b.view.Drives[driveID(i)] = layout.DriveStatus{ID: driveID(i), Node: layout.NodeID{byte(i)}, Alive: true}
 	}
 	b.view.Groups = []layout.Group{group}
 	return b
@@ -252,11 +252,11 @@ func (b *healBench) RecordDurable(ctx context.Context, chunks []metadata.Durable
 }
 
 func (b *healBench) check(ctx context.Context, l layout.Layout, i int) error {
-	store := chunkstore.Store(b.stores[l.Slots[i]])
+	drive := chunkstore.Store(b.stores[l.Slots[i]])
 	if b.crashCountdown.Load() != nil {
-		store = b.stores[l.Slots[i]].Replacer // bypass the countdown, because this call comes from the test
+		drive = b.stores[l.Slots[i]].Replacer // bypass the countdown, because this call comes from the test
 	}
-	return Verify(ctx, store, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
+	return Verify(ctx, drive, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
 }
 
 // healer returns a Healer for drive i.
@@ -270,7 +270,7 @@ func (b *healBench) seen() *layout.View {
 	return b.view
 }
 
-func (b *healBench) healerOf(i int, self layout.StoreID, store *faultyStore) *Healer {
+func (b *healBench) healerOf(i int, self layout.DriveID, store *faultyStore) *Healer {
 	return NewHealer(HealerConfig{
 		Records: b, Engine: b.engine, Self: self, Store: store, View: b.seen,
 		Changed: func(uint64) <-chan struct{} { return nil },
@@ -279,7 +279,7 @@ func (b *healBench) healerOf(i int, self layout.StoreID, store *faultyStore) *He
 		},
 		Attempt: b.attempt, Relabel: relabelled,
 		Now: func() layout.RegistryTime { return b.now }, Grace: time.Second,
-		Stores:   others{b, i},
+		Drives:   others{b, i},
 		Interval: time.Hour, Tell: b.tell, Logger: slog.New(slog.DiscardHandler),
 	})
 }

@@ -34,7 +34,7 @@ func newHealItem(view *layout.View, group layout.Group, p metadata.OwnedPart, i 
 	l := p.Layout
 	s := healItem{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
 	for j, slot := range l.Slots {
-		if j != i && l.IsDurable(j) && view.Stores[group.Slots[slot]].Alive && view.Stores[group.Origin(slot)].Alive {
+		if j != i && l.IsDurable(j) && view.Drives[group.Slots[slot]].Alive && view.Drives[group.Origin(slot)].Alive {
 			s.good++
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // only when it has none.
 
 func (h *Healer) impaired(view *layout.View) bool {
-	drive, known := view.Stores[h.cfg.Self]
+	drive, known := view.Drives[h.cfg.Self]
 	return known && (!drive.Alive || drive.Pace != layout.PaceNormal)
 }
 

@@ -9,8 +9,8 @@ const (
 	yieldShare = 5 // at full client load, low-priority work gets 1/yieldShare of a drive's time
 	maxYield   = 10 * time.Second
 
-	// CopyStores is how many drives are busy while a chunk is copied: the source and the destination.
-	CopyStores = 2
+	// CopyDrives is how many drives are busy while a chunk is copied: the source and the destination.
+	CopyDrives = 2
 )
 
 // Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. `stores` is the
@@ -19,8 +19,8 @@ const (
 //
 // The load is squared because a higher load has two effects. The work is more likely to delay a client's request,
 // and when it does, it must leave a larger share of the time to clients.
-func Slowdown(load float64, stores int) float64 {
-	return 1 + load*load*float64(yieldShare*max(stores, 1)-1)
+func Slowdown(load float64, drives int) float64 {
+	return 1 + load*load*float64(yieldShare*max(drives, 1)-1)
 }
 
 // canWait reports whether healing the chunk s is low-priority work. Two conditions must hold. First, the chunk is

@@ -32,7 +32,7 @@ type stray struct {
 	part   metadata.OwnedPart
 	index  int
 	in     layout.GroupID // the part's current placement group, after any splits
-	holder layout.StoreID
+	holder layout.DriveID
 }
 
 func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
@@ -183,7 +183,7 @@ func (a *arrivals) mayBeOnlyCopy(s stray) bool {
 	group, known := view.GroupOf(s.part.Layout)
 	online := 0
 	for _, slot := range s.part.Layout.Slots {
-		if known && view.Stores[group.Origin(slot)].Alive {
+		if known && view.Drives[group.Origin(slot)].Alive {
 			online++
 		}
 	}
@@ -208,7 +208,7 @@ func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	}
 	formers := group.Formers(id.slot)
 	mayJoinFormers := a.mayBeOnlyCopy(s) && !slices.Contains(formers, a.cfg.Self)
-	serves := func(former layout.StoreID) bool { return topology.Duty(former).State < metadata.DutyOut }
+	serves := func(former layout.DriveID) bool { return topology.Duty(former).State < metadata.DutyOut }
 	if slices.ContainsFunc(formers, serves) && !mayJoinFormers {
 		return nil
 	}

@@ -43,14 +43,14 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 			actual := b.restore(moved)
 			sweep := func(i, wantDeleted int) {
 				t.Helper()
-				healed, err := b.healerOf(noSlot, storeID(40+i), actual[i]).Sweep(t.Context())
+				healed, err := b.healerOf(noSlot, driveID(40+i), actual[i]).Sweep(t.Context())
 				if err != nil || healed.LetGo != wantDeleted {
 					t.Fatalf("store %d: %+v, %v", i, healed, err)
 				}
 			}
 			for i := range actual {
 				sweep(i, 0)
-				want := metadata.UnsettledSlot{Slot: uint8(i), Epoch: 7, With: storeID(40 + i)}
+				want := metadata.UnsettledSlot{Slot: uint8(i), Epoch: 7, With: driveID(40 + i)}
 				if len(b.unsettled) != i+1 || b.unsettled[i] != want {
 					t.Fatalf("unsettled %+v, want %+v", b.unsettled, want)
 				}
@@ -59,7 +59,7 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 			g := b.view.Groups[0]
 			g.Moves = make([]layout.Move, len(g.Slots))
 			for i := range g.Moves {
-				g.Moves[i].Former = storeID(40 + i)
+				g.Moves[i].Former = driveID(40 + i)
 			}
 			b.view.Groups = []layout.Group{g}
 			for i := range b.stores {
@@ -85,7 +85,7 @@ func TestStraysAreReportedOnlyIfTheyAreNeeded(t *testing.T) {
 	b := newHealBench(t)
 	p := b.put(r, 1000)
 	actual := b.restore(false)
-	h := b.healerOf(noSlot, storeID(40), actual[0])
+	h := b.healerOf(noSlot, driveID(40), actual[0])
 	sweep := func(want int, when string) {
 		t.Helper()
 		if healed, err := h.Sweep(t.Context()); err != nil || healed.LetGo != 0 || len(b.unsettled) != want {
@@ -100,10 +100,10 @@ func TestStraysAreReportedOnlyIfTheyAreNeeded(t *testing.T) {
 	p.Layout.Durable |= 1 << p.Layout.Slots[0]
 	g := b.view.Groups[0]
 	g.Moves = make([]layout.Move, len(g.Slots))
-	g.Moves[0].Former = storeID(30)
+	g.Moves[0].Former = driveID(30)
 	b.view.Groups = []layout.Group{g}
 	sweep(0, "another has them")
-	b.duties = []metadata.Duty{{Store: storeID(30), State: metadata.DutyOut}}
+	b.duties = []metadata.Duty{{Drive: driveID(30), State: metadata.DutyOut}}
 	sweep(1, "the other is lost")
 }
 
@@ -112,8 +112,8 @@ func TestStraysAreReportedDespiteAFormerHolderAfterARestore(t *testing.T) {
 	b := newHealBench(t)
 	b.put(testrand.New(t), 1000)
 	actual := b.restore(true)
-	b.view.Groups[0].Moves[0].Former = storeID(30)
-	h := b.healerOf(noSlot, storeID(40), actual[0])
+	b.view.Groups[0].Moves[0].Former = driveID(30)
+	h := b.healerOf(noSlot, driveID(40), actual[0])
 	h.cfg.RestoreHold = func() bool { return true }
 	if healed, err := h.Sweep(t.Context()); err != nil || healed.LetGo != 0 || len(b.unsettled) != 1 {
 		t.Fatalf("%+v, %v, unsettled %+v", healed, err, b.unsettled)

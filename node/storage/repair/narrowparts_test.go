@@ -37,7 +37,7 @@ func newRewriteBench(t *testing.T) *healBench {
 }
 
 func (b *healBench) up(i int, up bool) {
-	b.view.Stores[storeID(i)] = layout.StoreState{ID: storeID(i), Alive: up, Writable: up}
+	b.view.Drives[driveID(i)] = layout.DriveStatus{ID: driveID(i), Alive: up, Writable: up}
 	b.stores[i].offline.Store(!up)
 }
 

@@ -144,9 +144,9 @@ func (t *passTimer) backOff(ctx context.Context) {
 // wanted reports whether there is work that an early pass could do.
 func (t *passTimer) wanted(view *layout.View) bool {
 	switch {
-	case t.requests.now.Load() && view.Stores[t.cfg.Self].Writable:
+	case t.requests.now.Load() && view.Drives[t.cfg.Self].Writable:
 		return true
-	case t.retry > 0 && !maps.Equal(view.Stores, t.view.Stores):
+	case t.retry > 0 && !maps.Equal(view.Drives, t.view.Drives):
 		return true
 	case t.walker != nil && view.Topology != t.view.Topology && !maps.Equal(t.heldSlots(view), t.heldSlots(t.view)):
 		return true // the last pass read the index for other slots

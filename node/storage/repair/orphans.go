@@ -29,7 +29,7 @@ type Records interface {
 type OrphansConfig struct {
 	Cluster layout.ClusterID
 	Records Records
-	Store   chunkstore.Store // the local drive
+	Drive   chunkstore.Store // the local drive
 	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	// Needs reports whether an orphan must be kept although no record will ever reference it. After the registry
@@ -231,7 +231,7 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 		var reading time.Duration
 		for _, id := range page {
 			began := time.Now()
-			info, err := o.cfg.Store.Stat(ctx, id)
+			info, err := o.cfg.Drive.Stat(ctx, id)
 			reading += time.Since(began)
 			switch {
 			case errors.Is(err, chunkstore.ErrNotFound):
@@ -261,7 +261,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	var suspects []chunkstore.Info
 	for lastAsked := time.Now(); ; {
 		began := time.Now()
-		page, err := o.cfg.Store.List(ctx, after, listPage)
+		page, err := o.cfg.Drive.List(ctx, after, listPage)
 		if err != nil {
 			return pass, err
 		}
@@ -360,7 +360,7 @@ func (o *Orphans) freeCollectable(ctx context.Context, suspects []chunkstore.Inf
 // the drive fails to read, because only the label tells whether the orphan is needed.
 func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) error {
 	if chunk.Size < 0 {
-		switch info, err := o.cfg.Store.Stat(ctx, chunk.ID); {
+		switch info, err := o.cfg.Drive.Stat(ctx, chunk.ID); {
 		case err == nil:
 			chunk = info
 		case errors.Is(err, chunkstore.ErrUnreadable), errors.Is(err, chunkstore.ErrNotFound):
@@ -375,7 +375,7 @@ func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) e
 		pass.Needed++
 		return nil
 	}
-	switch err := o.cfg.Store.Delete(ctx, chunk.ID); {
+	switch err := o.cfg.Drive.Delete(ctx, chunk.ID); {
 	case errors.Is(err, chunkstore.ErrNotFound): // garbage collection has already deleted the chunk
 	case err != nil:
 		return err

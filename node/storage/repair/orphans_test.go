@@ -97,7 +97,7 @@ type orphanBench struct {
 	*fakeRecords
 	*Orphans
 	t     *testing.T
-	store *chunkstore.Memory
+	drive *chunkstore.Memory
 	walks bool // the scan uses a Walker
 	freed int64
 	read  int // number of labels read
@@ -105,7 +105,7 @@ type orphanBench struct {
 }
 
 func newOrphanBench(t *testing.T, walks bool) *orphanBench {
-	b := &orphanBench{fakeRecords: newFakeRecords(), t: t, walks: walks, store: chunkstore.NewMemory()}
+	b := &orphanBench{fakeRecords: newFakeRecords(), t: t, walks: walks, drive: chunkstore.NewMemory()}
 	b.restart()
 	return b
 }
@@ -113,7 +113,7 @@ func newOrphanBench(t *testing.T, walks bool) *orphanBench {
 // restart creates a new Orphans from the saved state, as a restart of the node does.
 func (b *orphanBench) restart() {
 	b.Orphans = NewOrphans(OrphansConfig{
-		Records: b, Store: watchedStore{b.store, b.t, b.fakeRecords},
+		Records: b, Drive: watchedStore{b.drive, b.t, b.fakeRecords},
 		Owner: func(label []byte) (id layout.UploadID, n layout.PartNumber, err error) {
 			b.read++
 			if len(label) < 2 {
@@ -127,10 +127,10 @@ func (b *orphanBench) restart() {
 		Logger: slog.New(slog.DiscardHandler),
 	}, b.saved)
 	if b.walks {
-		view := &layout.View{Groups: []layout.Group{{Slots: []layout.StoreID{storeID(0)}}}}
+		view := &layout.View{Groups: []layout.Group{{Slots: []layout.DriveID{driveID(0)}}}}
 		records := fakeParts{&healBench{view: view}, b.fakeRecords}
 		addWalker(NewHealer(HealerConfig{
-			Records: records, Self: storeID(0), Store: b.store, View: records.seen, Now: func() layout.RegistryTime { return 0 },
+			Records: records, Self: driveID(0), Store: b.drive, View: records.seen, Now: func() layout.RegistryTime { return 0 },
 		}), b.Orphans)
 	}
 }
@@ -142,7 +142,7 @@ func (b *orphanBench) put(a layout.AttemptID, n int) {
 	if n >= 0 {
 		label = binary.BigEndian.AppendUint16(nil, uint16(n))
 	}
-	w, err := b.store.Create(b.t.Context(), layout.ChunkID{Attempt: a}, label)
+	w, err := b.drive.Create(b.t.Context(), layout.ChunkID{Attempt: a}, label)
 	if err == nil {
 		err = errors.Join(w.WriteBlock([]byte("block")), w.Commit())
 	}
@@ -152,7 +152,7 @@ func (b *orphanBench) put(a layout.AttemptID, n int) {
 }
 
 func (b *orphanBench) has(a layout.AttemptID) bool {
-	_, err := b.store.Stat(b.t.Context(), layout.ChunkID{Attempt: a})
+	_, err := b.drive.Stat(b.t.Context(), layout.ChunkID{Attempt: a})
 	return err == nil
 }
 

@@ -77,8 +77,8 @@ func (p *prefetcher) nextBatch() []healItem {
 
 // sources returns the chunks that healing a batch will read, by drive. It must run before that healing begins,
 // because the result depends on which chunks this drive has.
-func (p *prefetcher) sources(batch []healItem) map[layout.StoreID][]layout.ChunkID {
-	view, chunks := p.cfg.View(), map[layout.StoreID][]layout.ChunkID{}
+func (p *prefetcher) sources(batch []healItem) map[layout.DriveID][]layout.ChunkID {
+	view, chunks := p.cfg.View(), map[layout.DriveID][]layout.ChunkID{}
 	for _, s := range batch {
 		l := s.part.Layout
 		group, known := view.GroupOf(l)
@@ -86,13 +86,13 @@ func (p *prefetcher) sources(batch []healItem) map[layout.StoreID][]layout.Chunk
 			continue
 		}
 		formers := group.Formers(l.Slots[s.index])
-		if i := slices.IndexFunc(formers, func(id layout.StoreID) bool { return view.Stores[id].Alive }); i >= 0 {
+		if i := slices.IndexFunc(formers, func(id layout.DriveID) bool { return view.Drives[id].Alive }); i >= 0 {
 			chunks[formers[i]] = append(chunks[formers[i]], l.Chunk(s.index))
 			continue
 		}
 		others := p.source(l).Others(s.index)
 		for _, i := range others[:min(len(others), int(l.Scheme.Data))] {
-			if id := group.Slots[l.Slots[i]]; view.Stores[id].Alive {
+			if id := group.Slots[l.Slots[i]]; view.Drives[id].Alive {
 				chunks[id] = append(chunks[id], l.Chunk(i))
 			}
 		}
@@ -100,11 +100,11 @@ func (p *prefetcher) sources(batch []healItem) map[layout.StoreID][]layout.Chunk
 	return chunks
 }
 
-func (p *prefetcher) request(ctx context.Context, chunks map[layout.StoreID][]layout.ChunkID, done chan<- struct{}) {
+func (p *prefetcher) request(ctx context.Context, chunks map[layout.DriveID][]layout.ChunkID, done chan<- struct{}) {
 	defer close(done)
 	ctx, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
-	errs := fanout.Map(slices.Collect(maps.Keys(chunks)), func(id layout.StoreID) error { return p.cfg.Prefetch(ctx, id, chunks[id]) })
+	errs := fanout.Map(slices.Collect(maps.Keys(chunks)), func(id layout.DriveID) error { return p.cfg.Prefetch(ctx, id, chunks[id]) })
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 		p.cfg.Logger.Debug("cannot prefetch chunks for healing", "err", errs[i])
 	}

@@ -37,22 +37,22 @@ func TestExactlyTheChunksThatAreReadArePrefetched(t *testing.T) {
 				b.lose(b.put(r, 100), 5, false)
 			}
 			var mu sync.Mutex
-			read, named := map[layout.ChunkID]layout.StoreID{}, map[layout.ChunkID]layout.StoreID{}
+			read, named := map[layout.ChunkID]layout.DriveID{}, map[layout.ChunkID]layout.DriveID{}
 			for i, s := range b.stores[:5] {
 				s.Replacer = openedStore{s.Replacer, func(id layout.ChunkID) error {
 					mu.Lock()
 					defer mu.Unlock()
-					read[id] = storeID(i)
+					read[id] = driveID(i)
 					return nil
 				}}
 			}
 			h := b.healer(5)
 			h.cfg.Clients = always(clients)
-			h.cfg.Prefetch = func(_ context.Context, store layout.StoreID, ids []layout.ChunkID) error {
+			h.cfg.Prefetch = func(_ context.Context, drive layout.DriveID, ids []layout.ChunkID) error {
 				mu.Lock()
 				defer mu.Unlock()
 				for _, id := range ids {
-					named[id] = store
+					named[id] = drive
 				}
 				if len(ids) > MaxPrefetchChunks {
 					t.Errorf("a batch of %d chunks", len(ids))

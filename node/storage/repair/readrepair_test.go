@@ -124,7 +124,7 @@ func TestPolicyIsFollowed(t *testing.T) {
 	}
 	fewer := b.view.Groups[0]
 	fewer.Slots = append(slices.Clone(fewer.Slots[:5]), fewer.Slots[4])
-	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{fewer}}
+	b.view = &layout.View{Drives: b.view.Drives, Groups: []layout.Group{fewer}}
 	if got := transferTime(3000, h.bandwidth()); got != 5*time.Second {
 		t.Errorf("at a fifth of 3,000 bytes a second 3,000 take %s", got)
 	}

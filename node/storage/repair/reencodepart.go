@@ -126,11 +126,11 @@ func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	return erasure.Sink{
 		Scheme: l.Scheme, Quorum: len(l.Slots),
 		Create: func(ctx context.Context, i int) (erasure.ShardWriter, error) {
-			store, err := h.cfg.Holder(l, i)
+			drive, err := h.cfg.Holder(l, i)
 			if err != nil {
 				return nil, err
 			}
-			return store.Create(ctx, l.Chunk(i), label)
+			return drive.Create(ctx, l.Chunk(i), label)
 		},
 	}
 }
@@ -162,9 +162,9 @@ func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 	ctx, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
 	for i := range l.Slots {
-		store, err := h.cfg.Holder(l, i)
+		drive, err := h.cfg.Holder(l, i)
 		if err == nil {
-			err = store.Delete(ctx, l.Chunk(i))
+			err = drive.Delete(ctx, l.Chunk(i))
 		}
 		if err != nil && !errors.Is(err, chunkstore.ErrNotFound) {
 			h.cfg.Logger.Info("cannot delete an unused chunk; garbage collection will free it", "chunk", l.Chunk(i), "err", err)

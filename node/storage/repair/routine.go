@@ -67,7 +67,7 @@ func (r *routine) next(ctx context.Context) (Healed, error) {
 // backsOff reports whether it is too early to repeat a pass that made no progress. Any change of the drives or
 // groups ends the back-off.
 func (r *routine) backsOff(view *layout.View) bool {
-	return time.Now().Before(r.blockedUntil) && view.Topology == r.blockedIn.Topology && maps.Equal(view.Stores, r.blockedIn.Stores)
+	return time.Now().Before(r.blockedUntil) && view.Topology == r.blockedIn.Topology && maps.Equal(view.Drives, r.blockedIn.Drives)
 }
 
 // mayFreeSlots reports whether the grace period has passed for a slot that moved off this drive, so that its

@@ -30,7 +30,7 @@ type SalvageConfig struct {
 	// the part's size.
 	PartOf func(chunkstore.Info) (metadata.OwnedPart, error)
 	// Reach returns a client for any drive of the cluster.
-	Reach func(layout.StoreID) (chunkstore.Store, error)
+	Reach func(layout.DriveID) (chunkstore.Store, error)
 }
 
 // Salvage decides which orphans on a drive are still needed, and recovers parts from them. It is not safe for
@@ -43,13 +43,13 @@ type Salvage struct {
 	read     time.Time // when `discards` was created; zero if it has not been yet
 
 	mu          sync.Mutex
-	lastFoundOn map[slotID]layout.StoreID // for each slot, the drive on which Salvage.find most recently found a chunk
+	lastFoundOn map[slotID]layout.DriveID // for each slot, the drive on which Salvage.find most recently found a chunk
 }
 
 // NewSalvage returns a Salvage for one drive.
 func NewSalvage(cfg SalvageConfig) *Salvage {
 	h := cfg.Healer
-	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, lastFoundOn: map[slotID]layout.StoreID{}}
+	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, lastFoundOn: map[slotID]layout.DriveID{}}
 }
 
 // Needs reports whether an orphan must be kept. It looks up the part that the orphan's label names, and counts how
@@ -105,11 +105,11 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	}
 	moved, err := s.store(ctx, p, partSource{
 		erasure.Source{Scheme: from.Scheme, Size: from.Size, Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			store, err := s.find(ctx, from, i)
+			drive, err := s.find(ctx, from, i)
 			if err != nil {
 				return nil, err
 			}
-			return store.Open(ctx, from.Chunk(i), first, count)
+			return drive.Open(ctx, from.Chunk(i), first, count)
 		}},
 		func(context.Context) ([]byte, error) { return label, nil },
 	})
@@ -151,12 +151,12 @@ func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here 
 		if here == enough || here+len(l.Slots)-i < int(l.Scheme.Data) {
 			break
 		}
-		stores := s.cfg.Formers(l, i)
+		drives := s.cfg.Formers(l, i)
 		if holder, err := s.cfg.Holder(l, i); err == nil {
-			stores = append([]chunkstore.Store{holder}, stores...)
+			drives = append([]chunkstore.Store{holder}, drives...)
 		}
-		for _, store := range stores {
-			if _, err := store.Stat(ctx, l.Chunk(i)); err == nil {
+		for _, drive := range drives {
+			if _, err := drive.Stat(ctx, l.Chunk(i)); err == nil {
 				here++
 				break
 			}
@@ -188,14 +188,14 @@ func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.
 	view := s.cfg.View()
 	slot := slotID{layout.Resolve(view.Groups, l), l.Slots[i]}
 	s.mu.Lock()
-	likely := []layout.StoreID{s.lastFoundOn[slot]}
+	likely := []layout.DriveID{s.lastFoundOn[slot]}
 	s.mu.Unlock()
 	if group, known := view.GroupOf(l); known && int(slot.slot) < len(group.Slots) {
 		likely = append(likely, group.Slots[slot.slot])
 	}
 	missing := chunkstore.ErrNotFound
-	for _, id := range slices.AppendSeq(likely, maps.Keys(view.Stores)) {
-		state, known := view.Stores[id]
+	for _, id := range slices.AppendSeq(likely, maps.Keys(view.Drives)) {
+		state, known := view.Drives[id]
 		if !known {
 			continue
 		}
@@ -203,16 +203,16 @@ func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.
 			missing = chunkstore.ErrUnavailable
 			continue
 		}
-		store, err := s.Reach(id)
+		drive, err := s.Reach(id)
 		if err == nil {
-			_, err = store.Stat(ctx, l.Chunk(i))
+			_, err = drive.Stat(ctx, l.Chunk(i))
 		}
 		switch {
 		case err == nil:
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.lastFoundOn[slot] = id
-			return store, nil
+			return drive, nil
 		case !errors.Is(err, chunkstore.ErrNotFound): // ErrCorrupt may be a read error that passes
 			missing = err
 		}

@@ -67,12 +67,12 @@ func (b *restoredBench) restart() {
 		h := b.healer(i)
 		s := NewSalvage(SalvageConfig{
 			Healer: h, PartOf: b.partOf,
-			Reach: func(id layout.StoreID) (chunkstore.Store, error) {
+			Reach: func(id layout.DriveID) (chunkstore.Store, error) {
 				return b.stores[slices.Index(b.view.Groups[0].Slots, id)], nil
 			},
 		})
 		b.orphans = append(b.orphans, NewOrphans(OrphansConfig{
-			Records: b, Store: store, Needs: s.Needs, Freed: func(int64) {}, Save: func(OrphansState) error { return nil },
+			Records: b, Drive: store, Needs: s.Needs, Freed: func(int64) {}, Save: func(OrphansState) error { return nil },
 			Owner: func([]byte) (id layout.UploadID, n layout.PartNumber, err error) { return id, 0, nil }, Logger: slog.New(slog.DiscardHandler),
 		}, OrphansState{}))
 		if b.walks {
@@ -206,7 +206,7 @@ func testOnlyWhatAPartNeedsIsKept(t *testing.T, walks bool) {
 		{"too few of them", func(b *restoredBench) { b.loseOrphans(3) }, 0, 0},
 		{"old members", func(b *restoredBench) { b.old = true }, 6, 0},
 		{"paused", func(b *restoredBench) { b.policy.Paused = true }, 6, 0},
-		{"no whole group", func(b *restoredBench) { b.view.Stores[storeID(5)] = layout.StoreState{ID: storeID(5), Alive: true} }, 6, 0},
+		{"no whole group", func(b *restoredBench) { b.view.Drives[driveID(5)] = layout.DriveStatus{ID: driveID(5), Alive: true} }, 6, 0},
 		{"two are missing", func(b *restoredBench) { b.loseOrphans(2) }, 0, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

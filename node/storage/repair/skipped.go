@@ -109,7 +109,7 @@ func (h *Healer) healQueued(ctx context.Context, made *causes) bool {
 
 // awaitWritable blocks until the drive accepts chunks.
 func (h *Healer) awaitWritable(ctx context.Context) error {
-	for !h.cfg.View().Stores[h.cfg.Self].Writable {
+	for !h.cfg.View().Drives[h.cfg.Self].Writable {
 		if err := tick.Sleep(ctx, drivePoll); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func (b *walkBench) runHealer(drive int) *Healer {
 func (b *healBench) setOnline(online bool, drives ...int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.view = &layout.View{Groups: b.view.Groups, Stores: maps.Clone(b.view.Stores)}
+	b.view = &layout.View{Groups: b.view.Groups, Drives: maps.Clone(b.view.Drives)}
 	for _, i := range drives {
 		b.up(i, online)
 	}
@@ -126,7 +126,7 @@ func TestNarrowPartsAreReencodedWhenTheDriveReturns(t *testing.T) {
 }
 
 func TestAnImpairedDriveLeavesTheWindowToOthers(t *testing.T) {
-	for _, state := range []layout.StoreState{{}, {Alive: true, Pace: layout.PaceSlow}, {Alive: true, Pace: layout.PaceStalled}} {
+	for _, state := range []layout.DriveStatus{{}, {Alive: true, Pace: layout.PaceSlow}, {Alive: true, Pace: layout.PaceStalled}} {
 		synctest.Test(t, func(t *testing.T) {
 			b, pacer := newRewriteBench(t), &Pacer{}
 			hung, sound := b.healer(0), b.healer(1)
@@ -140,7 +140,7 @@ func TestAnImpairedDriveLeavesTheWindowToOthers(t *testing.T) {
 			if !getsTurn(hung) || getsTurn(sound) {
 				t.Fatal("the window is not 1")
 			}
-			b.view.Stores[storeID(0)] = state
+			b.view.Drives[driveID(0)] = state
 			if getsTurn(hung) {
 				t.Error("the impaired drive got a second turn")
 			}

@@ -112,8 +112,8 @@ func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 		}
 	}
 	t, err := a.cfg.Topology(ctx)
-	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.StoreID) bool {
-		return view.Stores[s].Alive || t.Duty(s).State != metadata.DutyDead
+	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.DriveID) bool {
+		return view.Drives[s].Alive || t.Duty(s).State != metadata.DutyDead
 	})
 }
 

@@ -49,7 +49,7 @@ func (b *healBench) move(slot uint8) *faultyStore {
 	g := b.view.Groups[0]
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
 	g.Moves[slot] = layout.Move{Former: g.Slots[slot], Epoch: 7, At: 1}
-	g.Slots[slot] = storeID(20 + int(slot))
+	g.Slots[slot] = driveID(20 + int(slot))
 	former := b.stores[slot]
 	b.formers[slot] = append(b.formers[slot], former)
 	b.stores[slot] = &faultyStore{Replacer: chunkstore.NewMemory(), t: b.t, corrupt: map[layout.ChunkID]bool{}}
@@ -148,7 +148,7 @@ func TestFormerHolderDeletesItsChunks(t *testing.T) {
 	}
 	old := b.view.Groups
 	former := b.move(2)
-	h := b.healerOf(noSlot, storeID(2), former)
+	h := b.healerOf(noSlot, driveID(2), former)
 	wantDeleted := func(want int, when string) {
 		t.Helper()
 		healed, err := h.Sweep(t.Context())
@@ -160,7 +160,7 @@ func TestFormerHolderDeletesItsChunks(t *testing.T) {
 	b.sweep(2)
 	g := b.view.Groups[0]
 	g.Moves = slices.Clone(g.Moves)
-	g.Moves[2].Former, g.Moves[2].Settled = layout.StoreID{}, 100
+	g.Moves[2].Former, g.Moves[2].Settled = layout.DriveID{}, 100
 	b.view.Groups = []layout.Group{g}
 	clear(b.formers)
 	b.now = 1099
@@ -222,7 +222,7 @@ func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 		b.mu.Lock()
 		first := b.view.Groups[0]
 		second := layout.Group{ID: 1, Epoch: 7, Slots: first.Slots, Moves: first.Moves}
-		b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{first, second}}
+		b.view = &layout.View{Drives: b.view.Drives, Groups: []layout.Group{first, second}}
 		b.mu.Unlock()
 		time.Sleep(3 * time.Second)
 		stop()
@@ -305,5 +305,5 @@ func TestAPartIsNotLostBecauseItsSlotMovedBack(t *testing.T) {
 func (b *healBench) setGroups(groups []layout.Group) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.view = &layout.View{Stores: b.view.Stores, Groups: groups}
+	b.view = &layout.View{Drives: b.view.Drives, Groups: groups}
 }

@@ -85,7 +85,7 @@ const (
 )
 
 // minWindows holds, for each urgency, the window that such work gets no matter how much it slows down clients.
-var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 1}
+var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyDrives), reduced: 0.25, degraded: 0.5, critical: 1}
 
 // urgencyOf returns the urgency of healing a part. `spare` is how many further failures the part can survive.
 func urgencyOf(spare int) urgency { return critical - urgency(min(max(spare, 0), 2)) }

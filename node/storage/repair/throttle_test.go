@@ -247,7 +247,7 @@ func TestAllBackgroundWorkYieldsToClients(t *testing.T) {
 	}{
 		{"move", 0.1, func(t *testing.T, b *healBench) {
 			b.move(2)
-			b.view.Stores[b.view.Groups[0].Slots[2]] = layout.StoreState{Alive: true}
+			b.view.Drives[b.view.Groups[0].Slots[2]] = layout.DriveStatus{Alive: true}
 			b.stores[2].takes = each
 			h := b.healer(2)
 			h.cfg.Load = func(context.Context) float64 { return 1 }
@@ -255,7 +255,7 @@ func TestAllBackgroundWorkYieldsToClients(t *testing.T) {
 		}},
 		{"rebuild", 0.5, func(t *testing.T, b *healBench) {
 			b.move(2).offline.Store(true)
-			b.view.Stores[storeID(2)] = layout.StoreState{}
+			b.view.Drives[driveID(2)] = layout.DriveStatus{}
 			b.stores[2].takes = each
 			h := b.healer(2)
 			h.cfg.Served = func(context.Context) bool { return true }
@@ -313,7 +313,7 @@ func TestASlotThatIsBeingRebuiltAddsNoRedundancy(t *testing.T) {
 	b := newHealBench(t)
 	p := b.put(testrand.New(t), 1000)
 	b.move(3)
-	b.view.Stores[storeID(3)], b.view.Stores[b.view.Groups[0].Slots[3]] = layout.StoreState{}, layout.StoreState{Alive: true}
+	b.view.Drives[driveID(3)], b.view.Drives[b.view.Groups[0].Slots[3]] = layout.DriveStatus{}, layout.DriveStatus{Alive: true}
 	if spare := newHealItem(b.view, b.view.Groups[0], *p, 2).spare(); spare != 0 {
 		t.Errorf("4+2 without two chunks survives %d further failures", spare)
 	}

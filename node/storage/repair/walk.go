@@ -27,7 +27,7 @@ type walk struct {
 	*Walker
 	heals    bool // whether the findings are passed to the healers
 	began    layout.RegistryTime
-	checks   map[layout.StoreID]*driveCheck
+	checks   map[layout.DriveID]*driveCheck
 	discards *object.DiscardFilter
 
 	rows, chunks int
@@ -52,7 +52,7 @@ func (w *Walker) newWalk(heals bool) *walk {
 	w.mu.Unlock()
 	k := &walk{
 		Walker: w, heals: heals, began: w.cfg.Now(),
-		checks: map[layout.StoreID]*driveCheck{}, discards: object.NewDiscardFilter(w.cfg.Garbage),
+		checks: map[layout.DriveID]*driveCheck{}, discards: object.NewDiscardFilter(w.cfg.Garbage),
 	}
 	for _, d := range w.allDrives() {
 		if r := requests[d]; heals || r != nil {

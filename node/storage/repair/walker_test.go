@@ -62,7 +62,7 @@ func newCountedRegistry(t testing.TB, v metadata.Version, groups []layout.Group)
 	r := &countedRegistry{Registry: metadatatest.New(t, v)}
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}
 	for _, id := range groups[0].Slots {
-		start.Stores = append(start.Stores, metadata.Store{ID: id})
+		start.Stores = append(start.Stores, metadata.Drive{ID: id})
 	}
 	_, err := r.StartNode(t.Context(), start)
 	if err := errors.Join(err, r.CreateGroups(t.Context(), groups[0].Scheme, groups), r.CreateBucket(t.Context(), metadata.Bucket{Name: "b"})); err != nil {
@@ -103,7 +103,7 @@ func newWalkBench(t *testing.T, v metadata.Version) *walkBench {
 		cfg.Attempt = func() (layout.AttemptID, error) { return layout.NewAttemptID(1, 0, b.r.Uint64()>>24|1<<32), nil }
 		h := NewHealer(cfg)
 		o := NewOrphans(OrphansConfig{
-			Records: b.registry, Store: store, Freed: func(int64) {}, Save: func(OrphansState) error { return nil }, Logger: cfg.Logger,
+			Records: b.registry, Drive: store, Freed: func(int64) {}, Save: func(OrphansState) error { return nil }, Logger: cfg.Logger,
 			Needs: func(context.Context, chunkstore.Info) (bool, error) { b.labels.Add(1); return b.held, nil },
 		}, OrphansState{})
 		b.walker.Add(h, o, func() int { return len(store.Index(layout.ChunkID{}, 1<<20)) })
@@ -196,9 +196,9 @@ func TestRoutinePassFollowsSplits(t *testing.T) {
 	whole := b.view.Groups[0]
 	first, second := whole, whole
 	first.ID, second.ID, second.Slots = 1, 2, slices.Clone(whole.Slots)
-	second.Slots[2] = storeID(40)
+	second.Slots[2] = driveID(40)
 	whole.Ended, whole.Slots, whole.Halves = true, nil, 1
-	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{whole, first, second}}
+	b.view = &layout.View{Drives: b.view.Drives, Groups: []layout.Group{whole, first, second}}
 	own := 0
 	for _, p := range b.parts {
 		if layout.Resolve(b.view.Groups, p.Layout) == first.ID {
@@ -302,7 +302,7 @@ func TestBlockedHealerBacksOffUntilADriveReturns(t *testing.T) {
 	if _, err := r.next(t.Context()); err != nil || b.registry.pending.Load() != 1 {
 		t.Fatalf("read %d parts, %v; want no second pass", b.registry.pending.Load(), err)
 	}
-	b.view = &layout.View{Groups: b.view.Groups, Stores: map[layout.StoreID]layout.StoreState{}}
+	b.view = &layout.View{Groups: b.view.Groups, Drives: map[layout.DriveID]layout.DriveStatus{}}
 	for i := range b.stores {
 		b.up(i, true)
 	}
@@ -366,8 +366,8 @@ func TestWalkFreesOnlyOrphansPastTheirFence(t *testing.T) {
 func (b *walkBench) moveSlot(slot int, settled layout.RegistryTime) {
 	g := b.view.Groups[0]
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
-	g.Slots[slot], g.Moves[slot] = storeID(40), layout.Move{Epoch: 1, Settled: settled}
-	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{g}}
+	g.Slots[slot], g.Moves[slot] = driveID(40), layout.Move{Epoch: 1, Settled: settled}
+	b.view = &layout.View{Drives: b.view.Drives, Groups: []layout.Group{g}}
 	b.stores[slot] = &faultyStore{Replacer: chunkstore.NewMemory(), t: b.t}
 	for _, p := range b.parts {
 		id := p.Layout.Chunk(slices.Index(p.Layout.Slots, uint8(slot)))
@@ -524,7 +524,7 @@ func (s *indexOnly) Index(after layout.ChunkID, limit int) []chunkstore.Info {
 func BenchmarkWalk(b *testing.B) {
 	g := layout.Group{Epoch: 1, Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 4, Parity: 2}}}
 	for i := range 6 {
-		g.Slots = append(g.Slots, storeID(i))
+		g.Slots = append(g.Slots, driveID(i))
 	}
 	view := &layout.View{Groups: []layout.Group{g}}
 	registry := newCountedRegistry(b, metadata.Version7, view.Groups)
@@ -539,7 +539,7 @@ func BenchmarkWalk(b *testing.B) {
 		}
 	}
 	w := NewWalker(WalkerConfig{Records: registry, Garbage: registry, View: func() *layout.View { return view }, Now: registry.Now})
-	h := NewHealer(HealerConfig{Records: registry, Self: storeID(0), Store: store})
+	h := NewHealer(HealerConfig{Records: registry, Self: driveID(0), Store: store})
 	w.Add(h, &Orphans{}, func() int { return len(store.ids) })
 	var worked time.Duration
 	b.ReportAllocs()

@@ -28,7 +28,7 @@ type node struct {
 }
 
 type drive struct {
-	id       layout.StoreID
+	id       layout.DriveID
 	node     *node
 	capacity int64
 	transfer resource // reading and writing
@@ -60,7 +60,7 @@ type cluster struct {
 
 	nodes  []*node
 	drives []*drive // all that ever were
-	byID   map[layout.StoreID]*drive
+	byID   map[layout.DriveID]*drive
 
 	slots    [][]slot // by group
 	strays   []stray
@@ -77,7 +77,7 @@ func newCluster(ctx context.Context, in Input, random *rand.Rand) (*cluster, err
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{in: in, random: random, now: beginning, byID: map[layout.StoreID]*drive{}}
+	c := &cluster{in: in, random: random, now: beginning, byID: map[layout.DriveID]*drive{}}
 	c.registry = &registry{Memory: memory, cluster: c}
 	c.Problems, c.Misses = []string{}, []string{}
 	memory.SetClock(func() time.Time { return c.now })
@@ -138,7 +138,7 @@ func (c *cluster) addDrive(n *node, capacity int64) {
 func (c *cluster) register(ctx context.Context, n *node) {
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: n.id, Name: n.id.String(), Zone: n.zone}
 	for _, d := range n.drives {
-		start.Stores = append(start.Stores, metadata.Store{ID: d.id, CapacityBytes: d.capacity})
+		start.Stores = append(start.Stores, metadata.Drive{ID: d.id, CapacityBytes: d.capacity})
 	}
 	_, err := c.registry.StartNode(ctx, start)
 	c.fail(c.registry.changed(err))
@@ -204,7 +204,7 @@ func (c *cluster) report(_ context.Context, id layout.NodeID) (control.Report, e
 	if n == nil || n.offline {
 		return control.Report{}, errOffline
 	}
-	r := control.Report{Free: make(map[layout.StoreID]int64, len(n.drives))}
+	r := control.Report{Free: make(map[layout.DriveID]int64, len(n.drives))}
 	for _, d := range n.drives {
 		if d.failed {
 			r.Missing = append(r.Missing, d.id)
@@ -218,10 +218,10 @@ func (c *cluster) report(_ context.Context, id layout.NodeID) (control.Report, e
 // currentView is what uploads see.
 func (c *cluster) currentView() *layout.View {
 	if c.view == nil {
-		c.view = &layout.View{Stores: make(map[layout.StoreID]layout.StoreState, len(c.drives))}
+		c.view = &layout.View{Drives: make(map[layout.DriveID]layout.DriveStatus, len(c.drives))}
 		for _, d := range c.drives {
 			hasSpace := c.clientSpace(d) > 0
-			c.view.Stores[d.id] = layout.StoreState{ID: d.id, Node: d.node.id, Alive: d.online(), Writable: d.online() && hasSpace, Full: d.online() && !hasSpace}
+			c.view.Drives[d.id] = layout.DriveStatus{ID: d.id, Node: d.node.id, Alive: d.online(), Writable: d.online() && hasSpace, Full: d.online() && !hasSpace}
 		}
 	}
 	c.view.Groups = c.topology().Groups
@@ -236,11 +236,11 @@ func (c *cluster) clientSpace(d *drive) float64 {
 // fleet is what status knows about the drives.
 func (c *cluster) fleet() *layout.Fleet {
 	f := &layout.Fleet{
-		Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}, Pending: map[layout.StoreID]int64{},
+		Places: map[layout.DriveID]layout.Candidate{}, Offline: map[layout.DriveID]bool{}, Pending: map[layout.DriveID]int64{},
 		Departures: c.topology().Departures(), Bytes: c.slotBytes(),
 	}
 	for _, d := range c.drives {
-		candidate := layout.Candidate{Store: d.id, Node: d.node.id, Zone: d.node.zone, CapacityBytes: d.capacity}
+		candidate := layout.Candidate{Drive: d.id, Node: d.node.id, Zone: d.node.zone, CapacityBytes: d.capacity}
 		f.Places[d.id], f.Offline[d.id] = candidate, !d.online()
 		if _, departs := f.Departures[d.id]; !departs && d.online() {
 			candidate.FreeBytes, candidate.Refuses = int64(d.free()), c.clientSpace(d) <= 0

@@ -97,9 +97,9 @@ func (c *cluster) sampleAttempts() []sampleAttempt {
 	if c.attempts != nil {
 		return c.attempts
 	}
-	all := &layout.View{Groups: c.topology().Groups, Stores: map[layout.StoreID]layout.StoreState{}}
+	all := &layout.View{Groups: c.topology().Groups, Drives: map[layout.DriveID]layout.DriveStatus{}}
 	for _, d := range c.drives {
-		all.Stores[d.id] = layout.StoreState{Writable: true}
+		all.Drives[d.id] = layout.DriveStatus{Writable: true}
 	}
 	missing := map[layout.GroupID]bool{}
 	for _, g := range all.Groups {

@@ -68,7 +68,7 @@ func (c *cluster) buy(ctx context.Context, e Event) *node {
 
 func (c *cluster) setDriveState(ctx context.Context, state metadata.DutyState, drives ...*drive) {
 	for _, d := range drives {
-		c.fail(c.registry.SetDuty(ctx, metadata.Duty{Store: d.id, State: state, Version: c.topology().Duty(d.id).Version, Reason: "operator"}))
+		c.fail(c.registry.SetDuty(ctx, metadata.Duty{Drive: d.id, State: state, Version: c.topology().Duty(d.id).Version, Reason: "operator"}))
 	}
 	c.changed()
 }

@@ -55,7 +55,7 @@ func tryScheme(t *testing.T, in Input, scheme layout.Scheme) trial {
 		p, err := layout.Place(c.currentView(), layout.AttemptID{}, -1)
 		r.writable = r.writable && err == nil && p.Scheme.Parity == scheme.Parity
 		for _, g := range c.topology().Groups {
-			online := slices.DeleteFunc(slices.Clone(g.Slots), func(id layout.StoreID) bool { return !c.byID[id].online() })
+			online := slices.DeleteFunc(slices.Clone(g.Slots), func(id layout.DriveID) bool { return !c.byID[id].online() })
 			r.uninterrupted = r.uninterrupted && len(online) >= scheme.WriteQuorum()
 		}
 		n.offline, c.view = false, nil

@@ -13,7 +13,7 @@ type slotSet uint64
 
 // tolerance returns the widest failure that a group with these holders survives, and of how many nodes.
 // A failure loses a slot if it takes its holder, or all copies of some of its data.
-func (c *cluster) tolerance(holders []layout.StoreID, data []slot, scheme layout.Scheme) (level layout.Level, nodes int) {
+func (c *cluster) tolerance(holders []layout.DriveID, data []slot, scheme layout.Scheme) (level layout.Level, nodes int) {
 	if data == nil {
 		data = make([]slot, len(holders))
 	}

@@ -16,9 +16,9 @@ const maxGrowth = 10_000
 type GrowthInput struct {
 	Scheme        layout.Scheme
 	Zones         int
-	StoresPerNode int
-	Stores        int   // at the end
-	StoreBytes    int64 // on the average drive, each time before drives are added
+	DrivesPerNode int   `json:"StoresPerNode"`
+	Drives        int   `json:"Stores"`     // at the end
+	DriveBytes    int64 `json:"StoreBytes"` // on the average drive, each time before drives are added
 	Seed          uint64
 }
 
@@ -33,7 +33,7 @@ type Growth struct {
 
 // Step is the cluster after drives were added and the slots have moved.
 type Step struct {
-	Stores int           `json:"stores"`
+	Drives int           `json:"stores"`
 	Scheme layout.Scheme `json:"scheme"`
 	Groups int           `json:"groups"` // that accept new parts
 	Slots  Spread        `json:"slots"`
@@ -49,11 +49,11 @@ func (in GrowthInput) Validate() error {
 	if err := in.Scheme.Validate(); err != nil {
 		return err
 	}
-	if in.Zones < 1 || in.StoresPerNode < 1 || in.StoreBytes < 1 {
-		return fmt.Errorf("invalid count %d: every count must be at least 1", min(int64(in.Zones), int64(in.StoresPerNode), in.StoreBytes))
+	if in.Zones < 1 || in.DrivesPerNode < 1 || in.DriveBytes < 1 {
+		return fmt.Errorf("invalid count %d: every count must be at least 1", min(int64(in.Zones), int64(in.DrivesPerNode), in.DriveBytes))
 	}
-	if in.Stores <= in.Scheme.Total() || in.Stores > maxGrowth {
-		return fmt.Errorf("cannot grow to %d drives: expected %d to %d with scheme %s", in.Stores, in.Scheme.Total()+1, maxGrowth, in.Scheme)
+	if in.Drives <= in.Scheme.Total() || in.Drives > maxGrowth {
+		return fmt.Errorf("cannot grow to %d drives: expected %d to %d with scheme %s", in.Drives, in.Scheme.Total()+1, maxGrowth, in.Scheme)
 	}
 	return nil
 }
@@ -65,15 +65,15 @@ func Grow(ctx context.Context, in GrowthInput, say func(doing string)) (Growth, 
 		return Growth{}, err
 	}
 	f := &fleet{
-		Input: Input{Scheme: in.Scheme, Zones: in.Zones, StoresPerNode: min(in.StoresPerNode, in.Stores), StoreBytes: in.StoreBytes},
-		say:   say, random: rand.New(rand.NewPCG(in.Seed, 0)), node: map[layout.StoreID]int{},
+		Input: Input{Scheme: in.Scheme, Zones: in.Zones, DrivesPerNode: min(in.DrivesPerNode, in.Drives), DriveBytes: in.DriveBytes},
+		say:   say, random: rand.New(rand.NewPCG(in.Seed, 0)), node: map[layout.DriveID]int{},
 	}
-	for len(f.stores) < in.Stores {
+	for len(f.drives) < in.Drives {
 		f.add()
 	}
-	r, all := Growth{Seed: in.Seed}, f.stores[:in.Stores]
-	f.stores = nil
-	for n := 1; len(f.stores) < len(all); n = min(n-n%f.StoresPerNode+f.StoresPerNode, len(all)) {
+	r, all := Growth{Seed: in.Seed}, f.drives[:in.Drives]
+	f.drives = nil
+	for n := 1; len(f.drives) < len(all); n = min(n-n%f.DrivesPerNode+f.DrivesPerNode, len(all)) {
 		say(fmt.Sprintf("growing to %d drives", n))
 		step, err := f.growTo(ctx, all[:n])
 		if err != nil {
@@ -86,19 +86,19 @@ func Grow(ctx context.Context, in GrowthInput, say func(doing string)) (Growth, 
 }
 
 // growTo adds drives. Like the controller, it then fills empty slots, splits the groups and follows layout.Plan.Schedule.
-func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, err error) {
-	before := len(f.stores)
-	f.stores = stores
-	s.Stores, s.Scheme = len(stores), f.Scheme
-	if len(stores) < f.Scheme.Total() {
+func (f *fleet) growTo(ctx context.Context, drives []layout.Candidate) (s Step, err error) {
+	before := len(f.drives)
+	f.drives = drives
+	s.Drives, s.Scheme = len(drives), f.Scheme
+	if len(drives) < f.Scheme.Total() {
 		s.Scheme = layout.Scheme{Data: 1, Parity: 1}
 	}
 	fresh := before == 0 || f.groups[0].Scheme != s.Scheme
 	if fresh {
-		if f.groups, err = layout.NewGroups(s.Scheme, stores, layout.GroupCount(len(stores), s.Scheme.Total())); err != nil {
+		if f.groups, err = layout.NewGroups(s.Scheme, drives, layout.GroupCount(len(drives), s.Scheme.Total())); err != nil {
 			return s, err
 		}
-		f.groups = layout.Balanced(f.groups, stores)
+		f.groups = layout.Balanced(f.groups, drives)
 	}
 	filled := f.fillEmptySlots()
 	for l := f.without(nil); l.NeedsSplit(f.groups); {
@@ -116,9 +116,9 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 		}
 	}
 	if !fresh && filled == 0 {
-		stored := float64(f.StoreBytes) * float64(before)
+		stored := float64(f.DriveBytes) * float64(before)
 		s.MovedBytes = stored * float64(moved) / float64(s.Groups*s.Scheme.Total())
-		s.NecessaryBytes = stored * float64(len(stores)-before) / float64(len(stores))
+		s.NecessaryBytes = stored * float64(len(drives)-before) / float64(len(drives))
 	}
 	return s, ctx.Err()
 }

@@ -22,14 +22,14 @@ type Input struct {
 	Scheme        layout.Scheme
 	Zones         int
 	Nodes         int // dealt to the zones in turn
-	StoresPerNode int
+	DrivesPerNode int `json:"StoresPerNode"`
 	Groups        int
 	RackNodes     int // nodes of a zone that die together; layout knows no racks
 	Draws         int // of what dies, for each kind
 	Seed          uint64
 
-	StoreCapacity int64 // bytes
-	StoreBytes    int64 // of chunks on a store
+	DriveCapacity int64 `json:"StoreCapacity"` // bytes
+	DriveBytes    int64 `json:"StoreBytes"`    // of chunks on a store
 	NodeBandwidth int64 // bytes a second, each way
 }
 
@@ -39,11 +39,11 @@ type Result struct {
 	Scheme        layout.Scheme `json:"scheme"`
 	Zones         int           `json:"zones"`
 	Nodes         int           `json:"nodes"`
-	Stores        int           `json:"stores"`
+	Drives        int           `json:"stores"`
 	Groups        int           `json:"groups"`
 	RackNodes     int           `json:"rack_nodes"`
-	StoreCapacity int64         `json:"store_capacity_bytes"`
-	StoreBytes    int64         `json:"store_bytes"`
+	DriveCapacity int64         `json:"store_capacity_bytes"`
+	DriveBytes    int64         `json:"store_bytes"`
 	NodeBandwidth int64         `json:"node_bytes_per_second"`
 
 	Drawn    Spread    `json:"drawn"`    // by NewGroups
@@ -91,8 +91,8 @@ func (in Input) Validate() error {
 		return err
 	}
 	for _, n := range []int64{
-		int64(in.Zones), int64(in.StoresPerNode), int64(in.Groups), int64(in.RackNodes), int64(in.Draws),
-		in.StoreCapacity, in.StoreBytes, in.NodeBandwidth,
+		int64(in.Zones), int64(in.DrivesPerNode), int64(in.Groups), int64(in.RackNodes), int64(in.Draws),
+		in.DriveCapacity, in.DriveBytes, in.NodeBandwidth,
 	} {
 		if n < 1 {
 			return fmt.Errorf("invalid count %d: every count must be at least 1", n)
@@ -101,7 +101,7 @@ func (in Input) Validate() error {
 	if in.Nodes < in.Zones || in.Nodes <= in.Scheme.Total() {
 		return fmt.Errorf("%d nodes: expected at least one for each zone, and one more than the %d slots of a group", in.Nodes, in.Scheme.Total())
 	}
-	if int64(in.Groups) > math.MaxInt32 || int64(in.Nodes)*int64(in.StoresPerNode) > math.MaxInt32 {
+	if int64(in.Groups) > math.MaxInt32 || int64(in.Nodes)*int64(in.DrivesPerNode) > math.MaxInt32 {
 		return fmt.Errorf("too many groups or drives: the limit is %d", math.MaxInt32)
 	}
 	return nil
@@ -112,8 +112,8 @@ type fleet struct {
 	Input
 	say      func(string)
 	random   *rand.Rand
-	stores   []layout.Candidate
-	node     map[layout.StoreID]int
+	drives   []layout.Candidate
+	node     map[layout.DriveID]int
 	zone     []int // by node
 	groups   []layout.Group
 	slotSize float64 // bytes
@@ -125,18 +125,18 @@ func Run(ctx context.Context, in Input, say func(doing string)) (Result, error) 
 	if err := in.Validate(); err != nil {
 		return Result{}, err
 	}
-	f := &fleet{Input: in, say: say, random: rand.New(rand.NewPCG(in.Seed, 0)), node: map[layout.StoreID]int{}}
+	f := &fleet{Input: in, say: say, random: rand.New(rand.NewPCG(in.Seed, 0)), node: map[layout.DriveID]int{}}
 	for range in.Nodes {
 		f.add()
 	}
 	r := Result{
-		Seed: in.Seed, Scheme: in.Scheme, Zones: in.Zones, Nodes: in.Nodes, Stores: len(f.stores), Groups: in.Groups, RackNodes: in.RackNodes,
-		StoreCapacity: in.StoreCapacity, StoreBytes: in.StoreBytes, NodeBandwidth: in.NodeBandwidth,
+		Seed: in.Seed, Scheme: in.Scheme, Zones: in.Zones, Nodes: in.Nodes, Drives: len(f.drives), Groups: in.Groups, RackNodes: in.RackNodes,
+		DriveCapacity: in.DriveCapacity, DriveBytes: in.DriveBytes, NodeBandwidth: in.NodeBandwidth,
 	}
-	f.slotSize = float64(in.StoreBytes) * float64(len(f.stores)) / (float64(in.Groups) * float64(in.Scheme.Total()))
+	f.slotSize = float64(in.DriveBytes) * float64(len(f.drives)) / (float64(in.Groups) * float64(in.Scheme.Total()))
 	say("drawing groups")
 	var err error
-	if f.groups, err = layout.NewGroups(in.Scheme, f.stores, in.Groups); err != nil {
+	if f.groups, err = layout.NewGroups(in.Scheme, f.drives, in.Groups); err != nil {
 		return r, err
 	}
 	p := f.plan(nil)
@@ -162,11 +162,11 @@ func (f *fleet) add() {
 	f.zone = append(f.zone, n%f.Zones)
 	var node layout.NodeID
 	f.fill(node[:])
-	for range f.StoresPerNode {
-		c := layout.Candidate{Node: node, Zone: fmt.Sprintf("zone%d", n%f.Zones), CapacityBytes: f.StoreCapacity}
-		f.fill(c.Store[:])
-		f.stores = append(f.stores, c)
-		f.node[c.Store] = n
+	for range f.DrivesPerNode {
+		c := layout.Candidate{Node: node, Zone: fmt.Sprintf("zone%d", n%f.Zones), CapacityBytes: f.DriveCapacity}
+		f.fill(c.Drive[:])
+		f.drives = append(f.drives, c)
+		f.node[c.Drive] = n
 	}
 }
 
@@ -181,10 +181,10 @@ func (f *fleet) plan(gone map[int]bool) *layout.Plan { return f.without(gone).Pl
 
 // without returns the stores, of which those on nodes that are not gone take slots.
 func (f *fleet) without(gone map[int]bool) *layout.Fleet {
-	l := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}}
-	for _, c := range f.stores {
-		l.Places[c.Store] = c
-		if !gone[f.node[c.Store]] {
+	l := &layout.Fleet{Places: map[layout.DriveID]layout.Candidate{}}
+	for _, c := range f.drives {
+		l.Places[c.Drive] = c
+		if !gone[f.node[c.Drive]] {
 			l.Takers = append(l.Takers, c)
 		}
 	}
@@ -208,10 +208,10 @@ func (f *fleet) balance(ctx context.Context, p *layout.Plan, doing string) (n in
 func (f *fleet) spread(p *layout.Plan, gone map[int]bool) Spread {
 	var held []float64
 	sum := 0.0
-	for _, c := range f.stores {
-		if !gone[f.node[c.Store]] {
-			held = append(held, float64(p.Held(c.Store)))
-			sum += float64(p.Held(c.Store))
+	for _, c := range f.drives {
+		if !gone[f.node[c.Drive]] {
+			held = append(held, float64(p.Held(c.Drive)))
+			sum += float64(p.Held(c.Drive))
 		}
 	}
 	mean, squares := sum/float64(len(held)), 0.0
@@ -341,10 +341,10 @@ func (f *fleet) fail(ctx context.Context, gone map[int]bool) (r Failure, err err
 		return r, err
 	}
 	r.Nodes = len(gone)
-	dead := map[layout.StoreID]bool{}
-	for _, c := range f.stores {
-		if gone[f.node[c.Store]] {
-			dead[c.Store] = true
+	dead := map[layout.DriveID]bool{}
+	for _, c := range f.drives {
+		if gone[f.node[c.Drive]] {
+			dead[c.Drive] = true
 		}
 	}
 	parity := int(f.Scheme.Parity)
@@ -383,7 +383,7 @@ func (f *fleet) fail(ctx context.Context, gone map[int]bool) (r Failure, err err
 	return r, nil
 }
 
-func (f *fleet) heal(p *layout.Plan, id layout.GroupID, dead map[layout.StoreID]bool, gets, sends []int, r *Failure) {
+func (f *fleet) heal(p *layout.Plan, id layout.GroupID, dead map[layout.DriveID]bool, gets, sends []int, r *Failure) {
 	g := p.Groups[id]
 	var sound []int // nodes that have chunks
 	for _, s := range g.Slots {

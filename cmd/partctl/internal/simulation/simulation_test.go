@@ -12,8 +12,8 @@ import (
 
 func small(seed uint64) Input {
 	return Input{
-		Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 10, Nodes: 200, StoresPerNode: 3, Groups: 6000, RackNodes: 5, Draws: 2, Seed: seed,
-		StoreCapacity: 1 << 40, StoreBytes: 1 << 39, NodeBandwidth: 1 << 30,
+		Scheme: layout.Scheme{Data: 4, Parity: 2}, Zones: 10, Nodes: 200, DrivesPerNode: 3, Groups: 6000, RackNodes: 5, Draws: 2, Seed: seed,
+		DriveCapacity: 1 << 40, DriveBytes: 1 << 39, NodeBandwidth: 1 << 30,
 	}
 }
 
@@ -43,8 +43,8 @@ func TestAFleetKeepsWhatLayoutPromises(t *testing.T) {
 		if m.Nodes != 2 || m.Slots == 0 || float64(m.Slots) > 1.05*m.Share || m.Stuck != 0 {
 			t.Errorf("%s: %+v", name, m)
 		}
-		perStore := float64(in.StoreBytes) / (float64(in.Groups*in.Scheme.Total()) / float64(r.Stores))
-		if want := int64(float64(m.Slots) * perStore); m.Bytes != want {
+		perDrive := float64(in.DriveBytes) / (float64(in.Groups*in.Scheme.Total()) / float64(r.Drives))
+		if want := int64(float64(m.Slots) * perDrive); m.Bytes != want {
 			t.Errorf("%s: %d bytes for %d slots, want %d", name, m.Bytes, m.Slots, want)
 		}
 	}

@@ -25,13 +25,13 @@ type disk struct {
 	mounted bool
 	target  string         // where mount leads, if it has a symbolic link
 	owned   bool           // dir exists, and the node's user can write to it
-	holds   layout.StoreID // the drive in dir, unless that is the data directory
+	holds   layout.DriveID // the drive in dir, unless that is the data directory
 	stray   string         // an entry that keeps the file system from being empty
 	vacant  bool           // dir has at most what an interrupted attempt leaves
 }
 
 // locate finds the directory that the node has, or will have, on the disk at path.
-func locate(path, dataDir string, driveDirs []string, known []datadir.KnownStore) (d disk, err error) {
+func locate(path, dataDir string, driveDirs []string, known []datadir.KnownDrive) (d disk, err error) {
 	for _, k := range known {
 		if datadir.SameDir(k.Dir, path) && k.Mount != "" && vfs.Within(path, k.Mount) && !datadir.IsMountPoint(path) {
 			path = k.Mount // health names a drive by its directory

@@ -142,7 +142,7 @@ func (c *Command) readNewDisk(d disk, id datadir.Identity) (f clusterFacts, err 
 
 // settled is false while the registry or gossip lacks a drive that the node has open, which would then look failed.
 func (f clusterFacts) settled(id datadir.Identity) bool {
-	own := !f.holds.IsZero() && (f.holds == id.Store || f.holds == id.Known(f.holds).Store)
+	own := !f.holds.IsZero() && (f.holds == id.Drive || f.holds == id.Known(f.holds).Drive)
 	if own && !slices.ContainsFunc(f.self.Stores, func(s admin.Store) bool { return s.ID == f.holds }) {
 		return false
 	}

@@ -105,15 +105,15 @@ func TestPlanStart(t *testing.T) {
 
 // Each scene starts with node n, whose drives 1 and 2 work, and an empty disk at /new. The new drive is 9.
 func TestPlanRetirement(t *testing.T) {
-	store := func(id byte, dir string, state admin.StoreState) admin.Store {
-		return admin.Store{ID: layout.StoreID{id}, Dir: dir, State: state, Duty: "in", Slots: 4}
+	drive := func(id byte, dir string, state admin.StoreState) admin.Store {
+		return admin.Store{ID: layout.DriveID{id}, Dir: dir, State: state, Duty: "in", Slots: 4}
 	}
 	create := func(f *clusterFacts) {
-		f.holds = layout.StoreID{9}
-		f.self.Stores = append(f.self.Stores, store(9, f.dir, admin.StoreUp))
+		f.holds = layout.DriveID{9}
+		f.self.Stores = append(f.self.Stores, drive(9, f.dir, admin.StoreUp))
 	}
 	namesake := func(f *clusterFacts) {
-		f.nodes = []admin.Node{{ID: layout.NodeID{2}, Name: "n", Stores: []admin.Store{store(3, f.dir, admin.StoreDown)}}}
+		f.nodes = []admin.Node{{ID: layout.NodeID{2}, Name: "n", Stores: []admin.Store{drive(3, f.dir, admin.StoreDown)}}}
 	}
 	changes := map[string]func(*clusterFacts){
 		"down":        func(f *clusterFacts) { f.self.Stores[0].State = admin.StoreDown },
@@ -124,21 +124,21 @@ func TestPlanRetirement(t *testing.T) {
 		"no-path":     func(f *clusterFacts) { f.self.Stores[0].Dir = "" },
 		"second-down": func(f *clusterFacts) { f.self.Stores[1].State = admin.StoreDown },
 		"refused-dir": func(f *clusterFacts) { f.self.Refused = []admin.RefusedDir{{Dir: "/c"}} },
-		"not-swapped": func(f *clusterFacts) { f.holds = layout.StoreID{1} },
-		"foreign":     func(f *clusterFacts) { f.holds = layout.StoreID{7} },
-		"added":       func(f *clusterFacts) { create(f); f.replaces = layout.StoreID{1} },
+		"not-swapped": func(f *clusterFacts) { f.holds = layout.DriveID{1} },
+		"foreign":     func(f *clusterFacts) { f.holds = layout.DriveID{7} },
+		"added":       func(f *clusterFacts) { create(f); f.replaces = layout.DriveID{1} },
 		"created":     create,
 		"data":        func(f *clusterFacts) { f.data = true },
 		"rejoined":    func(f *clusterFacts) { f.former = f.self.ID },
-		"was-here":    func(f *clusterFacts) { f.formerDrive = layout.StoreID{1} },
+		"was-here":    func(f *clusterFacts) { f.formerDrive = layout.DriveID{1} },
 		"namesake":    namesake,
 		"earlier":     func(f *clusterFacts) { f.earlier = []layout.NodeID{{2}} },
 		"recorded":    func(f *clusterFacts) { f.former = layout.NodeID{2} },
 		"alive":       func(f *clusterFacts) { f.nodes[0].Alive = true },
 		"old=a":       func(f *clusterFacts) { f.old = "n:/a" },
 		"old=path":    func(f *clusterFacts) { f.old = "n:/new" },
-		"old=9":       func(f *clusterFacts) { f.old = layout.StoreID{9}.String() },
-		"old=3":       func(f *clusterFacts) { f.old = layout.StoreID{3}.String() },
+		"old=9":       func(f *clusterFacts) { f.old = layout.DriveID{9}.String() },
+		"old=3":       func(f *clusterFacts) { f.old = layout.DriveID{3}.String() },
 		"old=other":   func(f *clusterFacts) { f.old = "m:/a" },
 	}
 	for scene, want := range map[string]string{
@@ -184,7 +184,7 @@ func TestPlanRetirement(t *testing.T) {
 		"data created namesake old=3":                    "!not an old drive",
 	} {
 		f := clusterFacts{dir: "/new", self: admin.Node{ID: layout.NodeID{1}, Name: "n", Alive: true}}
-		f.self.Stores = []admin.Store{store(1, "/a", admin.StoreUp), store(2, "/b", admin.StoreUp)}
+		f.self.Stores = []admin.Store{drive(1, "/a", admin.StoreUp), drive(2, "/b", admin.StoreUp)}
 		for word := range strings.FieldsSeq(scene) {
 			changes[word](&f)
 		}

@@ -18,12 +18,12 @@ type clusterFacts struct {
 	nodes       []admin.Node
 	earlier     []layout.NodeID // the members that joined before self, and those that were removed
 	former      layout.NodeID   // the node that had this machine's old disk, if that is recorded
-	formerDrive layout.StoreID  // the drive on that disk, if that is recorded
+	formerDrive layout.DriveID  // the drive on that disk, if that is recorded
 
 	dir      string         // of the new drive
 	data     bool           // the new disk has the data directory
-	holds    layout.StoreID // the drive that is in dir already
-	replaces layout.StoreID // the drive for which that one was added
+	holds    layout.DriveID // the drive that is in dir already
+	replaces layout.DriveID // the drive for which that one was added
 	old      string         // --old
 }
 

@@ -128,7 +128,7 @@ func (c *Command) take(ctx context.Context, m machine, s step, note *datadir.Rep
 		})
 	case createDrive:
 		return c.User.Do(func() error {
-			_, err := datadir.ReplaceStore(m.dataDir, append([]string{m.disk.dir}, m.driveDirs...))
+			_, err := datadir.ReplaceDrive(m.dataDir, append([]string{m.disk.dir}, m.driveDirs...))
 			if errors.Is(err, datadir.ErrAllDrivesDead) { // the start creates the drive
 				return nil
 			}

@@ -31,7 +31,7 @@ func (c *Command) survey(ctx context.Context) (m machine, err error) {
 	}
 	m.member = id.Formed
 	m.driveDirs = datadir.DriveDirs(m.dataDir, c.Node.StoreDirs)
-	if m.disk, err = locate(c.Mount, m.dataDir, m.driveDirs, id.Stores); err != nil {
+	if m.disk, err = locate(c.Mount, m.dataDir, m.driveDirs, id.Drives); err != nil {
 		return m, err
 	}
 	if err := m.disk.examine(c.User); err != nil {
@@ -69,7 +69,7 @@ func (c *Command) responds(ctx context.Context) bool {
 }
 
 func (m machine) lacksDrives(id datadir.Identity) bool {
-	wasHere := slices.ContainsFunc(id.Stores, func(k datadir.KnownStore) bool { return datadir.SameDir(k.Dir, m.disk.dir) })
+	wasHere := slices.ContainsFunc(id.Drives, func(k datadir.KnownDrive) bool { return datadir.SameDir(k.Dir, m.disk.dir) })
 	return wasHere && !slices.ContainsFunc(m.driveDirs, func(dir string) bool {
 		_, _, err := chunkstore.Identify(vfs.OS{}, dir)
 		return !errors.Is(err, fs.ErrNotExist)

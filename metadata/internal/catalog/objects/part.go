@@ -362,7 +362,7 @@ func (r *Catalog) LocalUploadSize(id layout.UploadID) (int64, error) {
 type Displaced struct {
 	PartRef
 	Index  uint8
-	Holder layout.StoreID // the drive that holds the slot now
+	Holder layout.DriveID // the drive that holds the slot now
 }
 
 // PutNewPart writes the record of a newly uploaded part, and notes its displaced chunks and its shortfalls.

@@ -7,7 +7,7 @@ import "github.com/partstore/partstore/internal/layout"
 type Shortfall struct {
 	Upload layout.UploadID
 	Number layout.PartNumber
-	Holder layout.StoreID
+	Holder layout.DriveID
 	Narrow bool // the part has a smaller scheme than usual, and must be re-encoded
 }
 

@@ -39,7 +39,7 @@ func (s DutyState) String() string {
 
 // Duty is the state of a drive, together with when and why it was set.
 type Duty struct {
-	Store   layout.StoreID
+	Drive   layout.DriveID `json:"Store"`
 	State   DutyState
 	Version uint64              // incremented by every SetDuty; 0 if the state was never set
 	Auto    bool                // the leader set the state automatically, and may also revert it
@@ -48,7 +48,7 @@ type Duty struct {
 }
 
 func (d *Duty) Code(c *codec.Coder) {
-	c.Fixed(d.Store[:])
+	c.Fixed(d.Drive[:])
 	codec.Uint(c, &d.State, DutyDead)
 	c.Uint(&d.Version)
 	c.Bool(&d.Auto)
@@ -57,23 +57,23 @@ func (d *Duty) Code(c *codec.Coder) {
 }
 
 // Duty returns the state of a drive. If the state was never set, the result is DutyIn with version 0.
-func (t Topology) Duty(id layout.StoreID) Duty {
+func (t Topology) Duty(id layout.DriveID) Duty {
 	for _, d := range t.Duties {
-		if d.Store == id {
+		if d.Drive == id {
 			return d
 		}
 	}
-	return Duty{Store: id}
+	return Duty{Drive: id}
 }
 
 // Store returns the registered drive with the given ID, and whether it exists.
-func (t Topology) Store(id layout.StoreID) (Store, bool) {
+func (t Topology) Store(id layout.DriveID) (Drive, bool) {
 	for _, s := range t.Stores {
 		if s.ID == id {
 			return s, true
 		}
 	}
-	return Store{}, false
+	return Drive{}, false
 }
 
 // LeavingNodes returns an entry for each node that has drives. The value is true if the node is leaving, which
@@ -111,32 +111,32 @@ func (x *SetDuty) Code(c *codec.Coder) {
 func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		d := x.Duty
-		if _, known := m.Stores[d.Store]; !known {
+		if _, known := m.Drives[d.Drive]; !known {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		if m.Duties[d.Store].Version != d.Version {
+		if m.Duties[d.Drive].Version != d.Version {
 			return txn.Refuse(txn.ErrDutyChanged), nil
 		}
 		d.Version++
 		d.Since = m.Meta.Time
-		m.Duties[d.Store] = d
+		m.Duties[d.Drive] = d
 		m.Meta.TopologyVersion++
 		m.MembersChanged = true // the new state may change whether the node should be a voter
-		if err := m.Put(driveStateKey(d.Store), d.Code); err != nil {
+		if err := m.Put(driveStateKey(d.Drive), d.Code); err != nil {
 			return txn.Result{}, err
 		}
-		return txn.Result{}, m.Note(Event{Kind: EventDuty, Node: m.Stores[d.Store].Node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason, At: x.At})
+		return txn.Result{}, m.Note(Event{Kind: EventDuty, Node: m.Drives[d.Drive].Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason, At: x.At})
 	})
 }
 
-func driveStateKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDriveState, id[:]) }
+func driveStateKey(id layout.DriveID) []byte { return txn.RowKey(txn.RowDriveState, id[:]) }
 
 // Departures returns the drives that are draining, out or dead. Their slots must move to other drives.
-func (t Topology) Departures() map[layout.StoreID]layout.Departure {
-	departures := map[layout.StoreID]layout.Departure{}
+func (t Topology) Departures() map[layout.DriveID]layout.Departure {
+	departures := map[layout.DriveID]layout.Departure{}
 	for _, d := range t.Duties {
 		if d.State != DutyIn {
-			departures[d.Store] = layout.Departure{
+			departures[d.Drive] = layout.Departure{
 				Lost:      d.State >= DutyOut,
 				MayReturn: d.State == DutyOut,
 				Since:     d.Since,

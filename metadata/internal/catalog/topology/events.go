@@ -20,7 +20,7 @@ type Event struct {
 	Time     layout.RegistryTime // the registry's monotonic clock when the event was stored; assigned by the registry
 	Kind     string              // one of the constants below, or a kind that another package defines
 	Node     layout.NodeID       // the node that the event concerns or that observed it; may be zero
-	Store    layout.StoreID      // the drive that the event concerns; may be zero
+	Drive    layout.DriveID      // the drive that the event concerns; may be zero
 	Reason   string              // human-readable description
 
 	// At is when the event happened, according to the wall clock of the node that proposed the command. It is zero
@@ -33,8 +33,8 @@ const (
 	EventDuty         = "store-duty"     // a drive was marked in, draining, out or dead
 	EventSlotsMove    = "slots-move"     // the leader began to reassign placement group slots to other drives
 	EventSlotsWait    = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
-	EventStoreFenced  = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
-	EventStoreMissing = "store-missing"  // a node could not open a drive, or stopped using one
+	EventDriveFenced  = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
+	EventDriveMissing = "store-missing"  // a node could not open a drive, or stopped using one
 	EventHealBlocked  = "heal-blocked"   // a node found chunks that it cannot rebuild now
 	EventHealClear    = "heal-clear"     // healing is no longer blocked on a node
 	EventRebuilt      = "chunks-rebuilt" // a healing pass rebuilt chunks
@@ -99,7 +99,7 @@ func EventTime(db *txn.Client) time.Time {
 func (e *Event) codeProposed(c *codec.Coder) {
 	c.String(&e.Kind, txn.MaxNameSize)
 	c.Fixed(e.Node[:])
-	c.Fixed(e.Store[:])
+	c.Fixed(e.Drive[:])
 	c.String(&e.Reason, MaxEventReason)
 }
 

@@ -12,12 +12,12 @@ import (
 // derived. The cluster version must be at least 10.
 func ForgetMachines(m *Machine) error {
 	var errs []error
-	for _, kind := range []byte{txn.RowMember, txn.RowStore, txn.RowDriveState, txn.RowClass, txn.RowEvent} {
+	for _, kind := range []byte{txn.RowMember, txn.RowDrive, txn.RowDriveState, txn.RowClass, txn.RowEvent} {
 		errs = append(errs, m.DeleteKind(kind))
 	}
 	clear(m.Members)
 	clear(m.Live)
-	clear(m.Stores)
+	clear(m.Drives)
 	clear(m.Duties)
 	clear(m.Classes)
 	for i, old := range m.Groups {

@@ -17,7 +17,7 @@ import (
 func CodeGroup(g *layout.Group, c *codec.Coder) {
 	c.Uint32((*uint32)(&g.ID))
 	c.Uint32(&g.Epoch)
-	codec.List(c, &g.Slots, txn.MaxSlots, func(s *layout.StoreID, c *codec.Coder) { c.Fixed(s[:]) })
+	codec.List(c, &g.Slots, txn.MaxSlots, func(s *layout.DriveID, c *codec.Coder) { c.Fixed(s[:]) })
 }
 
 func GroupKey(id layout.GroupID) []byte {
@@ -67,9 +67,9 @@ func (x *CreateGroups) isValid(m *Machine) bool {
 		if int(g.ID) != i || len(g.Slots) < x.Scheme.Total() {
 			return false
 		}
-		seen := map[layout.StoreID]bool{}
+		seen := map[layout.DriveID]bool{}
 		for _, s := range g.Slots {
-			if _, known := m.Stores[s]; !known || seen[s] {
+			if _, known := m.Drives[s]; !known || seen[s] {
 				return false
 			}
 			seen[s] = true
@@ -158,9 +158,9 @@ func (m *Machine) canAddGroups(groups []layout.Group) bool {
 		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
 			return false
 		}
-		held := map[layout.StoreID]bool{}
+		held := map[layout.DriveID]bool{}
 		for _, s := range g.Slots {
-			if _, known := m.Stores[s]; !known && !s.IsZero() || held[s] {
+			if _, known := m.Drives[s]; !known && !s.IsZero() || held[s] {
 				return false
 			}
 			if !s.IsZero() {
@@ -178,8 +178,8 @@ func (m *Machine) canAddGroups(groups []layout.Group) bool {
 // level returns the largest failure domain (drive, node, rack or zone) whose loss g tolerates, given where its
 // drives are.
 func (m *Machine) level(g layout.Group) layout.Level {
-	return g.Level(func(id layout.StoreID) layout.Candidate {
-		s := m.Stores[id]
+	return g.Level(func(id layout.DriveID) layout.Candidate {
+		s := m.Drives[id]
 		return layout.Candidate{Node: s.Node, Zone: s.Zone}
 	})
 }

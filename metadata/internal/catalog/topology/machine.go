@@ -15,12 +15,12 @@ import (
 type Machine struct {
 	*txn.Machine
 	Members map[layout.NodeID]Member
-	Stores  map[layout.StoreID]Store
+	Drives  map[layout.DriveID]Drive
 	// The slices in each group, such as Slots, are shared with readers of the topology. Clone such a slice before
 	// modifying it.
 	Groups  []layout.Group
 	Classes map[string]layout.Class
-	Duties  map[layout.StoreID]Duty
+	Duties  map[layout.DriveID]Duty
 	Live    map[layout.Incarnation]bool
 
 	// MembersChanged is set by changes that may affect which nodes should be Raft voters.
@@ -37,14 +37,14 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	m := &Machine{
 		Machine: below,
 		Members: map[layout.NodeID]Member{},
-		Stores:  map[layout.StoreID]Store{},
+		Drives:  map[layout.DriveID]Drive{},
 		Classes: map[string]layout.Class{},
-		Duties:  map[layout.StoreID]Duty{},
+		Duties:  map[layout.DriveID]Duty{},
 		Live:    map[layout.Incarnation]bool{},
 	}
 	return m, errors.Join(
 		txn.Each(m.DB, txn.RowMember, (*Member).Code, func(n Member) { m.Members[n.ID], m.Live[n.Incarnation] = n, true }),
-		txn.Each(m.DB, txn.RowStore, (*Store).Code, func(s Store) { m.Stores[s.ID] = s }),
+		txn.Each(m.DB, txn.RowDrive, (*Drive).Code, func(s Drive) { m.Drives[s.ID] = s }),
 		txn.Scan(m.DB, []byte{txn.RowGroup}, func(_, v []byte) error {
 			g := layout.Group{Purpose: m.defaultPurpose()}
 			err := codec.Decode(v, func(c *codec.Coder) { CodeGroup(&g, c) })

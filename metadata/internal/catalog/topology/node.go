@@ -21,12 +21,12 @@ type Member struct {
 	MaintenanceUntil time.Time
 }
 
-// Store is a registered drive.
-type Store struct {
-	ID   layout.StoreID
+// Drive is a registered drive.
+type Drive struct {
+	ID   layout.DriveID
 	Node layout.NodeID
 	Zone string
-	// CapacityBytes is the size of the drive, as its node reported it at registration or in a later ResizeStore
+	// CapacityBytes is the size of the drive, as its node reported it at registration or in a later ResizeDrive
 	// command.
 	CapacityBytes int64
 }
@@ -39,7 +39,7 @@ func (m *Member) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &m.MaintenanceUntil, codeMaintenanceEnd)
 }
 
-func (s *Store) Code(c *codec.Coder) {
+func (s *Drive) Code(c *codec.Coder) {
 	c.Fixed(s.ID[:])
 	c.Fixed(s.Node[:])
 	c.String(&s.Zone, txn.MaxNameSize)
@@ -47,7 +47,7 @@ func (s *Store) Code(c *codec.Coder) {
 }
 
 func memberKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowMember, id[:]) }
-func StoreKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowStore, id[:]) }
+func DriveKey(id layout.DriveID) []byte { return txn.RowKey(txn.RowDrive, id[:]) }
 
 // StartNode is the request with which a starting node registers itself and its drives.
 type StartNode struct {
@@ -55,7 +55,7 @@ type StartNode struct {
 	Node    layout.NodeID
 	Name    string
 	Zone    string
-	Stores  []Store // the node's drives; the command overwrites each drive's Node and Zone with those of this request
+	Stores  []Drive // the node's drives; the command overwrites each drive's Node and Zone with those of this request
 }
 
 type StartNodeCommand struct{ StartNode }
@@ -66,7 +66,7 @@ func (x *StartNodeCommand) Code(c *codec.Coder) {
 	c.Fixed(x.Node[:])
 	c.String(&x.Name, txn.MaxNameSize)
 	c.String(&x.Zone, txn.MaxNameSize)
-	codec.List(c, &x.Stores, txn.MaxStores, (*Store).Code)
+	codec.List(c, &x.Stores, txn.MaxDrives, (*Drive).Code)
 }
 
 func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
@@ -105,8 +105,8 @@ func (x *StartNodeCommand) start(m *Machine) (txn.Result, error) {
 	}
 	for _, s := range x.Stores {
 		s.Node, s.Zone = x.Node, x.Zone
-		m.Stores[s.ID] = s
-		if err := m.Put(StoreKey(s.ID), s.Code); err != nil {
+		m.Drives[s.ID] = s
+		if err := m.Put(DriveKey(s.ID), s.Code); err != nil {
 			return txn.Result{}, err
 		}
 	}

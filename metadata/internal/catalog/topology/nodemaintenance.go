@@ -64,7 +64,7 @@ func (x *SetMaintenance) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Fixed(x.Node[:])
 	c.Time(&x.Now)
-	codec.List(c, &x.Others, txn.MaxStores, func(id *layout.NodeID, c *codec.Coder) { c.Fixed(id[:]) })
+	codec.List(c, &x.Others, txn.MaxDrives, func(id *layout.NodeID, c *codec.Coder) { c.Fixed(id[:]) })
 	txn.CodeEnd(c, &x.Until, codeMaintenanceEnd)
 }
 

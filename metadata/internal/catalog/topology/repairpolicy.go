@@ -234,11 +234,11 @@ func RepairKey() []byte { return []byte{txn.RowRepair} }
 // ChangeRepair returns the error from c.Check if the limit is invalid.
 func (r *Catalog) ChangeRepair(ctx context.Context, c RepairChange) error {
 	t, _ := r.source.LocalTopology()
-	nodes := make(map[layout.StoreID]layout.NodeID, len(t.Stores))
+	nodes := make(map[layout.DriveID]layout.NodeID, len(t.Stores))
 	for _, s := range t.Stores {
 		nodes[s.ID] = s.Node
 	}
-	if err := c.Check(layout.Holding(t.Groups, func(s layout.StoreID) layout.NodeID { return nodes[s] })); err != nil {
+	if err := c.Check(layout.Holding(t.Groups, func(s layout.DriveID) layout.NodeID { return nodes[s] })); err != nil {
 		return err
 	}
 	return r.db.Do(ctx, &ChangeRepair{Request: layout.NewRequestID(), Change: c, At: EventTime(r.db)})

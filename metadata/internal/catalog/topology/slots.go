@@ -20,7 +20,7 @@ type MoveSlot struct {
 	Group  layout.GroupID
 	Slot   uint8
 	Epoch  uint32 // the epoch that the caller expects the group to have
-	To     layout.StoreID
+	To     layout.DriveID
 	Reason string // human-readable explanation
 }
 
@@ -63,7 +63,7 @@ type UnsettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
 	Epoch uint32 // the epoch that the caller expects the group to have
-	With  layout.StoreID
+	With  layout.DriveID
 }
 
 // UnsettleSlot makes the drive s.With a former holder of a slot until the slot is settled again. It is used when
@@ -111,7 +111,7 @@ func (x *MoveSlotCommand) move(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
 	}
-	if _, known := m.Stores[x.To]; !known {
+	if _, known := m.Drives[x.To]; !known {
 		return txn.Refuse(txn.ErrInvalid), nil
 	}
 	g := m.Groups[x.Group]
@@ -169,12 +169,12 @@ const MaxPast = 64
 //
 // From cluster version 9 on, there is one exception: the first holder stays the slot's first entry even if it is
 // dead or is newHolder. Group.Origin relies on that entry to find the first holder.
-func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.StoreID) (past []layout.Past) {
+func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.DriveID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
 		held = append(held, layout.Past{Slot: slot, Store: g.Moves[slot].Former})
 	}
-	var origin layout.StoreID
+	var origin layout.DriveID
 	for _, p := range held {
 		gone := p.Store.IsZero() || p.Store == newHolder || m.Duties[p.Store].State == DutyDead
 		if p.Slot == slot && !p.Store.IsZero() && m.Meta.Version() >= txn.Version9 {
@@ -194,7 +194,7 @@ func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.Store
 // oneFormer chooses the single former holder to record when x.One is set. For a settled slot, this is the current
 // holder. An unsettled slot keeps its existing former holder. If that former holder is out or dead, or is the
 // drive that now receives the slot, the current holder is recorded instead.
-func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.StoreID {
+func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.DriveID {
 	holder, before := g.Slots[x.Slot], g.Moves[x.Slot].Former
 	if before.IsZero() || before == x.To || m.Duties[before].State >= DutyOut {
 		return holder
@@ -225,7 +225,7 @@ func (x *SettleSlot) Apply(m *Machine) (txn.Result, error) {
 		return txn.Result{}, nil
 	}
 	g.Moves = slices.Clone(g.Moves)
-	g.Moves[x.Slot].Former, g.Moves[x.Slot].Settled = layout.StoreID{}, m.Meta.Time
+	g.Moves[x.Slot].Former, g.Moves[x.Slot].Settled = layout.DriveID{}, m.Meta.Time
 	past := g.Past
 	g.Past = nil
 	for _, p := range past {
@@ -261,7 +261,7 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
 	}
-	if _, known := m.Stores[x.With]; !known {
+	if _, known := m.Drives[x.With]; !known {
 		return txn.Refuse(txn.ErrInvalid), nil
 	}
 	g := m.Groups[x.Group]
@@ -278,12 +278,12 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 
 // mayAddFormer reports whether a drive may join the former holders of a slot. Those that a restored registry lists
 // may be long gone, or have only some of the chunks.
-func (m *Machine) mayAddFormer(g layout.Group, slot uint8, drive layout.StoreID) bool {
+func (m *Machine) mayAddFormer(g layout.Group, slot uint8, drive layout.DriveID) bool {
 	formers := g.Formers(slot)
 	if m.Meta.Version() >= txn.Version10 && len(g.Past) < MaxPast && !slices.Contains(formers, drive) {
 		return true
 	}
-	return !slices.ContainsFunc(formers, func(s layout.StoreID) bool { return m.Duties[s].State < DutyOut })
+	return !slices.ContainsFunc(formers, func(s layout.DriveID) bool { return m.Duties[s].State < DutyOut })
 }
 
 // putGroup stores a group and its moves. g.Moves must not be nil.
@@ -322,7 +322,7 @@ func CodeMoves(g *layout.Group) func(*codec.Coder) {
 // loadMoves loads the drive states and the moves of the groups. The groups must be loaded first.
 func (m *Machine) loadMoves() error {
 	return errors.Join(
-		txn.Each(m.DB, txn.RowDriveState, (*Duty).Code, func(d Duty) { m.Duties[d.Store] = d }),
+		txn.Each(m.DB, txn.RowDriveState, (*Duty).Code, func(d Duty) { m.Duties[d.Drive] = d }),
 		txn.Scan(m.DB, []byte{txn.RowMoves}, func(k, v []byte) error {
 			if len(k) != 5 || int64(binary.BigEndian.Uint32(k[1:])) >= int64(len(m.Groups)) {
 				return codec.ErrMalformed

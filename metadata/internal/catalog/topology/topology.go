@@ -13,7 +13,7 @@ type Topology struct {
 	Cluster layout.ClusterID
 	Classes []layout.Class // sorted by name; a class selects the erasure coding scheme for new parts
 	Members []Member       // the nodes, sorted by ID
-	Stores  []Store        // the drives, sorted by ID
+	Stores  []Drive        // the drives, sorted by ID
 	Groups  []layout.Group
 	Duties  []Duty // drive states, sorted by drive ID; a drive without an entry is in service (DutyIn)
 }
@@ -46,8 +46,8 @@ func (m *Machine) Topology(cluster layout.ClusterID) Topology {
 		Cluster: cluster,
 		Classes: m.allClasses(),
 		Members: slices.SortedFunc(maps.Values(m.Members), func(a, b Member) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
-		Stores:  slices.SortedFunc(maps.Values(m.Stores), func(a, b Store) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
+		Stores:  slices.SortedFunc(maps.Values(m.Drives), func(a, b Drive) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
 		Groups:  groups,
-		Duties:  slices.SortedFunc(maps.Values(m.Duties), func(a, b Duty) int { return bytes.Compare(a.Store[:], b.Store[:]) }),
+		Duties:  slices.SortedFunc(maps.Values(m.Duties), func(a, b Duty) int { return bytes.Compare(a.Drive[:], b.Drive[:]) }),
 	}
 }

@@ -157,14 +157,14 @@ const (
 	KindRecordComparison Kind = 160
 
 	KindSetMaintenance Kind = 170
-	KindResizeStore    Kind = 190
+	KindResizeDrive    Kind = 190
 
 	KindPutParts Kind = 185
 
 	KindEncryptUpload Kind = 232
 	KindReplacePart   Kind = 233
 
-	KindAddStore Kind = 186
+	KindAddDrive Kind = 186
 
 	KindDeleteKMSKey Kind = 195
 
@@ -192,7 +192,7 @@ const (
 	MaxTagBytes     = 16 << 10
 	MaxDataKeySize  = 255 // bytes of a stored data key below cluster version 9; see sse.MaxDataKey
 	MaxSlots        = 255
-	MaxStores       = 1024
+	MaxDrives       = 1024
 	MaxGroups       = 4096
 	MaxDesiredRoles = 2         // the number of members whose desired Raft role (voter or non-voter) one command may set
 	MaxCommandSize  = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry

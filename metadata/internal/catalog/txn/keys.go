@@ -49,7 +49,7 @@ const (
 	RowRequest    = 'r' // request ID: the stored result of a command
 	// upload ID: the key of the garbage entry for the uploaded parts that the completed object does not use
 	RowRest        = 'R'
-	RowStore       = 's' // drive ID: the drive
+	RowDrive       = 's' // drive ID: the drive
 	RowSetting     = 't' // bucket, setting name: a document such as the bucket policy
 	RowUpload      = 'u' // upload ID: an open upload
 	RowUser        = 'U' // user ID: the user

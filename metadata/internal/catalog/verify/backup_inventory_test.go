@@ -62,7 +62,7 @@ func TestTheInventoryOfALaterVersionCanBeRead(t *testing.T) {
 		t.Errorf("summary %+v, %v", summary, err)
 	}
 	some, other := [16]byte([]byte(someID)), [16]byte([]byte(otherID))
-	chunk := backupinventory.Chunk{ID: layout.ChunkID{Attempt: other, Index: 3}, Size: 32, Durable: true, Drives: []layout.StoreID{some}}
+	chunk := backupinventory.Chunk{ID: layout.ChunkID{Attempt: other, Index: 3}, Size: 32, Durable: true, Drives: []layout.DriveID{some}}
 	want := []any{
 		backupinventory.Part{Ref: backuppart.Ref{Upload: some, Number: 2, Size: 128, ID: other}, Locator: []byte("where")},
 		backupinventory.ChunkSet{Upload: some, Needed: 4, Chunks: []backupinventory.Chunk{chunk}},

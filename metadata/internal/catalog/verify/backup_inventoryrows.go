@@ -59,7 +59,7 @@ func codeInventoryChunks(s *backupinventory.ChunkSet, c *codec.Coder) {
 		c.Byte(&chunk.ID.Index)
 		c.Size(&chunk.Size)
 		c.Bool(&chunk.Durable)
-		codec.List(c, &chunk.Drives, math.MaxUint8, func(id *layout.StoreID, c *codec.Coder) { c.Fixed(id[:]) })
+		codec.List(c, &chunk.Drives, math.MaxUint8, func(id *layout.DriveID, c *codec.Coder) { c.Fixed(id[:]) })
 	})
 }
 

@@ -67,7 +67,7 @@ func (n *RowCounts) add(key []byte) {
 		at = &n.Garbage
 	case txn.RowMember:
 		at = &n.Members
-	case txn.RowStore:
+	case txn.RowDrive:
 		at = &n.Stores
 	case txn.RowGroup:
 		at = &n.Groups
@@ -115,7 +115,7 @@ type rowCheck struct {
 	actual    map[string]objects.Usage    // usage by bucket, computed from its objects and open uploads
 	quotas    map[string]objects.UserQuota
 	members   map[layout.NodeID]bool
-	stores    map[layout.StoreID]bool
+	drives    map[layout.DriveID]bool
 	groups    []layout.Group
 	uploads   uploadsCheck
 	feeds     map[objects.FeedRef]*feedCheck
@@ -132,7 +132,7 @@ func NewRowCheck(source rowSource) *rowCheck {
 	return &rowCheck{
 		cursors: Cursors{source: source}, index: indexCheck{sums: NewLedger()}, stubs: newStubCheck(),
 		buckets: map[string]bool{}, users: map[string]bool{}, stored: map[string]objects.UsageRow{}, actual: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
-		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]objects.UserQuota{}, versions: newVersionCheck(),
+		drives: map[layout.DriveID]bool{}, uploads: newUploadsCheck(), quotas: map[string]objects.UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, roles: map[string]bool{}},
 	}
 }
@@ -226,10 +226,10 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowPart:     (*rowCheck).part,
 	txn.RowRest:     (*rowCheck).rest,
 	txn.RowRequest:  func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(txn.Result).Encode) },
-	txn.RowStore: func(k *rowCheck, _, value []byte) error {
-		var s topology.Store
+	txn.RowDrive: func(k *rowCheck, _, value []byte) error {
+		var s topology.Drive
 		err := codec.Decode(value, s.Code)
-		if k.stores[s.ID] = true; !k.members[s.Node] {
+		if k.drives[s.ID] = true; !k.members[s.Node] {
 			k.problem("drive %s belongs to node %s, which does not exist", s.ID, s.Node)
 		}
 		return err
@@ -430,7 +430,7 @@ func (k *rowCheck) finish(index uint64) {
 	}
 	for _, g := range k.groups {
 		for _, s := range g.Slots {
-			if !k.stores[s] && !s.IsZero() {
+			if !k.drives[s] && !s.IsZero() {
 				k.problem("group %d references drive %s, which does not exist", g.ID, s)
 			}
 		}

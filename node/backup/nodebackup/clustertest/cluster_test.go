@@ -182,12 +182,12 @@ func replacesAPartWithTheWrongHash(t *testing.T, s *site) {
 	dir := filepath.Join(s.dir, "parts")
 	_, cluster, err := chunkstore.Identify(vfs.OS{}, dir)
 	s.Must(err)
-	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster})
+	drive, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: dir, Cluster: cluster})
 	s.Must(err)
-	part := store.Index(layout.ChunkID{}, 1)[0]
-	w, err := store.Replace(t.Context(), part.ID, nil)
+	part := drive.Index(layout.ChunkID{}, 1)[0]
+	w, err := drive.Replace(t.Context(), part.ID, nil)
 	s.Must(err)
-	s.Must(errors.Join(w.WriteBlock(make([]byte, part.Size)), w.Commit(), store.Close()))
+	s.Must(errors.Join(w.WriteBlock(make([]byte, part.Size)), w.Commit(), drive.Close()))
 	if lost := s.lostKeys(1); len(lost) != 1 {
 		t.Errorf("the lost objects are %q, want one", lost)
 	}

@@ -120,12 +120,12 @@ func (s *site) lostKeys(number int) (keys []string) {
 // stored returns how often each content occurs in a chunk store of the directory.
 func (s *site) stored(name string) map[string]int {
 	s.T.Helper()
-	store, err := chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: filepath.Join(s.dir, name)})
+	drive, err := chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: filepath.Join(s.dir, name)})
 	s.Must(err)
-	defer store.Close()
+	defer drive.Close()
 	contents, block := map[string]int{}, make([]byte, layout.BlockSize)
-	for _, info := range store.Index(layout.ChunkID{}, 10_000) {
-		r, err := store.Open(s.T.Context(), info.ID, 0, -1)
+	for _, info := range drive.Index(layout.ChunkID{}, 10_000) {
+		r, err := drive.Open(s.T.Context(), info.ID, 0, -1)
 		s.Must(err)
 		var content []byte
 		for n, err := r.Next(block); err != io.EOF; n, err = r.Next(block) {

@@ -91,11 +91,11 @@ func newStubLab(t *testing.T, source metadata.MigrationRequest) *stubLab {
 func (l *stubLab) newService() *object.Service {
 	ctx, scheme := l.T.Context(), layout.Scheme{Data: 1, Parity: 1}
 	node, group := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}, layout.Group{Epoch: 1}
-	view, stores := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}, map[layout.StoreID]chunkstore.Store{}
+	view, stores := &layout.View{Drives: map[layout.DriveID]layout.DriveStatus{}}, map[layout.DriveID]chunkstore.Store{}
 	for range scheme.Total() {
-		id := layout.NewStoreID()
-		node.Stores, group.Slots = append(node.Stores, metadata.Store{ID: id, CapacityBytes: 1 << 40}), append(group.Slots, id)
-		view.Stores[id], stores[id] = layout.StoreState{ID: id, Alive: true, Writable: true}, chunkstore.NewMemory()
+		id := layout.NewDriveID()
+		node.Stores, group.Slots = append(node.Stores, metadata.Drive{ID: id, CapacityBytes: 1 << 40}), append(group.Slots, id)
+		view.Drives[id], stores[id] = layout.DriveStatus{ID: id, Alive: true, Writable: true}, chunkstore.NewMemory()
 	}
 	incarnation, err := l.registry.StartNode(ctx, node)
 	l.Must(errors.Join(err, l.registry.CreateGroups(ctx, scheme, []layout.Group{group})))
@@ -110,8 +110,8 @@ func (l *stubLab) newService() *object.Service {
 	log := slog.New(slog.DiscardHandler)
 	return object.New(object.Config{
 		Registry: l.registry, Settings: s3.Settings{}, Sealing: ring, Engine: engine, Attempts: attempts, Now: time.Now, Logger: log,
-		Holders: &holders.Lookup{View: func() *layout.View { return view }, Store: func(id layout.StoreID) (chunkstore.Store, error) { return stores[id], nil }},
-		Avoid:   func(layout.StoreID, error) {}, Recheck: func(context.Context) {}, AvoidReads: object.NewAvoidance(nil, nil, log),
+		Holders: &holders.Lookup{View: func() *layout.View { return view }, Drive: func(id layout.DriveID) (chunkstore.Store, error) { return stores[id], nil }},
+		Avoid:   func(layout.DriveID, error) {}, Recheck: func(context.Context) {}, AvoidReads: object.NewAvoidance(nil, nil, log),
 		Suspect: func(layout.UploadID, metadata.Part, int, error) {}, SplitSize: l.splitSize,
 	})
 }

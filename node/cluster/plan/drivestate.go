@@ -26,7 +26,7 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if _, known := t.Store(d.Store); !known {
 		return admin.StorePlan{}, fmt.Errorf("%w: drive %s", admin.ErrNotFound, d.Store)
 	}
-	plan, err := p.planStore(ctx, t, p.Nodes(ctx), d, state)
+	plan, err := p.planDrive(ctx, t, p.Nodes(ctx), d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -36,7 +36,7 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if plan.Problem != "" && !d.NoRoom {
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
-	err = p.Registry.SetDuty(ctx, metadata.Duty{Store: d.Store, State: state, Version: d.Version, Reason: d.Reason})
+	err = p.Registry.SetDuty(ctx, metadata.Duty{Drive: d.Store, State: state, Version: d.Version, Reason: d.Reason})
 	plan.Done = err == nil
 	return plan, err
 }
@@ -45,14 +45,14 @@ var driveStates = map[string]metadata.DutyState{
 	"in": metadata.DutyIn, "draining": metadata.DutyDraining, "out": metadata.DutyOut, "dead": metadata.DutyDead,
 }
 
-// planStore says what follows if a store gives up its slots, and others with it.
-func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
+// planDrive says what follows if a store gives up its slots, and others with it.
+func (p *Planner) planDrive(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
 	s, err := p.safety(ctx, t, nodes, CounterFor(p.Registry, t, d.Store, state))
 	if err != nil {
 		return admin.StorePlan{}, err
 	}
 	if state == metadata.DutyOut || state == metadata.DutyDead {
-		s.Unresponsive = p.testDrives(ctx, s, append([]layout.StoreID{d.Store}, d.Besides...))
+		s.Unresponsive = p.testDrives(ctx, s, append([]layout.DriveID{d.Store}, d.Besides...))
 	}
 	plan, fleet, err := EvaluateDriveChange(ctx, s, t, d, state)
 	if err != nil {
@@ -75,7 +75,7 @@ type PartRecords interface {
 
 // CounterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
 // up the chunks that it still has, so that decision does not rely on the index.
-func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, state metadata.DutyState) PartCounter {
+func CounterFor(records PartRecords, t metadata.Topology, id layout.DriveID, state metadata.DutyState) PartCounter {
 	if slots := CountSlots(t)[id]; state == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
 		return records.ScanPartTallies
 	}
@@ -87,13 +87,13 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, sta
 func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	gone := append([]layout.StoreID{d.Store}, d.Besides...)
+	gone := append([]layout.DriveID{d.Store}, d.Besides...)
 	fleet = Fleet(t, s.Nodes, s.Tallies)
 	t.Groups = NeededGroups(t, gone...)
 	s.Groups = t.Groups
 
 	drives, drains := s.drives(), state == metadata.DutyDraining
-	offline := slices.DeleteFunc(slices.Clone(gone), func(id layout.StoreID) bool { return !drives[id].offline() })
+	offline := slices.DeleteFunc(slices.Clone(gone), func(id layout.DriveID) bool { return !drives[id].offline() })
 	loss := Loss{Drives: gone, Permanent: true}
 	if drains && drives[d.Store].offline() {
 		loss.Drives = offline // the others serve until their data has moved
@@ -161,19 +161,19 @@ func (s Safety) checkRedundancy(loss Loss) (problem string, unchecked bool) {
 }
 
 // widest is how many stores the group with the most has.
-func widest(groups []layout.Group) (stores int) {
+func widest(groups []layout.Group) (drives int) {
 	for _, g := range groups {
-		stores = max(stores, len(slices.DeleteFunc(slices.Clone(g.Slots), layout.StoreID.IsZero)))
+		drives = max(drives, len(slices.DeleteFunc(slices.Clone(g.Slots), layout.DriveID.IsZero)))
 	}
-	return stores
+	return drives
 }
 
 // planSlots removes the drives in gone from a fleet, and reassigns their slots as the controller would. The plan
 // describes gone[0]. planSlots returns the number of drives that can receive slots, the number of slots for which
 // no drive has space (homeless), and the number of slots that stay on a draining drive because moving them would
 // lower their group's fault tolerance (narrow).
-func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, gone []layout.StoreID, bytes layout.SlotBytes, drains bool) (stores, homeless, narrow int) {
-	f.Takers = slices.DeleteFunc(f.Takers, func(c layout.Candidate) bool { return slices.Contains(gone, c.Store) || f.Offline[c.Store] })
+func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, gone []layout.DriveID, bytes layout.SlotBytes, drains bool) (drives, homeless, narrow int) {
+	f.Takers = slices.DeleteFunc(f.Takers, func(c layout.Candidate) bool { return slices.Contains(gone, c.Drive) || f.Offline[c.Drive] })
 	takers := map[layout.NodeID]bool{}
 	for _, c := range f.Takers {
 		takers[c.Node] = true
@@ -205,10 +205,10 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 }
 
 // countNarrowed returns how many of a drive's groups tolerate a node failure before its slots move, but not afterwards.
-func countNarrowed(f *layout.Fleet, before, after []layout.Group, drive layout.StoreID) (narrowed int) {
+func countNarrowed(f *layout.Fleet, before, after []layout.Group, drive layout.DriveID) (narrowed int) {
 	toleratesNode := func(g layout.Group) bool {
 		g.Moves = nil // assume that the moves in progress finish
-		return g.Level(func(s layout.StoreID) layout.Candidate { return f.Places[s] }) >= layout.LevelNode
+		return g.Level(func(s layout.DriveID) layout.Candidate { return f.Places[s] }) >= layout.LevelNode
 	}
 	for i, g := range before {
 		if slices.Contains(g.Slots, drive) && toleratesNode(g) && !toleratesNode(after[i]) {
@@ -220,10 +220,10 @@ func countNarrowed(f *layout.Fleet, before, after []layout.Group, drive layout.S
 
 // onlineFleet is the stores of nodes, and those that may be given slots now.
 func onlineFleet(nodes []admin.Node) *layout.Fleet {
-	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}}
+	f := &layout.Fleet{Places: map[layout.DriveID]layout.Candidate{}, Offline: map[layout.DriveID]bool{}}
 	for _, node := range nodes {
 		for _, s := range node.Stores {
-			c := layout.Candidate{Store: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space, Disk: s.Volume.Disk}
+			c := layout.Candidate{Drive: s.ID, Node: node.ID, Zone: node.Zone, CapacityBytes: s.CapacityBytes, FreeBytes: s.FreeBytes, Space: s.Volume.Space, Disk: s.Volume.Disk}
 			f.Places[s.ID], f.Offline[s.ID] = c, s.State == admin.StoreDown
 			if s.State == admin.StoreUp && s.Duty == "in" {
 				f.Takers = append(f.Takers, c)
@@ -238,9 +238,9 @@ func onlineFleet(nodes []admin.Node) *layout.Fleet {
 type SlotCount struct{ Held, Arriving, Leaving int }
 
 // CountSlots returns the slots of each drive.
-func CountSlots(t metadata.Topology) map[layout.StoreID]SlotCount {
-	counts := make(map[layout.StoreID]SlotCount, len(t.Stores))
-	add := func(s layout.StoreID, more SlotCount) {
+func CountSlots(t metadata.Topology) map[layout.DriveID]SlotCount {
+	counts := make(map[layout.DriveID]SlotCount, len(t.Stores))
+	add := func(s layout.DriveID, more SlotCount) {
 		c := counts[s]
 		counts[s] = SlotCount{c.Held + more.Held, c.Arriving + more.Arriving, c.Leaving + more.Leaving}
 	}

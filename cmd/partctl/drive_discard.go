@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func newStoreDiscard(e *env) *cobra.Command {
+func newDriveDiscard(e *env) *cobra.Command {
 	override, yes := "", false
 	cmd := &cobra.Command{
 		Use:   "discard-unreadable DRIVE",
@@ -29,11 +29,11 @@ Without --override allow-data-loss, nothing is changed and the exit status is 4.
 			if err != nil {
 				return err
 			}
-			stores, err := storesOf(ctx, c.AllNodes)
+			drives, err := drivesOf(ctx, c.AllNodes)
 			if err != nil {
 				return err
 			}
-			s, err := findStore(stores, args[0])
+			s, err := findDrive(drives, args[0])
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ Without --override allow-data-loss, nothing is changed and the exit status is 4.
 	return cmd
 }
 
-func (e *env) discardUnread(ctx context.Context, c *admin.Client, s listedStore, allowed, yes bool) error {
+func (e *env) discardUnread(ctx context.Context, c *admin.Client, s listedDrive, allowed, yes bool) error {
 	if s.Unread.Count == 0 {
 		return fmt.Errorf("%w: no unreadable files are reported for %s; "+
 			"the drive must be online, and the node that you ask must run 0.7 or later", admin.ErrRefused, s.label())

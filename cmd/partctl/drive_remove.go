@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func newStoreRemove(e *env) *cobra.Command {
+func newDriveRemove(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove DRIVE",
 		Short: "Move a drive's data to the other drives, and retire it",
@@ -44,16 +44,16 @@ to keep waiting.` + safetyCheckHelp + driveNameHelp,
 		if *wait < 0 {
 			return fmt.Errorf("%w: invalid --wait %s; use a duration such as 12h", errUsage, *wait)
 		}
-		stores, err := storesOf(ctx, c.AllNodes)
+		drives, err := drivesOf(ctx, c.AllNodes)
 		if err != nil {
 			return err
 		}
-		s, err := findStoreToRemove(stores, args[0])
+		s, err := findDriveToRemove(drives, args[0])
 		if err != nil {
 			return err
 		}
 		q.Store = s.ID
-		e.warnIfLastDrive(s, stores)
+		e.warnIfLastDrive(s, drives)
 		if err := e.removeDrive(ctx, c, q, s, *yes); err != nil || q.DryRun || *wait == 0 || s.removed() {
 			return err
 		}
@@ -62,8 +62,8 @@ to keep waiting.` + safetyCheckHelp + driveNameHelp,
 	return cmd
 }
 
-func (e *env) warnIfLastDrive(s listedStore, stores []listedStore) {
-	if !slices.ContainsFunc(stores, func(other listedStore) bool {
+func (e *env) warnIfLastDrive(s listedDrive, drives []listedDrive) {
+	if !slices.ContainsFunc(drives, func(other listedDrive) bool {
 		return other.Node.ID == s.Node.ID && other.ID != s.ID && other.Duty == "in"
 	}) {
 		e.warn([]string{fmt.Sprintf(`node %s has no other drive in service, and cannot start without a drive; add one, or remove the node afterwards with "partctl node decommission"`,
@@ -78,7 +78,7 @@ var removals = map[string]struct{ will, did string }{
 	"dead":     driveChanges["dead"],
 }
 
-func (e *env) removeDrive(ctx context.Context, c *admin.Client, q admin.DriveRemoval, s listedStore, yes bool) error {
+func (e *env) removeDrive(ctx context.Context, c *admin.Client, q admin.DriveRemoval, s listedDrive, yes bool) error {
 	if !q.DryRun && s.Duty != "dead" && e.willAsk(yes) {
 		if err := e.askAboutRemoval(ctx, c, q, s); err != nil {
 			return err
@@ -98,7 +98,7 @@ func (e *env) removeDrive(ctx context.Context, c *admin.Client, q admin.DriveRem
 	return cmp.Or(err, refused(admin.StoreDecision{DryRun: q.DryRun, NoRoom: q.NoRoom}, r.StorePlan))
 }
 
-func (e *env) askAboutRemoval(ctx context.Context, c *admin.Client, q admin.DriveRemoval, s listedStore) error {
+func (e *env) askAboutRemoval(ctx context.Context, c *admin.Client, q admin.DriveRemoval, s listedDrive) error {
 	q.DryRun = true
 	r, err := admin.RemoveDrive.Call(ctx, c, q)
 	if err != nil {
@@ -110,7 +110,7 @@ func (e *env) askAboutRemoval(ctx context.Context, c *admin.Client, q admin.Driv
 	return e.askFirst(ctx, false, fmt.Sprintf(removals[r.Duty].will, s.label())+"\n"+describePlan(r.StorePlan))
 }
 
-func printRemoval(w io.Writer, s listedStore, r admin.RemovedDrive) {
+func printRemoval(w io.Writer, s listedDrive, r admin.RemovedDrive) {
 	if !r.Done {
 		fmt.Fprintf(w, removals[r.Duty].will+"\n", s.label())
 		showPlan(w, r.StorePlan)
@@ -124,7 +124,7 @@ func printRemoval(w io.Writer, s listedStore, r admin.RemovedDrive) {
 	fmt.Fprintf(w, "When it has finished, %s.\n", s.cleanup())
 }
 
-func printRemoved(w io.Writer, s listedStore) {
+func printRemoved(w io.Writer, s listedDrive) {
 	fmt.Fprintf(w, "Removed %s.\nNow %s.\n", s.label(), s.cleanup())
 	if s.SecretsLeft {
 		fmt.Fprintln(w, "Warning: the node could not erase its secrets from the drive. Wipe or destroy the disk before you pass it on.")
@@ -132,7 +132,7 @@ func printRemoved(w io.Writer, s listedStore) {
 }
 
 // cleanup says what is left for the operator to do after a removal.
-func (s listedStore) cleanup() string {
+func (s listedDrive) cleanup() string {
 	switch s.Setting {
 	case admin.DriveInDataDir:
 		return "keep the data directory mounted, set chunks_in_data_dir to false on that node, and restart it"
@@ -143,12 +143,12 @@ func (s listedStore) cleanup() string {
 }
 
 // removed reports whether the drive is dead, empty and closed. A node keeps the drive in its data directory open.
-func (s listedStore) removed() bool {
+func (s listedDrive) removed() bool {
 	closed := s.State == admin.StoreDown && !s.Closing
 	return s.Duty == "dead" && s.Retired() && (closed || s.Setting == admin.DriveInDataDir)
 }
 
-func (s listedStore) removalProgress() string {
+func (s listedDrive) removalProgress() string {
 	if left := s.Slots + s.Leaving; left > 0 {
 		return words.Count(left, "slot") + " left"
 	}
@@ -156,18 +156,18 @@ func (s listedStore) removalProgress() string {
 }
 
 // awaitRemoval shows the progress of a removal until it ends or wait has passed.
-func (e *env) awaitRemoval(ctx context.Context, c *admin.Client, s listedStore, wait time.Duration) error {
+func (e *env) awaitRemoval(ctx context.Context, c *admin.Client, s listedDrive, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	p := e.newProgress("remove " + s.name())
 	defer p.end()
 	before := s.Version
 	for range polls(ctx, waitPoll) {
-		stores, err := storesOf(ctx, c.AllNodes)
+		drives, err := drivesOf(ctx, c.AllNodes)
 		if errors.Is(err, admin.ErrUnauthorized) {
 			return err
 		}
-		found := storesNamed(stores, s.ID.String())
+		found := drivesNamed(drives, s.ID.String())
 		if len(found) == 0 { // the node may be restarting
 			continue
 		}

@@ -22,7 +22,7 @@ type driveReturn struct {
 	mustEnd  bool // --wait was given, so the verification has to end in time
 }
 
-func newStoreIn(e *env) *cobra.Command {
+func newDriveIn(e *env) *cobra.Command {
 	r := driveReturn{env: e, decision: admin.StoreDecision{Duty: "in"}}
 	cmd := &cobra.Command{
 		Use:   "in DRIVE",
@@ -58,16 +58,16 @@ progress. A drive that still fails stays fenced, and the exit status is 1. It is
 	return cmd
 }
 
-func currentDrive(ctx context.Context, c *admin.Client, name string) (listedStore, error) {
-	stores, err := storesOf(ctx, c.AllNodes)
+func currentDrive(ctx context.Context, c *admin.Client, name string) (listedDrive, error) {
+	drives, err := drivesOf(ctx, c.AllNodes)
 	if err != nil {
-		return listedStore{}, err
+		return listedDrive{}, err
 	}
-	return findStore(stores, name)
+	return findDrive(drives, name)
 }
 
-func (r driveReturn) run(ctx context.Context, c *admin.Client, s listedStore) error {
-	plan, err := decideStoreOf(ctx, c, r.decision, s.Store)
+func (r driveReturn) run(ctx context.Context, c *admin.Client, s listedDrive) error {
+	plan, err := decideDriveOf(ctx, c, r.decision, s.Store)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ type unfenceResult struct {
 }
 
 // follow waits for the node to lift the fence, and prints how far it got.
-func (r driveReturn) follow(ctx context.Context, c *admin.Client, s listedStore) error {
+func (r driveReturn) follow(ctx context.Context, c *admin.Client, s listedDrive) error {
 	result, err := r.await(ctx, c, s)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (r driveReturn) follow(ctx context.Context, c *admin.Client, s listedStore)
 	return err
 }
 
-func (r driveReturn) await(ctx context.Context, c *admin.Client, s listedStore) (unfenceResult, error) {
+func (r driveReturn) await(ctx context.Context, c *admin.Client, s listedDrive) (unfenceResult, error) {
 	result := unfenceResult{admin.StorePlan{Unfences: true}, admin.Unfence{Step: admin.UnfenceVerifying}}
 	polling, stop := context.WithTimeout(ctx, r.timeout)
 	defer stop()

@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func newStoreList(e *env) *cobra.Command {
+func newDriveList(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List drives with their state, free space and serial number",
@@ -36,15 +36,15 @@ hung appear under I/O.`,
 	}
 	all := cmd.Flags().Bool("all", false, "also list drives that were replaced or removed")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		stores, err := storesOf(ctx, nodesOf(c, *all))
+		drives, err := drivesOf(ctx, nodesOf(c, *all))
 		if err != nil {
 			return err
 		}
-		return e.print(stores, func(w io.Writer) {
+		return e.print(drives, func(w io.Writer) {
 			if isNarrow(w) {
-				printDrivesByName(w, stores)
+				printDrivesByName(w, drives)
 			} else {
-				printDrivesByID(w, stores)
+				printDrivesByID(w, drives)
 			}
 		})
 	})
@@ -52,9 +52,9 @@ hung appear under I/O.`,
 }
 
 // printDrivesByID prints the table that scripts read. Add new columns at the end.
-func printDrivesByID(w io.Writer, stores []listedStore) {
+func printDrivesByID(w io.Writer, drives []listedDrive) {
 	t := newTable(w, "DRIVE", "NODE", "STATUS", "STATE", "SLOTS", "ARRIVING", "LEAVING", "REASON", "PATH", "FREE", "CAPACITY", "I/O", "SERIAL", "MODEL")
-	for _, s := range stores {
+	for _, s := range drives {
 		t.AppendRow(row(s.ID, s.Node.Name, stateOf(s.Store), s.Duty, s.Slots, s.Arriving, s.Leaving, or(s.reason()),
 			terminal.Word(or(s.Dir)), s.free(), size(s.CapacityBytes), or(s.pace()), terminal.Word(or(s.Serial)), terminal.Line(or(s.Model))))
 	}
@@ -62,24 +62,24 @@ func printDrivesByID(w io.Writer, stores []listedStore) {
 }
 
 // printDrivesByName prints a short table, and below it the details of the drives that are not in normal service.
-func printDrivesByName(w io.Writer, stores []listedStore) {
-	slices.SortStableFunc(stores, func(a, b listedStore) int {
+func printDrivesByName(w io.Writer, drives []listedDrive) {
+	slices.SortStableFunc(drives, func(a, b listedDrive) int {
 		return cmp.Or(cmp.Compare(a.Node.Name, b.Node.Name), cmp.Compare(len(a.Dir), len(b.Dir)), cmp.Compare(a.Dir, b.Dir))
 	})
 	t := newTable(w, "DRIVE", "STATUS", "STATE", "FREE", "SERIAL", optional("MODEL"), optional("CAPACITY"), optional("SLOTS"))
-	for _, s := range stores {
-		t.AppendRow(row(s.nameAmong(stores), cmp.Or(s.pace(), stateOf(s.Store)), s.Duty, s.free(),
+	for _, s := range drives {
+		t.AppendRow(row(s.nameAmong(drives), cmp.Or(s.pace(), stateOf(s.Store)), s.Duty, s.free(),
 			terminal.Word(or(s.Serial)), terminal.Line(or(s.Model)), size(s.CapacityBytes), s.Slots))
 	}
 	t.Render()
-	for _, s := range stores {
+	for _, s := range drives {
 		if details := s.details(); len(details) > 0 {
 			fmt.Fprintf(w, "\n%s\n", wrapCell(s.label()+":\n  "+strings.Join(details, "\n  "), tableWidth))
 		}
 	}
 }
 
-func (s listedStore) details() (lines []string) {
+func (s listedDrive) details() (lines []string) {
 	if s.Fault != "" {
 		lines = append(lines, terminal.Line(s.Fault))
 	}
@@ -92,7 +92,7 @@ func (s listedStore) details() (lines []string) {
 	return lines
 }
 
-func (s listedStore) reason() string {
+func (s listedDrive) reason() string {
 	switch {
 	case s.Unfence.Running():
 		return s.Unfence.Progress()
@@ -103,7 +103,7 @@ func (s listedStore) reason() string {
 }
 
 // free is unknown for a missing drive, whose node may report the space of its mount point.
-func (s listedStore) free() string {
+func (s listedDrive) free() string {
 	if s.State == admin.StoreDown || s.MissingSeconds > 0 {
 		return size(-1)
 	}
@@ -111,7 +111,7 @@ func (s listedStore) free() string {
 }
 
 // pace returns "hung", "slow" or "".
-func (s listedStore) pace() string {
+func (s listedDrive) pace() string {
 	switch {
 	case s.Hung:
 		return "hung"

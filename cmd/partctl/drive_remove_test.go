@@ -27,7 +27,7 @@ func (f *removingCluster) Nodes(context.Context) ([]admin.Node, error) {
 		s = f.after
 		s.Version = 2
 	}
-	s.ID, s.Dir = layout.StoreID{1}, "/p"
+	s.ID, s.Dir = layout.DriveID{1}, "/p"
 	return []admin.Node{{Name: "n1", Alive: true, Stores: []admin.Store{s}}}, nil
 }
 

@@ -9,35 +9,35 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// fiveStores are on three nodes; two of them take no slots.
-func fiveStores(free int64) []admin.Node {
-	store := func(id byte, state string) admin.Store {
-		return admin.Store{ID: layout.StoreID{id}, State: admin.StoreUp, Duty: state, CapacityBytes: 100, FreeBytes: free}
+// fiveDrives are on three nodes; two of them take no slots.
+func fiveDrives(free int64) []admin.Node {
+	drive := func(id byte, state string) admin.Store {
+		return admin.Store{ID: layout.DriveID{id}, State: admin.StoreUp, Duty: state, CapacityBytes: 100, FreeBytes: free}
 	}
 	return []admin.Node{
-		{ID: layout.NodeID{1}, Stores: []admin.Store{store(1, "in"), store(2, "in")}},
-		{ID: layout.NodeID{2}, Stores: []admin.Store{store(3, "in"), store(4, "draining")}},
-		{ID: layout.NodeID{3}, Stores: []admin.Store{store(5, "out")}},
+		{ID: layout.NodeID{1}, Stores: []admin.Store{drive(1, "in"), drive(2, "in")}},
+		{ID: layout.NodeID{2}, Stores: []admin.Store{drive(3, "in"), drive(4, "draining")}},
+		{ID: layout.NodeID{3}, Stores: []admin.Store{drive(5, "out")}},
 	}
 }
 
 // The slots of a drive move to the other drive of its node, if that has enough free space and is not removed too.
 func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
-	groups := []layout.Group{{ID: 0, Slots: []layout.StoreID{{1}, {3}}}, {ID: 1, Slots: []layout.StoreID{{3}, {1}}}}
+	groups := []layout.Group{{ID: 0, Slots: []layout.DriveID{{1}, {3}}}, {ID: 1, Slots: []layout.DriveID{{3}, {1}}}}
 	bytes := layout.SlotBytes{{10, 10}, {10, 10}}
 	for _, tc := range []struct {
 		name     string
 		free     int64
-		gone     []layout.StoreID
+		gone     []layout.DriveID
 		want     admin.StorePlan
 		homeless int
 	}{
-		{"one drive", 50, []layout.StoreID{{1}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 2, Room: 2 * 45}, 0},
-		{"both drives", 50, []layout.StoreID{{1}, {2}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 1, Room: 45}, 2},
-		{"room for one slot beside what clients need", 24, []layout.StoreID{{1}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 2, Room: 2 * 19}, 1},
+		{"one drive", 50, []layout.DriveID{{1}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 2, Room: 2 * 45}, 0},
+		{"both drives", 50, []layout.DriveID{{1}, {2}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 1, Room: 45}, 2},
+		{"room for one slot beside what clients need", 24, []layout.DriveID{{1}}, admin.StorePlan{Slots: 2, Bytes: 20, Targets: 2, Room: 2 * 19}, 1},
 	} {
 		var plan admin.StorePlan
-		fleet := Fleet(metadata.Topology{}, fiveStores(tc.free), nil)
+		fleet := Fleet(metadata.Topology{}, fiveDrives(tc.free), nil)
 		fleet.Bytes = bytes
 		if _, homeless, _ := planSlots(&plan, groups, fleet, tc.gone, bytes, false); plan != tc.want || homeless != tc.homeless {
 			t.Errorf("%s: %+v, %d slots without a taker; want %+v, %d", tc.name, plan, homeless, tc.want, tc.homeless)

@@ -21,7 +21,7 @@ type fencedCluster struct {
 }
 
 func (f *fencedCluster) Nodes(context.Context) ([]admin.Node, error) {
-	f.drive.ID, f.drive.Dir, f.drive.Duty = layout.StoreID{1}, "/mnt/drive1", "in"
+	f.drive.ID, f.drive.Dir, f.drive.Duty = layout.DriveID{1}, "/mnt/drive1", "in"
 	return []admin.Node{{Name: "n1", Alive: true, Stores: []admin.Store{f.drive}}}, nil
 }
 
@@ -57,7 +57,7 @@ func TestDriveInSaysWhatBecameOfAFence(t *testing.T) {
 		}
 		listener := httptest.NewServer(testadmin.Handler(f, server.Config{}))
 		var out bytes.Buffer
-		args := []string{"drive", "in", layout.StoreID{1}.String(), "--wait", tc.wait, "--admin", listener.URL}
+		args := []string{"drive", "in", layout.DriveID{1}.String(), "--wait", tc.wait, "--admin", listener.URL}
 		status := run(t.Context(), args, &out, &out, func(string) string { return "" })
 		listener.Close()
 		if status != tc.status || !strings.Contains(out.String(), tc.want) || strings.Contains(out.String(), "Returned") != lifted {

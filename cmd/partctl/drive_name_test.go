@@ -9,10 +9,10 @@ import (
 )
 
 func TestDriveNames(t *testing.T) {
-	var stores []listedStore
-	add := func(node string, s admin.Store) layout.StoreID {
-		s.ID = layout.StoreID{byte(len(stores) + 1)}
-		stores = append(stores, listedStore{Store: s, Node: admin.NodeRef{Name: node, ID: layout.NodeID{node[0]}}})
+	var drives []listedDrive
+	add := func(node string, s admin.Store) layout.DriveID {
+		s.ID = layout.DriveID{byte(len(drives) + 1)}
+		drives = append(drives, listedDrive{Store: s, Node: admin.NodeRef{Name: node, ID: layout.NodeID{node[0]}}})
 		return s.ID
 	}
 	old := add("n3", admin.Store{Dir: "/p", Duty: "dead"})
@@ -25,7 +25,7 @@ func TestDriveNames(t *testing.T) {
 	pathless := add("offline", admin.Store{Duty: "in"})
 	for _, tc := range []struct {
 		name, with string
-		want       layout.StoreID
+		want       layout.DriveID
 		problem    string
 	}{
 		{name: "n3:/p/", want: fresh},
@@ -44,12 +44,12 @@ func TestDriveNames(t *testing.T) {
 		{name: "/p", problem: "name its node too: n3:/p"},
 		{name: "n9:/p", problem: "no node of that name"},
 	} {
-		got, err := findOldDrive(stores, tc.name, tc.with)
+		got, err := findOldDrive(drives, tc.name, tc.with)
 		if got.ID != tc.want || err != nil && !strings.Contains(err.Error(), tc.problem) {
 			t.Errorf("%s with %q is %s, %v; want %s, %q", tc.name, tc.with, got.ID, err, tc.want, tc.problem)
 		}
 	}
-	if got := stores[0].nameAmong(stores); got != old.String() {
+	if got := drives[0].nameAmong(drives); got != old.String() {
 		t.Errorf("the replaced drive is listed as %s", got)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 const allowUnmountedHelp = "accept a directory that looks like a mount point without its drive"
 
-func newStoreAdd(e *env) *cobra.Command {
+func newDriveAdd(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add [NODE:]PATH",
 		Short: "Add a drive to a running node",
@@ -98,8 +98,8 @@ func describeAdded(d admin.AddedDrive) string {
 	return fmt.Sprintf("Would add a drive at %s (%s).", name, size(d.CapacityBytes))
 }
 
-// newStoreReplace marks a drive dead, or with --with, puts a new one in its place.
-func newStoreReplace(e *env) *cobra.Command {
+// newDriveReplace marks a drive dead, or with --with, puts a new one in its place.
+func newDriveReplace(e *env) *cobra.Command {
 	cmd := newDriveStateCommand(e, "replace", "dead", "Replace a drive with a new one, or mark it dead",
 		`With --with, add PATH as a new drive of the same node, and retire DRIVE. If DRIVE
 can still be read, it stays in use until its data has moved, and is then marked
@@ -139,12 +139,12 @@ drive add" if it stays down.`+safetyCheckHelp)
 }
 
 func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveReplacement, name string, yes bool) error {
-	stores, err := storesOf(ctx, c.AllNodes)
+	drives, err := drivesOf(ctx, c.AllNodes)
 	if err != nil {
 		return err
 	}
 	node, dir := splitNewDrive(q.Path)
-	old, err := findOldDrive(stores, name, dir)
+	old, err := findOldDrive(drives, name, dir)
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 		return fmt.Errorf(`%w: the new drive must be on node %s too; to use another node, run "partctl drive add" and "partctl drive remove"`, errUsage, terminal.Word(old.Node.Name))
 	}
 	q.Path = dir
-	repeated := old.Duty == "dead" && slices.ContainsFunc(stores, func(s listedStore) bool { return s.Replaces == old.ID && s.isAt(dir) })
+	repeated := old.Duty == "dead" && slices.ContainsFunc(drives, func(s listedDrive) bool { return s.Replaces == old.ID && s.isAt(dir) })
 	if q.Store = old.ID; !q.DryRun && !repeated && e.willAsk(yes) {
 		if err := e.askAboutReplacement(ctx, c, q, old); err != nil {
 			return err
@@ -182,7 +182,7 @@ func (e *env) replaceDrive(ctx context.Context, c *admin.Client, q admin.DriveRe
 	return cmp.Or(err, refused(admin.StoreDecision{DryRun: q.DryRun, NoRoom: q.NoRoom}, r.StorePlan))
 }
 
-func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.DriveReplacement, old listedStore) error {
+func (e *env) askAboutReplacement(ctx context.Context, c *admin.Client, q admin.DriveReplacement, old listedDrive) error {
 	q.DryRun = true
 	r, err := admin.ReplaceDrive.Call(ctx, c, q)
 	if err != nil {

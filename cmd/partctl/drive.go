@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func newStore(e *env) *cobra.Command {
-	cmd := group("drive", "List, add, replace and remove drives", newStoreList(e), newStoreAdd(e), newStoreRemove(e),
+func newDrive(e *env) *cobra.Command {
+	cmd := group("drive", "List, add, replace and remove drives", newDriveList(e), newDriveAdd(e), newDriveRemove(e),
 		newDriveStateCommand(e, "drain", "draining", "Move all data off a drive while it stays online",
 			`Move a drive's data to other drives. The drive keeps serving until the move is
 complete. "partctl drive list" shows the progress, and "partctl drive in" cancels
@@ -23,9 +23,9 @@ the drain.`+safetyCheckHelp),
 		newDriveStateCommand(e, "out", "out", "Mark a drive out and rebuild its data on other drives",
 			`Treat a drive as lost and rebuild its chunks on other drives. If the drive comes
 back, "partctl drive in" returns it to service.`+safetyCheckHelp),
-		newStoreReplace(e),
-		newStoreIn(e),
-		newStoreDiscard(e))
+		newDriveReplace(e),
+		newDriveIn(e),
+		newDriveDiscard(e))
 	return cmd
 }
 
@@ -37,23 +37,23 @@ func nodesOf(c *admin.Client, all bool) func(context.Context) (admin.NodeList, e
 	return c.Nodes
 }
 
-// listedStore is a store and its node.
-type listedStore struct {
+// listedDrive is a store and its node.
+type listedDrive struct {
 	admin.Store
 	Node admin.NodeRef `json:"node"`
 
 	owner admin.Node
 }
 
-func storesOf(ctx context.Context, nodes func(context.Context) (admin.NodeList, error)) ([]listedStore, error) {
+func drivesOf(ctx context.Context, nodes func(context.Context) (admin.NodeList, error)) ([]listedDrive, error) {
 	list, err := nodes(ctx)
-	stores := []listedStore{}
+	drives := []listedDrive{}
 	for _, n := range slices.Concat(list.Nodes, list.Former) {
 		for _, s := range n.Stores {
-			stores = append(stores, listedStore{Store: s, Node: n.Ref(), owner: n})
+			drives = append(drives, listedDrive{Store: s, Node: n.Ref(), owner: n})
 		}
 	}
-	return stores, err
+	return drives, err
 }
 
 // stateOf is the state of a store for people.
@@ -88,22 +88,22 @@ func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Comman
 			if d.NoRoom, err = allowsDataLoss(override); err != nil {
 				return err
 			}
-			stores, err := storesOf(ctx, c.AllNodes)
+			drives, err := drivesOf(ctx, c.AllNodes)
 			if err != nil {
 				return err
 			}
-			find := findStoreToRemove
+			find := findDriveToRemove
 			if state == "draining" && !d.NoRoom {
-				find = findStore
+				find = findDrive
 			}
-			s, err := find(stores, args[0])
+			s, err := find(drives, args[0])
 			if err != nil {
 				return err
 			}
 			if err := e.askAboutDrive(ctx, c, d, s, yes); err != nil {
 				return err
 			}
-			return e.decideStore(ctx, c, d, s)
+			return e.decideDrive(ctx, c, d, s)
 		}),
 	}
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "show the plan without changing anything")
@@ -123,12 +123,12 @@ var driveChanges = map[string]struct{ will, did string }{
 
 // askAboutDrive shows the plan of a destructive change on a terminal, and asks. A plan that would
 // be refused is an error instead.
-func (e *env) askAboutDrive(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedStore, yes bool) error {
+func (e *env) askAboutDrive(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedDrive, yes bool) error {
 	if harmless := d.DryRun || d.Duty == "draining" && !d.NoRoom; harmless || !e.willAsk(yes) {
 		return nil
 	}
 	d.DryRun = true
-	plan, err := decideStoreOf(ctx, c, d, s.Store)
+	plan, err := decideDriveOf(ctx, c, d, s.Store)
 	if err != nil {
 		return err
 	}
@@ -139,9 +139,9 @@ func (e *env) askAboutDrive(ctx context.Context, c *admin.Client, d admin.StoreD
 	return e.askFirst(ctx, yes, fmt.Sprintf("%s\nThe drive is %s now.\n%s", will, stateOf(s.Store), describePlan(plan)))
 }
 
-// decideStore decides about a store as it was looked at.
-func (e *env) decideStore(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedStore) error {
-	plan, err := decideStoreOf(ctx, c, d, s.Store)
+// decideDrive decides about a store as it was looked at.
+func (e *env) decideDrive(ctx context.Context, c *admin.Client, d admin.StoreDecision, s listedDrive) error {
+	plan, err := decideDriveOf(ctx, c, d, s.Store)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (e *env) decideStore(ctx context.Context, c *admin.Client, d admin.StoreDec
 	return refused(d, plan)
 }
 
-func decideStoreOf(ctx context.Context, c *admin.Client, d admin.StoreDecision, s admin.Store) (admin.StorePlan, error) {
+func decideDriveOf(ctx context.Context, c *admin.Client, d admin.StoreDecision, s admin.Store) (admin.StorePlan, error) {
 	d.Store, d.Version = s.ID, s.Version
 	return c.DecideStore(ctx, d)
 }
