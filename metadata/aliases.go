@@ -20,7 +20,7 @@ import (
 // internal/catalog. This file and the aliases_*.go files make them part of this package's API. The state machine
 // keeps its state as key-value pairs, which are called rows.
 //
-// Some names differ from the terms in the manual. A Store is a drive, and its Duty is the drive state. A Wish is
+// Some names differ from the terms in the manual. A Store is a drive, and its DriveState is the drive state. A Wish is
 // the desired Raft role of a cluster member. Rights are permissions, and to widen a part is to re-encode it.
 
 // Rows of the registry, and the arguments and results of its commands.
@@ -55,8 +55,8 @@ type (
 	Shortfall          = objects.Shortfall
 	Domain             = objects.Domain
 	DurableChunk       = maintenance.DurableChunk
-	Duty               = topology.Duty
-	DutyState          = topology.DutyState
+	DriveState         = topology.DriveState
+	DriveStateRecord   = topology.DriveStateRecord
 	Maintenance        = topology.Maintenance
 	ETag               = objects.ETag
 	Epoch              = access.Epoch
@@ -159,13 +159,13 @@ const (
 	DeleteCurrentIfSeen  = objects.DeleteCurrentIfSeen
 	DeleteIfLoneMarker   = objects.DeleteIfLoneMarker
 	DeleteIfNoncurrent   = objects.DeleteIfNoncurrent
-	DutyDead             = topology.DutyDead
-	DutyDraining         = topology.DutyDraining
-	DutyIn               = topology.DutyIn
-	DutyOut              = topology.DutyOut
+	DriveDead            = topology.DriveDead
+	DriveDraining        = topology.DriveDraining
+	DriveIn              = topology.DriveIn
+	DriveOut             = topology.DriveOut
 	EventBucketClock     = topology.EventBucketClock
 	EventBucketRestore   = transfer.EventBucketRestore
-	EventDuty            = topology.EventDuty
+	EventDriveState      = topology.EventDriveState
 	MaxMaintenance       = topology.MaxMaintenance
 	EventFindingBegins   = topology.EventFindingBegins
 	EventFindingEnds     = topology.EventFindingEnds
@@ -308,7 +308,7 @@ var (
 	ErrBucketState       = txn.ErrBucketState
 	ErrClassChanged      = txn.ErrClassChanged
 	ErrDomainTaken       = txn.ErrDomainTaken
-	ErrDutyChanged       = txn.ErrDutyChanged
+	ErrDriveStateChanged = txn.ErrDriveStateChanged
 	ErrFull              = txn.ErrFull
 	ErrFutureRestore     = txn.ErrFutureRestore
 	ErrGroupsExist       = txn.ErrGroupsExist

@@ -37,7 +37,7 @@ func (n *BackupNodes) addRow(key, value []byte) error {
 	case key[0] == txn.RowDrive:
 		return appendDecoded(&n.Stores, value, (*Drive).Code)
 	case key[0] == txn.RowDriveState:
-		return appendDecoded(&n.Duties, value, (*Duty).Code)
+		return appendDecoded(&n.DriveStates, value, (*DriveState).Code)
 	case key[0] == txn.RowDesiredRole && len(key) == 1+len(layout.NodeID{}):
 		var role topology.Wish
 		if err := codec.Decode(value, role.Code); err != nil || role != topology.WishGone {

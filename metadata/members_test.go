@@ -165,7 +165,7 @@ func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 		t.Fatalf("StartNode: %v", err)
 	}
 	c.stop(lost)
-	if err := spare.SetDuty(t.Context(), Duty{Drive: drive, State: DutyOut}); err != nil {
+	if err := spare.SetDriveState(t.Context(), DriveState{Drive: drive, State: DriveOut}); err != nil {
 		t.Fatalf("SetDuty: %v", err)
 	}
 	c.eventually("the vote is another's", func() bool {

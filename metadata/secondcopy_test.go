@@ -157,7 +157,7 @@ func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 						t.Errorf("remove the other node = %v", err)
 					}
 				case "given up":
-					if err := voter.SetDuty(t.Context(), Duty{Drive: layout.DriveID(other.node.id), State: DutyOut}); err != nil {
+					if err := voter.SetDriveState(t.Context(), DriveState{Drive: layout.DriveID(other.node.id), State: DriveOut}); err != nil {
 						t.Errorf("give the drive of the other node up = %v", err)
 					}
 				}

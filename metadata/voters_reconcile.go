@@ -156,7 +156,7 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 		s := serverState{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}
 		s.role, s.leaving = roles.Of[s.node], leaving[s.node]
 		s.drained = s.leaving && slices.ContainsFunc(top.Stores, func(d Drive) bool {
-			return d.Node == s.node && top.Duty(d.ID).State == DutyDraining
+			return d.Node == s.node && top.DriveState(d.ID).State == DriveDraining
 		})
 		s.inMaintenance = slices.Contains(inMaintenance, s.node)
 		if s.node == r.cfg.Node {

@@ -79,7 +79,7 @@ var errorTable = []struct {
 	{metadata.ErrProviderInUse, http.StatusConflict, "provider_in_use", ErrRefused},
 	{metadata.ErrIssuerTaken, http.StatusConflict, "issuer_taken", ErrRefused},
 	{ErrMargin, http.StatusConflict, "no_margin", ErrMargin},
-	{metadata.ErrDutyChanged, http.StatusConflict, "duty_changed", ErrConflict},
+	{metadata.ErrDriveStateChanged, http.StatusConflict, "duty_changed", ErrConflict},
 	{metadata.ErrClassChanged, http.StatusConflict, "class_changed", ErrConflict},
 	{metadata.ErrGroupsExist, http.StatusConflict, "groups_changed", ErrConflict},
 	{metadata.ErrNotYet, http.StatusConflict, "not_yet", ErrRefused},

@@ -148,7 +148,7 @@ func (s *driveSurvey) owner() (owner metadata.Member, _ error) {
 		case node.ID.IsZero():
 		case slices.Contains(s.backup.Removed, node.ID):
 			return owner, fmt.Errorf("%w: %s belongs to node %q, which was removed from the cluster; unmount it", errDrive, drive.Dir, node.Name)
-		case s.backup.Duty(drive.Drive).State == metadata.DutyDead: // it may have been moved to this machine since
+		case s.backup.DriveState(drive.Drive).State == metadata.DriveDead: // it may have been moved to this machine since
 		case !owner.ID.IsZero() && owner.ID != node.ID:
 			return owner, fmt.Errorf("%w: %s belongs to node %q, but %s to node %q; mount the drives of only one node",
 				errDrive, ownerDir, owner.Name, drive.Dir, node.Name)
@@ -221,7 +221,7 @@ func (s *driveSurvey) restore(owner metadata.Member, current Identity) *formerNo
 	}
 	for _, drive := range s.backup.Stores {
 		if drive.Node == owner.ID {
-			id.addDrives(KnownDrive{Drive: drive.ID, Dead: s.backup.Duty(drive.ID).State == metadata.DutyDead})
+			id.addDrives(KnownDrive{Drive: drive.ID, Dead: s.backup.DriveState(drive.ID).State == metadata.DriveDead})
 		}
 	}
 	return node

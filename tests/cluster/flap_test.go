@@ -126,7 +126,9 @@ func TestAFlappingNodeMovesNothing(t *testing.T) {
 	}
 	l, err := observer.Events(t.Context(), metadata.MaxEvents)
 	c.Must(err)
-	if slices.ContainsFunc(l.Events, func(e admin.Event) bool { return e.Kind == metadata.EventDuty || e.Kind == metadata.EventSlotsMove }) {
+	if slices.ContainsFunc(l.Events, func(e admin.Event) bool {
+		return e.Kind == metadata.EventDriveState || e.Kind == metadata.EventSlotsMove
+	}) {
 		t.Errorf("events %+v", l.Events)
 	}
 }

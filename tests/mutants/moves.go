@@ -6,7 +6,7 @@ const fleetsim = "cmd/partctl/internal/fleetsim"
 var moveMutants = []mutant{
 	{
 		name: "a returning drive does not take its slots back", file: "node/cluster/control/undo.go",
-		old:   "return t.Duty(origin).Since > move.At",
+		old:   "return t.DriveState(origin).Since > move.At",
 		new:   "return false",
 		tests: "TestAnOutageOfAnHourCostsLessThanAnHourOfHealing", in: fleetsim,
 	}, {

@@ -62,7 +62,7 @@ var kinds = [256]struct {
 	txn.KindRecordDurable:   {empty: func() txn.Command { return &maintenance.RecordDurable{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindRecordEvents:    {empty: func() txn.Command { return &topology.RecordEvents{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindChangeRepair:    {empty: func() txn.Command { return &topology.ChangeRepair{} }, since: txn.Version1, allowOneCopy: true},
-	txn.KindSetDriveState:   {empty: func() txn.Command { return &topology.SetDuty{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindSetDriveState:   {empty: func() txn.Command { return &topology.SetDriveState{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindMoveSlot:        {empty: func() txn.Command { return &topology.MoveSlotCommand{One: true} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindMoveSlotOn:      {empty: func() txn.Command { return &topology.MoveSlotCommand{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindSettleSlot:      {empty: func() txn.Command { return &topology.SettleSlot{} }, since: txn.Version1, allowOneCopy: true},

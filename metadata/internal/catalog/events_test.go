@@ -212,7 +212,7 @@ func TestDriveStateChangeRecordsAnEvent(t *testing.T) {
 	for id = range b.Drives {
 		break
 	}
-	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: id, State: topology.DutyOut, Reason: "away for 10m"}})
+	b.must(&topology.SetDriveState{Request: testRequest(50), DriveState: topology.DriveState{Drive: id, State: topology.DriveOut, Reason: "away for 10m"}})
 	events, _, err := topology.LastEvents(b.DB, 10)
 	if err != nil || len(events) != 1 || events[0].Drive != id || events[0].Node != b.Drives[id].Node || events[0].Reason != "out: away for 10m" {
 		t.Errorf("%+v, %v", events, err)

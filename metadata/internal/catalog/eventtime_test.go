@@ -41,7 +41,7 @@ func TestEventsStoreWallClockTime(t *testing.T) {
 		r := New(benchReplica{bench: b, version: v})
 		for _, err := range []error{
 			r.RecordEvents(t.Context(), layout.NewRequestID(), []topology.Event{{Kind: topology.EventUser}, {Kind: topology.EventKey, At: happened}}),
-			r.SetDuty(t.Context(), topology.Duty{Drive: drive, State: topology.DutyOut, Version: uint64(i)}),
+			r.SetDriveState(t.Context(), topology.DriveState{Drive: drive, State: topology.DriveOut, Version: uint64(i)}),
 			r.db.Do(t.Context(), &topology.ChangeRepair{Request: layout.NewRequestID(), Change: topology.RepairChange{Verb: topology.RepairPause + topology.RepairVerb(i)}, At: topology.EventTime(r.db)}),
 		} {
 			if err != nil {

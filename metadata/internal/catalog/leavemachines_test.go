@@ -21,7 +21,7 @@ func (b *bench) leaveMachines() {
 		b.t.Fatal(err)
 	}
 	t := b.Topology(layout.ClusterID{})
-	left := len(t.Members) + len(t.Stores) + len(t.Duties) + b.rows(txn.RowMoves) + b.rows(txn.RowEvent)
+	left := len(t.Members) + len(t.Stores) + len(t.DriveStates) + b.rows(txn.RowMoves) + b.rows(txn.RowEvent)
 	if left > 0 || t.Scheme() != (layout.Scheme{}) || !layout.AwaitsGroups(t.Groups) || b.Meta.Version() < txn.Version10 {
 		b.t.Errorf("at version %d, the topology is %+v", b.Meta.Version(), t)
 	}
@@ -67,7 +67,7 @@ func TestPartsAwaitTheirDataOnOtherMachines(t *testing.T) {
 		b.must(commitOf(b.open(1, "empty"), testPart(1, 0, b.attempt(9))))
 		b.addSpares()
 		b.must(b.move(50, 0, 1, 7))
-		b.must(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Drive: layout.DriveID{1, 1}, State: topology.DutyDead}})
+		b.must(&topology.SetDriveState{Request: testRequest(51), DriveState: topology.DriveState{Drive: layout.DriveID{1, 1}, State: topology.DriveDead}})
 		b.wantAwaiting(0)
 		for _, node := range []byte{100, 110} { // the second restore is that of a half-restored cluster
 			b.leaveMachines()

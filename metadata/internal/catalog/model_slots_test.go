@@ -27,7 +27,7 @@ type slotsModel struct {
 	moves       map[modelSlot]layout.Move      // the last move of each slot
 	past        map[modelSlot][]layout.DriveID // for a slot whose move is unfinished, its drives before Move.Former
 	epoch       map[layout.GroupID]uint32
-	driveStates map[layout.DriveID]topology.Duty
+	driveStates map[layout.DriveID]topology.DriveState
 	until       map[layout.NodeID]time.Time // the end of each member's maintenance
 	growthModel
 	policy topology.RepairPolicy
@@ -44,7 +44,7 @@ func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		drives: maps.Clone(b.Drives), zones: map[layout.NodeID]string{},
 		holder: map[modelSlot]layout.DriveID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.DriveID{},
-		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.DriveID]topology.Duty{}, growthModel: newGrowthModel(b),
+		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.DriveID]topology.DriveState{}, growthModel: newGrowthModel(b),
 	}
 	s.until = map[layout.NodeID]time.Time{}
 	for id, member := range b.Members {
@@ -87,8 +87,8 @@ func (m *model) applySlots(cmd txn.Command) error {
 		return m.addDrive(x.Store)
 	case *topology.ResizeDrive:
 		return m.resizeDrive(x)
-	case *topology.SetDuty:
-		return m.once(x.Request, func() error { return s.setDriveState(x.Duty) })
+	case *topology.SetDriveState:
+		return m.once(x.Request, func() error { return s.setDriveState(x.DriveState) })
 	case *topology.SetMaintenance:
 		return m.once(x.Request, func() error { return s.setMaintenance(x.Maintenance) })
 	case *topology.MoveSlotCommand:
@@ -139,18 +139,18 @@ func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
 	return nil
 }
 
-func (s *slotsModel) setDriveState(d topology.Duty) error {
+func (s *slotsModel) setDriveState(d topology.DriveState) error {
 	store, known := s.drives[d.Drive]
 	switch {
 	case !known:
 		return txn.ErrInvalid
 	case s.driveStates[d.Drive].Version != d.Version:
-		return txn.ErrDutyChanged
+		return txn.ErrDriveStateChanged
 	}
 	d.Version++
 	d.Since = s.now
 	s.driveStates[d.Drive] = d
-	s.note(topology.Event{Kind: topology.EventDuty, Node: store.Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason})
+	s.note(topology.Event{Kind: topology.EventDriveState, Node: store.Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
 
@@ -171,8 +171,8 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 			return txn.ErrSlotChanged
 		}
 	}
-	if s.driveStates[x.To].State != topology.DutyIn {
-		return txn.ErrDutyChanged
+	if s.driveStates[x.To].State != topology.DriveIn {
+		return txn.ErrDriveStateChanged
 	}
 	s.epoch[x.Group]++
 	if holder.IsZero() {
@@ -197,7 +197,7 @@ func (s *slotsModel) remember(at modelSlot, now layout.DriveID) {
 		first = []layout.DriveID{s.past[at][0]}
 	}
 	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(drive layout.DriveID) bool {
-		return drive == now || s.driveStates[drive].State == topology.DutyDead || slices.Contains(first, drive)
+		return drive == now || s.driveStates[drive].State == topology.DriveDead || slices.Contains(first, drive)
 	})...)
 }
 
@@ -236,7 +236,7 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 	formers := append(slices.Clone(s.past[at]), move.Former)
 	joins := s.knows >= txn.Version10 && !slices.Contains(formers, x.With)
 	for _, former := range formers {
-		if state := s.driveStates[former].State; !joins && !former.IsZero() && former != holder && state < topology.DutyOut {
+		if state := s.driveStates[former].State; !joins && !former.IsZero() && former != holder && state < topology.DriveOut {
 			return txn.ErrSlotChanged
 		}
 	}
@@ -306,8 +306,8 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	if !maps.Equal(fresh.Drives, s.drives) {
 		t.Fatalf("drives %+v, want %+v", fresh.Drives, s.drives)
 	}
-	if !maps.Equal(fresh.Duties, s.driveStates) {
-		t.Fatalf("drive states %+v, want %+v", fresh.Duties, s.driveStates)
+	if !maps.Equal(fresh.DriveStates, s.driveStates) {
+		t.Fatalf("drive states %+v, want %+v", fresh.DriveStates, s.driveStates)
 	}
 	var p topology.RepairPolicy
 	if _, err := txn.GetRow(b.DB, topology.RepairKey(), p.Code); err != nil || p != s.policy {
@@ -333,11 +333,11 @@ func (g *generator) slotChange(id uint64) txn.Command {
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:
-		d := topology.Duty{Drive: drive, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[drive].Version}
+		d := topology.DriveState{Drive: drive, State: topology.DriveStateRecord(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[drive].Version}
 		if g.IntN(2) == 0 {
-			d.State = topology.DutyIn // otherwise there would soon be no drive that can accept a slot
+			d.State = topology.DriveIn // otherwise there would soon be no drive that can accept a slot
 		}
-		return &topology.SetDuty{Request: request, Duty: d}
+		return &topology.SetDriveState{Request: request, DriveState: d}
 	case 1, 2, 3:
 		return &topology.MoveSlotCommand{Request: request, MoveSlot: topology.MoveSlot{Group: group.ID, Slot: slot, Epoch: group.Epoch - late, To: drive, Reason: "test"}}
 	case 4:

@@ -522,7 +522,7 @@ type generator struct {
 
 	now         layout.RegistryTime
 	groups      []layout.Group // the groups before the current batch; if nil, no slots are moved
-	driveStates map[layout.DriveID]topology.Duty
+	driveStates map[layout.DriveID]topology.DriveState
 	class       uint64 // the version of the storage class
 
 	*versionGenerator // if nil, no versioning, locks or quotas are used; needs Version7
@@ -764,7 +764,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	for step := range 400 {
 		index.shorten(one, two)
 		g.sample(t, one, m)
-		g.groups, g.driveStates, g.class = slices.Clone(one.Groups), maps.Clone(one.Duties), one.Class(layout.StandardClass).Version
+		g.groups, g.driveStates, g.class = slices.Clone(one.Groups), maps.Clone(one.DriveStates), one.Class(layout.StandardClass).Version
 		g.now = layout.RegistryTime(step + 3) // no attempt may begin at time 0, which marks a class as closed
 		m.slots.now = g.now
 		var commands []txn.Command

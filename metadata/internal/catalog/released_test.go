@@ -132,7 +132,7 @@ func compareWithRelease(t *testing.T, r *rand.Rand, old *released.Reader) {
 		if r.IntN(100) == 0 {
 			b.now += txn.AttemptLifetime
 		}
-		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
+		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.DriveStates), b.Class(layout.StandardClass).Version
 		g.sample(t, b.bench, m)
 		var commands []txn.Command
 		for range 1 + r.IntN(20) {
@@ -168,7 +168,7 @@ func compareVersionsWithRelease(t *testing.T, r *rand.Rand, old *released.Reader
 	for step := range 300 {
 		b.now = layout.RegistryTime(step + 3)
 		g.sample(t, b.bench, m)
-		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
+		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.DriveStates), b.Class(layout.StandardClass).Version
 		m.slots.now = b.now
 		g.sampleVersions(t, b.bench, m)
 		var commands []txn.Command

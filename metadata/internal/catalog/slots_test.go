@@ -36,19 +36,19 @@ func (b *bench) move(request uint64, slot uint8, epoch uint32, to byte) *topolog
 func TestDriveStateIsVersioned(t *testing.T) {
 	b := newSpareBench(t)
 	drive := layout.DriveID{1, 2}
-	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: drive, State: topology.DutyOut, Reason: "absent"}}
+	out := &topology.SetDriveState{Request: testRequest(50), DriveState: topology.DriveState{Drive: drive, State: topology.DriveOut, Reason: "absent"}}
 	b.now = 70
 	b.must(out)
 	b.must(out) // a duplicate does not change the state again
-	b.want(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Drive: drive, State: topology.DutyIn}}, txn.ErrDutyChanged)
-	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Drive: layout.DriveID{9}}}, txn.ErrInvalid)
-	want := topology.Duty{Drive: drive, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
-	if got := b.Topology(layout.ClusterID{}).Duty(drive); got != want {
+	b.want(&topology.SetDriveState{Request: testRequest(51), DriveState: topology.DriveState{Drive: drive, State: topology.DriveIn}}, txn.ErrDriveStateChanged)
+	b.want(&topology.SetDriveState{Request: testRequest(52), DriveState: topology.DriveState{Drive: layout.DriveID{9}}}, txn.ErrInvalid)
+	want := topology.DriveState{Drive: drive, State: topology.DriveOut, Version: 1, Reason: "absent", Since: 70}
+	if got := b.Topology(layout.ClusterID{}).DriveState(drive); got != want {
 		t.Errorf("drive state %+v, want %+v", got, want)
 	}
 	again, err := OpenMachine(b.DB)
-	if err != nil || again.Duties[drive] != want {
-		t.Errorf("after a restart: %+v, %v", again.Duties[drive], err)
+	if err != nil || again.DriveStates[drive] != want {
+		t.Errorf("after a restart: %+v, %v", again.DriveStates[drive], err)
 	}
 }
 
@@ -59,8 +59,8 @@ func TestSlotIsReassignedOnceAndSettles(t *testing.T) {
 	b.want(b.move(61, 2, 1, 4), txn.ErrSlotChanged) // the drive already holds a slot of the group
 	b.want(b.move(62, 2, 1, 99), txn.ErrInvalid)    // unknown drive
 	b.want(b.move(63, 9, 1, 7), txn.ErrInvalid)     // unknown slot
-	b.must(&topology.SetDuty{Request: testRequest(64), Duty: topology.Duty{Drive: layout.DriveID{1, 8}, State: topology.DutyDraining}})
-	b.want(b.move(65, 2, 1, 8), txn.ErrDutyChanged)
+	b.must(&topology.SetDriveState{Request: testRequest(64), DriveState: topology.DriveState{Drive: layout.DriveID{1, 8}, State: topology.DriveDraining}})
+	b.want(b.move(65, 2, 1, 8), txn.ErrDriveStateChanged)
 
 	b.now = 1000
 	move := b.move(66, 2, 1, 7)
@@ -94,21 +94,21 @@ func TestSlotIsReassignedOnceAndSettles(t *testing.T) {
 // older releases wrote remembers only one of them.
 func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 	for name, tc := range map[string]struct {
-		former topology.DutyState // the state of the slot's first drive
+		former topology.DriveStateRecord // the state of the slot's first drive
 		to     byte
 		want   []byte
 		one    byte
 	}{
-		"still there":     {topology.DutyDraining, 8, []byte{7, 3}, 3},
-		"out":             {topology.DutyOut, 8, []byte{7, 3}, 7},
-		"and comes back":  {topology.DutyIn, 3, []byte{7}, 7},
-		"dead, to others": {topology.DutyDead, 8, []byte{7}, 7},
+		"still there":     {topology.DriveDraining, 8, []byte{7, 3}, 3},
+		"out":             {topology.DriveOut, 8, []byte{7, 3}, 7},
+		"and comes back":  {topology.DriveIn, 3, []byte{7}, 7},
+		"dead, to others": {topology.DriveDead, 8, []byte{7}, 7},
 	} {
 		for _, one := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, one %t", name, one), func(t *testing.T) {
 				b := newSpareBench(t)
 				b.must(b.move(60, 2, 1, 7))
-				b.must(&topology.SetDuty{Request: testRequest(61), Duty: topology.Duty{Drive: layout.DriveID{1, 3}, State: tc.former}})
+				b.must(&topology.SetDriveState{Request: testRequest(61), DriveState: topology.DriveState{Drive: layout.DriveID{1, 3}, State: tc.former}})
 				on := b.move(62, 2, 2, tc.to)
 				if on.One = one; one {
 					tc.want = []byte{tc.one}
@@ -139,7 +139,7 @@ func TestAMovingSlotKeepsItsOrigin(t *testing.T) {
 		formers []byte
 	}{{7, []byte{3}}, {3, []byte{7}}, {8, []byte{3, 7}}, {7, []byte{8, 3}}, {8, []byte{7, 3}}} {
 		if i == 4 {
-			b.must(&topology.SetDuty{Request: testRequest(70), Duty: topology.Duty{Drive: origin, State: topology.DutyDead}})
+			b.must(&topology.SetDriveState{Request: testRequest(70), DriveState: topology.DriveState{Drive: origin, State: topology.DriveDead}})
 		}
 		b.must(b.move(uint64(60+i), 2, uint32(1+i), step.to))
 		var formers []byte
@@ -213,7 +213,7 @@ func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 		t.Fatalf("group %+v", g)
 	}
 	b.want(unsettle(2, 1, 8), txn.ErrSlotChanged)
-	b.must(&topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Drive: layout.DriveID{1, 7}, State: topology.DutyOut}})
+	b.must(&topology.SetDriveState{Request: testRequest(50), DriveState: topology.DriveState{Drive: layout.DriveID{1, 7}, State: topology.DriveOut}})
 	b.must(unsettle(2, 1, 8))
 
 	ref := b.open(1, "k")
@@ -308,9 +308,9 @@ func TestSlotMovesInterleavedWithOtherCommands(t *testing.T) {
 		case 1:
 			b.apply(&topology.SettleSlot{SettledSlot: topology.SettledSlot{Group: layout.GroupID(r.IntN(2)), Slot: slot, Epoch: b.Groups[0].Move(slot).Epoch}})
 		case 2:
-			d := b.Duties[layout.DriveID{1, 1 + slot}]
-			d.Drive, d.State = layout.DriveID{1, 1 + slot}, topology.DutyState(r.IntN(4))
-			b.apply(&topology.SetDuty{Request: testRequest(uint64(10_000 + step)), Duty: d})
+			d := b.DriveStates[layout.DriveID{1, 1 + slot}]
+			d.Drive, d.State = layout.DriveID{1, 1 + slot}, topology.DriveStateRecord(r.IntN(4))
+			b.apply(&topology.SetDriveState{Request: testRequest(uint64(10_000 + step)), DriveState: d})
 		}
 		cmd := g.command()
 		c, commits := cmd.(*objects.CommitPart)
@@ -337,7 +337,7 @@ func TestSlotMovesInterleavedWithOtherCommands(t *testing.T) {
 		}
 	}
 	again, err := OpenMachine(b.DB)
-	if err != nil || !reflect.DeepEqual(again.Groups, b.Groups) || !reflect.DeepEqual(again.Duties, b.Duties) {
+	if err != nil || !reflect.DeepEqual(again.Groups, b.Groups) || !reflect.DeepEqual(again.DriveStates, b.DriveStates) {
 		t.Errorf("after a restart: %+v, %v; want %+v", again.Groups, err, b.Groups)
 	}
 	if report, err := verifyBytes(backupOf(t, b)); err != nil || len(report.Problems) > 0 {

@@ -134,7 +134,7 @@ func (s *Service) awaitPlacement(ctx context.Context, online onlineDrives, schem
 func (s *Service) aboutToWiden(place layout.Placement, online onlineDrives) bool {
 	t, _ := s.Registry.LocalTopology()
 	staysOffline := func(id layout.DriveID) bool {
-		return !slices.Contains(online.ids, id) && t.Duty(id).State < metadata.DutyOut
+		return !slices.Contains(online.ids, id) && t.DriveState(id).State < metadata.DriveOut
 	}
 	group := place.Group
 	return place.Scheme != group.Scheme && online.drives >= group.Scheme.Total() && !slices.ContainsFunc(group.Slots, staysOffline)

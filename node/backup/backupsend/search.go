@@ -93,7 +93,7 @@ func (s *Sender) search(ctx context.Context, topology metadata.Topology, l layou
 			store, chunks, err := s.chunksOn(ctx, drive.ID, l)
 			mu.Lock()
 			defer mu.Unlock()
-			if err != nil && (topology.Duty(drive.ID).State < metadata.DutyOut || s.isAlive(drive.ID)) {
+			if err != nil && (topology.DriveState(drive.ID).State < metadata.DriveOut || s.isAlive(drive.ID)) {
 				found.silent++
 			}
 			for _, i := range chunks {

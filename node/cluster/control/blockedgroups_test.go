@@ -26,8 +26,8 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 			t.Fatalf("after a second: moves %+v, events %+v", f.moves, f.events)
 		}
 		f.run(t, 9*time.Minute)
-		if f.held(1) != 31 || len(f.t.Duties) > 0 {
-			t.Errorf("the silent node holds %d slots; drive states %+v", f.held(1), f.t.Duties)
+		if f.held(1) != 31 || len(f.t.DriveStates) > 0 {
+			t.Errorf("the silent node holds %d slots; drive states %+v", f.held(1), f.t.DriveStates)
 		}
 	})
 }
@@ -44,7 +44,7 @@ func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 		if len(f.moves) != 1 || f.moves[0].Slot != 0 {
 			t.Fatalf("moves %+v", f.moves)
 		}
-		f.t.Duties = []metadata.Duty{{Drive: store(1), State: metadata.DutyDead, Version: 1}}
+		f.t.DriveStates = []metadata.DriveState{{Drive: store(1), State: metadata.DriveDead, Version: 1}}
 		f.run(t, time.Minute)
 		if f.held(1) != 0 || f.held(2) != 32 {
 			t.Errorf("the dead drive holds %d slots, and the new one %d", f.held(1), f.held(2))

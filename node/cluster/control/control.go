@@ -32,12 +32,12 @@ import (
 )
 
 // Registry is the subset of the registry's methods that a Controller uses. LocalTopology returns the topology (the
-// members, drives and placement groups) and a version number that changes with the topology. SetDuty sets a
+// members, drives and placement groups) and a version number that changes with the topology. SetDriveState sets a
 // drive's state. Knows reports whether the cluster version is at least v.
 type Registry interface {
 	LocalTopology() (metadata.Topology, uint64)
 	TopologyChanged(version uint64) <-chan struct{}
-	SetDuty(ctx context.Context, d metadata.Duty) error
+	SetDriveState(ctx context.Context, d metadata.DriveState) error
 	MoveSlot(ctx context.Context, s metadata.MoveSlot) error
 	ChangeGroups(ctx context.Context, changes []metadata.GroupChange) error
 	RecordEvents(ctx context.Context, request layout.RequestID, events []metadata.Event) error
@@ -204,7 +204,7 @@ func (c *Controller) lead(ctx context.Context, interval time.Duration) {
 		}
 		decided, err := c.step(ctx, topology, version)
 		if err != nil && ctx.Err() == nil &&
-			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDutyChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
+			!errors.Is(err, metadata.ErrSlotChanged) && !errors.Is(err, metadata.ErrDriveStateChanged) && !errors.Is(err, metadata.ErrGroupsExist) {
 			c.cfg.Logger.Info("cannot apply a placement decision; will retry", "err", err)
 		}
 		if pause = c.cfg.Pace; !decided {
@@ -253,12 +253,12 @@ func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t
 // that the registry records for groups, or moves a slot.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	if d, ok := c.nextDriveState(t, c.cfg.Now()); ok {
-		if d.State == metadata.DutyOut {
+		if d.State == metadata.DriveOut {
 			c.cfg.Logger.Warn("marking a drive out; its data will be rebuilt on other drives", "store", d.Drive, "reason", d.Reason)
 		} else {
 			c.cfg.Logger.Info("marking a drive in", "store", d.Drive, "reason", d.Reason)
 		}
-		return true, c.cfg.Registry.SetDuty(ctx, d)
+		return true, c.cfg.Registry.SetDriveState(ctx, d)
 	}
 	if changes := c.toleranceChanges(t, version); len(changes) > 0 {
 		c.cfg.Logger.Info("raising the fault tolerance of placement groups", "groups", len(changes), "survives", changes[0].Survives)

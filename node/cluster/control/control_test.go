@@ -87,18 +87,18 @@ func (f *fakeCluster) ChangeGroups(_ context.Context, changes []metadata.GroupCh
 func (f *fakeCluster) LocalTopology() (metadata.Topology, uint64) { return f.t, f.version }
 func (f *fakeCluster) TopologyChanged(uint64) <-chan struct{}     { return nil } // only the controller changes the topology
 
-func (f *fakeCluster) SetDuty(_ context.Context, d metadata.Duty) error {
-	if f.t.Duty(d.Drive).Version != d.Version {
-		return metadata.ErrDutyChanged
+func (f *fakeCluster) SetDriveState(_ context.Context, d metadata.DriveState) error {
+	if f.t.DriveState(d.Drive).Version != d.Version {
+		return metadata.ErrDriveStateChanged
 	}
-	states := []metadata.Duty{}
-	for _, old := range f.t.Duties {
+	states := []metadata.DriveState{}
+	for _, old := range f.t.DriveStates {
 		if old.Drive != d.Drive {
 			states = append(states, old)
 		}
 	}
 	d.Version++
-	f.t.Duties = append(states, d)
+	f.t.DriveStates = append(states, d)
 	f.version++
 	return nil
 }
@@ -192,17 +192,17 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.silent[node(2)] = true
 		f.run(t, 9*time.Minute)
-		if len(f.t.Duties)+len(f.moves) != 0 {
-			t.Fatalf("decided within the grace period: %+v, %d moves", f.t.Duties, len(f.moves))
+		if len(f.t.DriveStates)+len(f.moves) != 0 {
+			t.Fatalf("decided within the grace period: %+v, %d moves", f.t.DriveStates, len(f.moves))
 		}
 		had := f.held(2)
 		f.run(t, 15*time.Minute) // a new leader, which restarts the grace period
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
 			t.Errorf("drive state %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
 		}
 		f.silent[node(2)] = false
 		f.run(t, 20*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyIn || f.held(2) < had-2 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveIn || f.held(2) < had-2 {
 			t.Errorf("after it came back: %+v, %d slots of %d", d, f.held(2), had)
 		}
 	})
@@ -222,20 +222,20 @@ func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 		f.moves = nil
 		f.missing[store(2)] = true
 		f.run(t, 9*time.Minute)
-		if len(f.t.Duties)+len(f.moves) != 0 {
-			t.Fatalf("decided within the grace period: %+v, %d moves", f.t.Duties, len(f.moves))
+		if len(f.t.DriveStates)+len(f.moves) != 0 {
+			t.Fatalf("decided within the grace period: %+v, %d moves", f.t.DriveStates, len(f.moves))
 		}
 		f.run(t, 15*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
 			t.Errorf("drive state %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
 		}
 		f.run(t, 30*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || d.Version != 1 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveOut || d.Version != 1 {
 			t.Errorf("a store that is missing is %+v", d)
 		}
 		delete(f.missing, store(2))
 		f.run(t, 20*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyIn || f.held(2) == 0 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveIn || f.held(2) == 0 {
 			t.Errorf("after it came back: %+v, %d slots", d, f.held(2))
 		}
 	})
@@ -249,16 +249,16 @@ func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
 		f.silent[node(2)] = true
 		f.add(10, f.t.Stores[1].Zone, f.t.Members[1].Name)
 		f.run(t, 5*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyIn {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveIn {
 			t.Errorf("within the grace period: %+v", d)
 		}
 		f.run(t, 15*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || f.held(2) != 0 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveOut || f.held(2) != 0 {
 			t.Errorf("after it: %+v, %d slots", d, f.held(2))
 		}
 		f.silent[node(2)] = false
 		f.run(t, 30*time.Minute)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyIn || f.held(2) == 0 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveIn || f.held(2) == 0 {
 			t.Errorf("with its drive: %+v, %d slots", d, f.held(2))
 		}
 	})
@@ -269,8 +269,8 @@ func TestFlappingMovesNothing(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.flaps = true
 		f.run(t, 29*time.Minute)
-		if len(f.t.Duties)+len(f.moves) != 0 {
-			t.Errorf("decided %+v, %d moves", f.t.Duties, len(f.moves))
+		if len(f.t.DriveStates)+len(f.moves) != 0 {
+			t.Errorf("decided %+v, %d moves", f.t.DriveStates, len(f.moves))
 		}
 	})
 }
@@ -281,7 +281,7 @@ func TestAFencedDriveIsMarkedOutImmediately(t *testing.T) {
 		f.fenced[store(3)] = true
 		f.add(10, f.t.Stores[1].Zone, "node10")
 		f.run(t, time.Minute)
-		if d := f.t.Duty(store(3)); d.State != metadata.DutyOut || f.held(3) != 0 {
+		if d := f.t.DriveState(store(3)); d.State != metadata.DriveOut || f.held(3) != 0 {
 			t.Errorf("fenced store: %+v, %d slots", d, f.held(3))
 		}
 		if f.held(10) == 0 {
@@ -303,8 +303,8 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 					f.silent[node(i)] = true
 				}
 				f.run(t, 30*time.Minute)
-				if len(f.t.Duties)+len(f.moves) != 0 {
-					t.Errorf("decided %+v, %d moves", f.t.Duties, len(f.moves))
+				if len(f.t.DriveStates)+len(f.moves) != 0 {
+					t.Errorf("decided %+v, %d moves", f.t.DriveStates, len(f.moves))
 				}
 			})
 		})
@@ -314,12 +314,12 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
+		if err := f.SetDriveState(t.Context(), metadata.DriveState{Drive: store(4), State: metadata.DriveDraining, Reason: "by hand"}); err != nil {
 			t.Fatal(err)
 		}
 		had := f.held(4)
 		f.run(t, 30*time.Minute)
-		if d := f.t.Duty(store(4)); d.State != metadata.DutyDraining || d.Version != 1 || f.held(4) != 0 || len(f.moves) != had {
+		if d := f.t.DriveState(store(4)); d.State != metadata.DriveDraining || d.Version != 1 || f.held(4) != 0 || len(f.moves) != had {
 			t.Errorf("drive state %+v, %d slots, %d moves for %d", d, f.held(4), len(f.moves), had)
 		}
 	})
@@ -352,14 +352,14 @@ func TestAClusterGrowsFromOneDrive(t *testing.T) {
 		if f.survives() != layout.LevelZone || f.held(4) != 32 || len(f.events) != 3 {
 			t.Fatalf("with a second zone groups survive the loss of a %s; its store has %d slots; events %+v", f.survives(), f.held(4), f.events)
 		}
-		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDriveState(t.Context(), metadata.DriveState{Drive: store(4), State: metadata.DriveDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, time.Minute)
 		if f.held(4) != 32 {
 			t.Fatalf("of a zone that drains %d slots stay; without it the loss of a zone is not survived", f.held(4))
 		}
-		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDead, Version: 1}); err != nil {
+		if err := f.SetDriveState(t.Context(), metadata.DriveState{Drive: store(4), State: metadata.DriveDead, Version: 1}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, time.Minute)

@@ -10,21 +10,21 @@ import (
 )
 
 // This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives, and
-// when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead. A "fenced" drive
+// when it is marked in again. metadata.DriveState is the state of a drive: in, draining, out or dead. A "fenced" drive
 // refuses writes after an I/O failure.
 
 // nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
 // is due.
-func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadata.Duty, bool) {
+func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadata.DriveState, bool) {
 	for _, s := range t.Stores {
-		d := t.Duty(s.ID)
+		d := t.DriveState(s.ID)
 		state, reason := c.desiredState(t, s, d, now)
-		if state != d.State && (state != metadata.DutyOut || MayMarkOut(t, s, c.answers)) {
+		if state != d.State && (state != metadata.DriveOut || MayMarkOut(t, s, c.answers)) {
 			d.State, d.Reason, d.Auto = state, reason, true
 			return d, true
 		}
 	}
-	return metadata.Duty{}, false
+	return metadata.DriveState{}, false
 }
 
 // desiredState returns the state that drive s should have, and the reason if that is a change. d is the current
@@ -32,12 +32,12 @@ func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadat
 //
 // desiredState never overrides an operator who has drained the drive or marked it out. It never marks a drive dead
 // either, because a node that runs without the drive may find the drive again.
-func (c *Controller) desiredState(t metadata.Topology, s metadata.Drive, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
+func (c *Controller) desiredState(t metadata.Topology, s metadata.Drive, d metadata.DriveState, now time.Time) (metadata.DriveStateRecord, string) {
 	node := c.seen[s.Node]
-	if node == nil || d.State == metadata.DutyDead {
+	if node == nil || d.State == metadata.DriveDead {
 		return d.State, ""
 	}
-	byOperator := d.Version > 0 && !d.Auto && d.State != metadata.DutyIn
+	byOperator := d.Version > 0 && !d.Auto && d.State != metadata.DriveIn
 	fenced := node.answers && slices.Contains(node.report.Fenced, s.ID)
 	since, missing := node.missing[s.ID]
 	absent := !node.answers && !c.cfg.Gossips(s.Node)
@@ -45,17 +45,17 @@ func (c *Controller) desiredState(t metadata.Topology, s metadata.Drive, d metad
 	case byOperator:
 		return d.State, ""
 	case fenced:
-		return metadata.DutyOut, "the drive failed and was fenced"
+		return metadata.DriveOut, "the drive failed and was fenced"
 	case (missing || absent) && inMaintenance(t, s.Node, now):
 		return d.State, ""
 	case missing && now.Sub(since) < c.cfg.Grace:
 		return d.State, ""
 	case missing:
-		return metadata.DutyOut, fmt.Sprintf("the drive has been missing for %s", c.cfg.Grace)
+		return metadata.DriveOut, fmt.Sprintf("the drive has been missing for %s", c.cfg.Grace)
 	case absent && now.Sub(node.asked) >= c.cfg.Grace:
-		return metadata.DutyOut, fmt.Sprintf("the node has been offline for %s", c.cfg.Grace)
-	case node.answers && d.State == metadata.DutyOut && !node.report.Starting:
-		return metadata.DutyIn, "the drive is back online"
+		return metadata.DriveOut, fmt.Sprintf("the node has been offline for %s", c.cfg.Grace)
+	case node.answers && d.State == metadata.DriveOut && !node.report.Starting:
+		return metadata.DriveIn, "the drive is back online"
 	}
 	return d.State, ""
 }
@@ -90,8 +90,8 @@ func MayMarkOut(t metadata.Topology, lost metadata.Drive, answers func(layout.No
 		if s.Zone == lost.Zone {
 			zoneNodes[s.Node] = true
 		}
-		switch state := t.Duty(s.ID).State; {
-		case state >= metadata.DutyOut || s.ID == lost.ID:
+		switch state := t.DriveState(s.ID).State; {
+		case state >= metadata.DriveOut || s.ID == lost.ID:
 		case answers(s.Node):
 			zones[s.Zone] = true
 			left++

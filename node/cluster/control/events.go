@@ -59,7 +59,7 @@ type trigger struct {
 // announceDeparture returns the announcement that all slots move off a draining, out or dead drive. It returns nil
 // if that has already been announced.
 func (c *Controller) announceDeparture(t metadata.Topology, drive layout.DriveID, steps []layout.Step) *announcement {
-	state := t.Duty(drive)
+	state := t.DriveState(drive)
 	b := &announcement{subject: subject{drive: drive, kind: metadata.EventSlotsMove}, trigger: trigger{decisions: state.Version}}
 	if c.announced[b.subject] == b.trigger {
 		return nil
@@ -88,7 +88,7 @@ func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announce
 		bytes[w.From] += s.bytes[w.Group][w.Slot]
 	}
 	for _, w := range s.Waiting {
-		state := t.Duty(w.From)
+		state := t.DriveState(w.From)
 		b := &announcement{subject: subject{drive: w.From, kind: metadata.EventSlotsWait}, trigger: trigger{decisions: state.Version}}
 		if c.announced[b.subject] != b.trigger {
 			b.setEvent(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
@@ -109,7 +109,7 @@ func (b *announcement) setEvent(t metadata.Topology, reason string) {
 // series has already been announced. The callback `steps` lists the moves.
 func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
 	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{drives: len(t.Stores)}}
-	for _, d := range t.Duties {
+	for _, d := range t.DriveStates {
 		b.trigger.decisions += d.Version
 	}
 	if c.announced[b.subject] == b.trigger {

@@ -44,11 +44,11 @@ func (f *fakeCluster) wantEvent(t *testing.T, id layout.DriveID, says ...string)
 func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		decide := func(state metadata.DutyState) {
+		decide := func(state metadata.DriveStateRecord) {
 			t.Helper()
-			d := f.t.Duty(store(4))
+			d := f.t.DriveState(store(4))
 			d.State, d.Auto = state, false
-			if err := f.SetDuty(t.Context(), d); err != nil {
+			if err := f.SetDriveState(t.Context(), d); err != nil {
 				t.Fatal(err)
 			}
 			f.moves = nil
@@ -59,13 +59,13 @@ func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 			t.Fatalf("events without a reason: %+v", f.events)
 		}
 		had := f.held(4)
-		for _, state := range []metadata.DutyState{metadata.DutyDraining, metadata.DutyOut} {
+		for _, state := range []metadata.DriveStateRecord{metadata.DriveDraining, metadata.DriveOut} {
 			decide(state)
 			if f.held(4) != 0 || len(f.moves) != had {
 				t.Fatalf("%s: %d slots, %d moves for %d", state, f.held(4), len(f.moves), had)
 			}
 			f.wantEvent(t, store(4), append(f.takenOver(f.moves), fmt.Sprintf("%s: %d slots to ", state, had))...)
-			decide(metadata.DutyIn)
+			decide(metadata.DriveIn)
 			f.wantEvent(t, layout.DriveID{}, append(f.takenOver(f.moves), fmt.Sprintf("rebalance, 1 new drive: %d slots from ", len(f.moves)))...)
 			had = f.held(4)
 		}
@@ -77,7 +77,7 @@ func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		had := f.held(4)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDriveState(t.Context(), metadata.DriveState{Drive: store(4), State: metadata.DriveDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.run(t, 450*time.Millisecond)
@@ -95,7 +95,7 @@ func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		if err := f.SetDuty(t.Context(), metadata.Duty{Drive: store(4), State: metadata.DutyDraining}); err != nil {
+		if err := f.SetDriveState(t.Context(), metadata.DriveState{Drive: store(4), State: metadata.DriveDraining}); err != nil {
 			t.Fatal(err)
 		}
 		f.afterMove = func() {

@@ -43,7 +43,7 @@ func TestSlotsWaitForFreeSpace(t *testing.T) {
 		f.silent[node(2)] = true
 		had := f.held(2)
 		f.run(t, 5*time.Hour)
-		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || len(f.moves) > 0 {
+		if d := f.t.DriveState(store(2)); d.State != metadata.DriveOut || len(f.moves) > 0 {
 			t.Fatalf("drive state %+v, %d moves to stores without free space", d, len(f.moves))
 		}
 		waits := f.eventsAbout(store(2), metadata.EventSlotsWait)

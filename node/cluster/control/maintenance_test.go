@@ -11,11 +11,11 @@ import (
 func TestMaintenanceDelaysMarkingOutUntilItExpires(t *testing.T) {
 	for name, tc := range map[string]struct {
 		fail   func(*fakeCluster)
-		during metadata.DutyState
+		during metadata.DriveStateRecord
 	}{
-		"offline": {func(f *fakeCluster) { f.silent[node(2)] = true }, metadata.DutyIn},
-		"missing": {func(f *fakeCluster) { f.missing[store(2)] = true }, metadata.DutyIn},
-		"fenced":  {func(f *fakeCluster) { f.fenced[store(2)] = true }, metadata.DutyOut},
+		"offline": {func(f *fakeCluster) { f.silent[node(2)] = true }, metadata.DriveIn},
+		"missing": {func(f *fakeCluster) { f.missing[store(2)] = true }, metadata.DriveIn},
+		"fenced":  {func(f *fakeCluster) { f.fenced[store(2)] = true }, metadata.DriveOut},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(t, 9)
@@ -23,11 +23,11 @@ func TestMaintenanceDelaysMarkingOutUntilItExpires(t *testing.T) {
 			tc.fail(f)
 			f.missing[store(5)] = true
 			f.run(t, 15*time.Minute)
-			if own, other := f.t.Duty(store(2)).State, f.t.Duty(store(5)).State; own != tc.during || other != metadata.DutyOut {
+			if own, other := f.t.DriveState(store(2)).State, f.t.DriveState(store(5)).State; own != tc.during || other != metadata.DriveOut {
 				t.Errorf("%s: the drive is %s, want %s; a missing drive of another node is %s", name, own, tc.during, other)
 			}
 			f.run(t, 11*time.Minute) // a new leader
-			if got := f.t.Duty(store(2)).State; got != metadata.DutyOut {
+			if got := f.t.DriveState(store(2)).State; got != metadata.DriveOut {
 				t.Errorf("%s: the drive is %s a minute after the end", name, got)
 			}
 		})
@@ -43,17 +43,17 @@ func nodeInMaintenance(t *testing.T) *fakeCluster {
 }
 
 func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
-	for name, duties := range map[string][]metadata.Duty{
+	for name, driveStates := range map[string][]metadata.DriveState{
 		"rebalancing": nil,
-		"drain":       {{Drive: store(1), State: metadata.DutyDraining, Version: 1}},
+		"drain":       {{Drive: store(1), State: metadata.DriveDraining, Version: 1}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := nodeInMaintenance(t)
-			f.t.Duties = duties
+			f.t.DriveStates = driveStates
 			if f.run(t, 9*time.Minute); f.held(7) > 0 {
 				t.Errorf("%s: the node got %d slots during its maintenance", name, f.held(7))
 			}
-			if f.run(t, 3*time.Minute); f.held(7) == 0 || duties != nil && f.held(1) > 0 {
+			if f.run(t, 3*time.Minute); f.held(7) == 0 || driveStates != nil && f.held(1) > 0 {
 				t.Errorf("%s: after the maintenance, the node has %d slots, and the first node %d", name, f.held(7), f.held(1))
 			}
 		})
@@ -63,7 +63,7 @@ func TestANodeInMaintenanceGetsSlotsOnlyAfterwards(t *testing.T) {
 func TestANodeInMaintenanceGetsTheSlotsOfADeadDrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := nodeInMaintenance(t)
-		f.t.Duties = []metadata.Duty{{Drive: store(1), State: metadata.DutyDead, Version: 1}}
+		f.t.DriveStates = []metadata.DriveState{{Drive: store(1), State: metadata.DriveDead, Version: 1}}
 		if f.run(t, time.Minute); f.held(1) > 0 {
 			t.Errorf("the dead drive still has %d slots", f.held(1))
 		}

@@ -23,7 +23,7 @@ func (c *Controller) noteAwaited(t metadata.Topology) {
 		if node == nil || !node.answers || node.lacks(s.ID) {
 			continue
 		}
-		unidentified := node.report.Disks != nil && node.report.Disks[s.ID] == "" && t.Duty(s.ID).State < metadata.DutyOut
+		unidentified := node.report.Disks != nil && node.report.Disks[s.ID] == "" && t.DriveState(s.ID).State < metadata.DriveOut
 		if unidentified || replacesSoon(t, s.ID, node.report.Replaces[s.ID]) {
 			drives = append(drives, s.ID)
 		}
@@ -40,8 +40,8 @@ func replacesSoon(t metadata.Topology, drive, old layout.DriveID) bool {
 	holds := func(s layout.DriveID) bool {
 		return slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return slices.Contains(g.Slots, s) })
 	}
-	state := t.Duty(old)
-	return state.State != metadata.DutyDead && layout.SuccessorIn(state.Reason).IsZero() && !holds(drive) && holds(old)
+	state := t.DriveState(old)
+	return state.State != metadata.DriveDead && layout.SuccessorIn(state.Reason).IsZero() && !holds(drive) && holds(old)
 }
 
 func (c *Controller) awaits(drive layout.DriveID) bool {

@@ -150,7 +150,7 @@ func (c *Controller) announce(t metadata.Topology, step layout.Step, all []layou
 	case layout.CauseBalance:
 		reason = reasonRebalance
 	default:
-		return t.Duty(step.From).State.String(), c.announceDeparture(t, step.From, all)
+		return t.DriveState(step.From).State.String(), c.announceDeparture(t, step.From, all)
 	}
 	return reason, c.announceSeries(t, reason, func() []layout.Step {
 		return slices.DeleteFunc(slices.Clone(all), func(s layout.Step) bool { return s.Cause != step.Cause })

@@ -89,7 +89,7 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 		_, refuses := c.unwritable[origin]
 		return !refuses
 	}
-	return t.Duty(origin).Since > move.At
+	return t.DriveState(origin).Since > move.At
 }
 
 // startDelay is how long the controller waits for the nodes of a restored cluster to start.
@@ -109,7 +109,7 @@ func (c *Controller) isGoneSinceRestore(drive layout.Candidate) bool {
 // reason. `stuck` is true if the slot moves because its holder is full.
 func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *announcement, error) {
 	drive, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
-	at := trigger{drives: 1, decisions: t.Duty(drive).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
+	at := trigger{drives: 1, decisions: t.DriveState(drive).Version + t.DriveState(change.Group.Slots[change.Slot]).Version}
 	if stuck {
 		drive, reason, text = change.Group.Slots[change.Slot], reasonStuck, "the drive is full, so the slots that have not finished moving leave it"
 		s, _ := t.Store(drive)

@@ -138,7 +138,7 @@ func (r *Retirer) unusedDrives(ctx context.Context, id layout.NodeID) (t metadat
 		if d.Node != id {
 			continue
 		}
-		if t.Duty(d.ID).State < metadata.DutyOut || slots[d.ID].Held+slots[d.ID].Leaving > 0 {
+		if t.DriveState(d.ID).State < metadata.DriveOut || slots[d.ID].Held+slots[d.ID].Leaving > 0 {
 			return t, nil, errNeeded
 		}
 		drives = append(drives, d.ID)

@@ -33,9 +33,9 @@ type fakeCluster struct {
 func newFakeCluster() *fakeCluster {
 	f := &fakeCluster{candidates: []layout.NodeID{old}, duringCount: func() {}}
 	f.topology = metadata.Topology{
-		Stores: []metadata.Drive{{ID: oldDrive, Node: old}, {ID: newDrive, Node: successor}},
-		Duties: []metadata.Duty{{Drive: oldDrive, State: metadata.DutyOut}},
-		Groups: []layout.Group{{Slots: []layout.DriveID{newDrive}}},
+		Stores:      []metadata.Drive{{ID: oldDrive, Node: old}, {ID: newDrive, Node: successor}},
+		DriveStates: []metadata.DriveState{{Drive: oldDrive, State: metadata.DriveOut}},
+		Groups:      []layout.Group{{Slots: []layout.DriveID{newDrive}}},
 	}
 	f.nodes = []admin.Node{{ID: old, Successor: successor}}
 	f.members = []metadata.RaftMember{{Node: old}}
@@ -88,8 +88,8 @@ func TestEachConditionPreventsRetirement(t *testing.T) {
 	}{
 		"responds to calls": {func(f *fakeCluster) { f.responds = true }, errOnline},
 		"returns meanwhile": {func(f *fakeCluster) { f.duringCount = func() { f.candidates = nil } }, errOnline},
-		"in meanwhile":      {func(f *fakeCluster) { f.duringCount = func() { f.topology.Duties = nil } }, errNeeded},
-		"drive in":          {func(f *fakeCluster) { f.topology.Duties = nil }, errNeeded},
+		"in meanwhile":      {func(f *fakeCluster) { f.duringCount = func() { f.topology.DriveStates = nil } }, errNeeded},
+		"drive in":          {func(f *fakeCluster) { f.topology.DriveStates = nil }, errNeeded},
 		"holds a slot":      {func(f *fakeCluster) { f.topology.Groups[0].Slots[0] = oldDrive }, errNeeded},
 		"slot unsettled":    {func(f *fakeCluster) { f.topology.Groups[0].Moves = []layout.Move{{Former: oldDrive}} }, errNeeded},
 		"no successor":      {func(f *fakeCluster) { f.nodes[0].Successor = layout.NodeID{} }, errNoSuccessor},

@@ -114,7 +114,7 @@ func (k *Keeper) checkMembers(t metadata.Topology) error {
 func checkOnline(t metadata.Topology, nodes []admin.Node) error {
 	for _, n := range nodes {
 		for _, s := range n.Stores {
-			if t.Duty(s.ID).State == metadata.DutyIn && (s.State != admin.StoreUp || s.FreeBytes < 0) {
+			if t.DriveState(s.ID).State == metadata.DriveIn && (s.State != admin.StoreUp || s.FreeBytes < 0) {
 				return fmt.Errorf("%w: drive %s of node %s is offline; bring it back, or leave it out with partctl drive out %[2]s",
 					admin.ErrRefused, s.ID, n.Name)
 			}

@@ -133,7 +133,7 @@ func hasNeededDrive(t metadata.Topology, slots map[layout.DriveID]plan.SlotCount
 		if s.Node != node {
 			return false
 		}
-		state, count := t.Duty(s.ID).State, slots[s.ID]
-		return state < metadata.DutyOut || state == metadata.DutyOut && count.Held+count.Leaving > 0
+		state, count := t.DriveState(s.ID).State, slots[s.ID]
+		return state < metadata.DriveOut || state == metadata.DriveOut && count.Held+count.Leaving > 0
 	})
 }

@@ -82,7 +82,7 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.DriveID) (*own
 		o := driveOwner{Node: m.ID, Name: m.Name, Generation: 1, Removed: slices.Contains(members.Removed, m.ID)}
 		for _, s := range t.Stores {
 			if s.Node == m.ID {
-				o.Drives = append(o.Drives, datadir.KnownDrive{Drive: s.ID, Dead: t.Duty(s.ID).State == metadata.DutyDead})
+				o.Drives = append(o.Drives, datadir.KnownDrive{Drive: s.ID, Dead: t.DriveState(s.ID).State == metadata.DriveDead})
 			}
 		}
 		if !slices.ContainsFunc(drives, o.has) {

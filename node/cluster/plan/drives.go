@@ -12,7 +12,7 @@ import (
 // opposed to draining, out or dead.
 func Candidates(t metadata.Topology) (drives []layout.Candidate) {
 	for _, s := range t.Stores {
-		if t.Duty(s.ID).State == metadata.DutyIn {
+		if t.DriveState(s.ID).State == metadata.DriveIn {
 			drives = append(drives, layout.Candidate{Drive: s.ID, Node: s.Node, Zone: s.Zone, CapacityBytes: s.CapacityBytes})
 		}
 	}
@@ -22,7 +22,7 @@ func Candidates(t metadata.Topology) (drives []layout.Candidate) {
 // DescribeDrive returns the admin API's description of the drive s, built from the registry's topology t and from
 // the given slot counts and state. FreeBytes is -1 (unknown), because the registry does not record free space.
 func DescribeDrive(t metadata.Topology, s metadata.Drive, slots SlotCount, state admin.StoreState) admin.Store {
-	current := t.Duty(s.ID)
+	current := t.DriveState(s.ID)
 	return admin.Store{
 		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
 		Duty: current.State.String(), Reason: current.Reason, Version: current.Version, Retiring: AwaitsRetirement(current),

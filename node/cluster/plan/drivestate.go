@@ -36,22 +36,22 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if plan.Problem != "" && !d.NoRoom {
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
-	err = p.Registry.SetDuty(ctx, metadata.Duty{Drive: d.Store, State: state, Version: d.Version, Reason: d.Reason})
+	err = p.Registry.SetDriveState(ctx, metadata.DriveState{Drive: d.Store, State: state, Version: d.Version, Reason: d.Reason})
 	plan.Done = err == nil
 	return plan, err
 }
 
-var driveStates = map[string]metadata.DutyState{
-	"in": metadata.DutyIn, "draining": metadata.DutyDraining, "out": metadata.DutyOut, "dead": metadata.DutyDead,
+var driveStates = map[string]metadata.DriveStateRecord{
+	"in": metadata.DriveIn, "draining": metadata.DriveDraining, "out": metadata.DriveOut, "dead": metadata.DriveDead,
 }
 
 // planDrive says what follows if a store gives up its slots, and others with it.
-func (p *Planner) planDrive(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
+func (p *Planner) planDrive(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DriveStateRecord) (admin.StorePlan, error) {
 	s, err := p.safety(ctx, t, nodes, CounterFor(p.Registry, t, d.Store, state))
 	if err != nil {
 		return admin.StorePlan{}, err
 	}
-	if state == metadata.DutyOut || state == metadata.DutyDead {
+	if state == metadata.DriveOut || state == metadata.DriveDead {
 		s.Unresponsive = p.testDrives(ctx, s, append([]layout.DriveID{d.Store}, d.Besides...))
 	}
 	plan, fleet, err := EvaluateDriveChange(ctx, s, t, d, state)
@@ -75,8 +75,8 @@ type PartRecords interface {
 
 // CounterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
 // up the chunks that it still has, so that decision does not rely on the index.
-func CounterFor(records PartRecords, t metadata.Topology, id layout.DriveID, state metadata.DutyState) PartCounter {
-	if slots := CountSlots(t)[id]; state == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
+func CounterFor(records PartRecords, t metadata.Topology, id layout.DriveID, state metadata.DriveStateRecord) PartCounter {
+	if slots := CountSlots(t)[id]; state == metadata.DriveDead && slots.Held+slots.Leaving > 0 {
 		return records.ScanPartTallies
 	}
 	return records.PartTallies
@@ -84,7 +84,7 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.DriveID, sta
 
 // EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
 // change, for a forecast.
-func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
+func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d admin.StoreDecision, state metadata.DriveStateRecord) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	gone := append([]layout.DriveID{d.Store}, d.Besides...)
@@ -92,7 +92,7 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	t.Groups = NeededGroups(t, gone...)
 	s.Groups = t.Groups
 
-	drives, drains := s.drives(), state == metadata.DutyDraining
+	drives, drains := s.drives(), state == metadata.DriveDraining
 	offline := slices.DeleteFunc(slices.Clone(gone), func(id layout.DriveID) bool { return !drives[id].offline() })
 	loss := Loss{Drives: gone, Permanent: true}
 	if drains && drives[d.Store].offline() {
@@ -102,12 +102,12 @@ func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d a
 	plan.Margin = outlook.Spare
 	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(s.Tallies, t.Groups), drains)
 	plan.Waiting = homeless + narrow
-	if state == metadata.DutyIn {
+	if state == metadata.DriveIn {
 		plan.Waiting, plan.Narrowed = 0, 0
 	}
 	slots := CountSlots(t)[d.Store]
 	switch copied := drains && !drives[d.Store].offline(); {
-	case state == metadata.DutyIn || slots.Held+slots.Leaving == 0 || t.Duty(d.Store).State == metadata.DutyDead: // nothing is given up
+	case state == metadata.DriveIn || slots.Held+slots.Leaving == 0 || t.DriveState(d.Store).State == metadata.DriveDead: // nothing is given up
 	case outlook.Problem != "" && !copied:
 		plan.Problem, plan.Unchecked = adviseOnLoss(outlook, drives[d.Store], t.Scheme()), outlook.Unchecked
 	case !drains && len(offline) == len(gone): // no fault tolerance is lost

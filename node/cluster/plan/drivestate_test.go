@@ -46,11 +46,11 @@ func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 }
 
 func TestEvaluateDriveChange(t *testing.T) {
-	const drain, out, replace = metadata.DutyDraining, metadata.DutyOut, metadata.DutyDead
+	const drain, out, replace = metadata.DriveDraining, metadata.DriveOut, metadata.DriveDead
 	for _, tc := range []struct {
 		name      string
 		state     []change
-		to        metadata.DutyState // of drive 1
+		to        metadata.DriveStateRecord // of drive 1
 		tolerance int
 		problem   string
 	}{
@@ -73,7 +73,7 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"down with another, and a third is dead but online", []change{down(1, 5), dead(4)}, replace, 0, notChecked},
 		{"down with two others", []change{down(1, 4, 5)}, replace, -1, "unreadable"},
 		{"down with two others", []change{down(1, 4, 5)}, drain, -1, "unreadable"},
-		{"down with two others", []change{down(1, 4, 5)}, metadata.DutyIn, -1, ""},
+		{"down with two others", []change{down(1, 4, 5)}, metadata.DriveIn, -1, ""},
 		{"down, and the part is lost anyway", []change{down(1), skipped(0), skipped(2), skipped(3)}, replace, -2, ""},
 		{"down with three others", []change{down(1, 3, 4, 5)}, replace, -2, "unreadable"},
 		{"marked out, and not rebuilt", []change{down(1, 4, 5), moving(1, 6)}, replace, -1, "unreadable"},
@@ -96,7 +96,7 @@ func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
 	} {
 		b := newBench(state, down(7))
 		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, metadata.DutyDraining)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, metadata.DriveDraining)
 		if err != nil || !strings.HasSuffix(plan.Problem, ending) {
 			t.Errorf("%+v, %v; want a problem that ends with %q", plan, err, ending)
 		}
@@ -106,7 +106,7 @@ func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
 func TestAPlanSaysIfTheRebuildCannotFinish(t *testing.T) {
 	for want, state := range []change{down(1), down(1, 6, 7)} {
 		b := newBench(state)
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DutyDead)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DriveDead)
 		if err != nil || plan.Waiting != want {
 			t.Errorf("%+v, %v; want %d slots waiting", plan, err, want)
 		}
@@ -127,16 +127,16 @@ func TestAPlanSaysIfTheRebuildCostsNodeTolerance(t *testing.T) {
 	for _, tc := range []struct {
 		name     string
 		state    []change
-		to       metadata.DutyState // of drive 1, on node 1
+		to       metadata.DriveStateRecord // of drive 1, on node 1
 		narrowed int
 		problem  string
 	}{
-		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyOut, 1, ""},
-		{"the spare is on another node", []change{down(1), threeNodes(2)}, metadata.DutyDead, 1, ""},
-		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyDraining, 0, "would lose fault tolerance"},
-		{"the spare is on another node", []change{threeNodes(2)}, metadata.DutyIn, 0, ""},
-		{"the spare is on the same node", []change{threeNodes(1)}, metadata.DutyOut, 0, ""},
-		{"the spare is down too", []change{down(1, 6), threeNodes(2)}, metadata.DutyDead, 0, ""},
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DriveOut, 1, ""},
+		{"the spare is on another node", []change{down(1), threeNodes(2)}, metadata.DriveDead, 1, ""},
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DriveDraining, 0, "would lose fault tolerance"},
+		{"the spare is on another node", []change{threeNodes(2)}, metadata.DriveIn, 0, ""},
+		{"the spare is on the same node", []change{threeNodes(1)}, metadata.DriveOut, 0, ""},
+		{"the spare is down too", []change{down(1, 6), threeNodes(2)}, metadata.DriveDead, 0, ""},
 	} {
 		b := newBench(tc.state...)
 		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}

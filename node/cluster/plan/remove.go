@@ -19,7 +19,7 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 	if err != nil {
 		return admin.RemovedDrive{}, err
 	}
-	was := t.Duty(q.Store)
+	was := t.DriveState(q.Store)
 	r, err := p.planRemoval(ctx, q, was.State)
 	if AwaitsRetirement(was) && r.Duty == "draining" { // a repeat changes nothing, and lets the operator wait again
 		r.Problem = ""
@@ -31,12 +31,12 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 		return r, fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
 	}
 	repeated := AwaitsRetirement(was) && was.State == driveStates[r.Duty] && q.Reason == ""
-	if was.State != metadata.DutyDead && !repeated {
-		change := metadata.Duty{Drive: q.Store, State: driveStates[r.Duty], Version: was.Version, Reason: removalReason}
+	if was.State != metadata.DriveDead && !repeated {
+		change := metadata.DriveState{Drive: q.Store, State: driveStates[r.Duty], Version: was.Version, Reason: removalReason}
 		if q.Reason != "" {
 			change.Reason += ": " + q.Reason
 		}
-		err = p.Registry.SetDuty(ctx, change)
+		err = p.Registry.SetDriveState(ctx, change)
 	}
 	r.Done = err == nil
 	return r, err
@@ -44,7 +44,7 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 
 // planRemoval chooses the drive's next state. Every removal must pass the check of a drain, because it never
 // finishes unless other drives can take the data. A drive that cannot be read must also be safe to give up.
-func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was metadata.DutyState) (admin.RemovedDrive, error) {
+func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was metadata.DriveStateRecord) (admin.RemovedDrive, error) {
 	drain, err := p.DecideStore(ctx, admin.StoreDecision{Store: q.Store, Duty: "draining", DryRun: true})
 	if err != nil {
 		return admin.RemovedDrive{}, err
@@ -54,9 +54,9 @@ func (p *Planner) planRemoval(ctx context.Context, q admin.DriveRemoval, was met
 	}
 	r := admin.RemovedDrive{StorePlan: drain, Duty: "out"}
 	switch state := currentState(p.Nodes(ctx), q.Store); {
-	case was == metadata.DutyDead:
+	case was == metadata.DriveDead:
 		r.Duty = "dead"
-	case state == admin.StoreUp && was != metadata.DutyOut:
+	case state == admin.StoreUp && was != metadata.DriveOut:
 		r.Duty = "draining"
 	case state == admin.StoreDown:
 		r.StorePlan, err = p.DecideStore(ctx, admin.StoreDecision{Store: q.Store, Duty: "dead", DryRun: true})

@@ -17,9 +17,9 @@ import (
 const replacedBy = layout.ReplacedBy
 
 // AwaitsRetirement reports whether a drive was replaced or removed, and is to be marked dead once it is empty.
-func AwaitsRetirement(d metadata.Duty) bool {
+func AwaitsRetirement(d metadata.DriveState) bool {
 	requested := strings.HasPrefix(d.Reason, replacedBy) || strings.HasPrefix(d.Reason, removalReason)
-	return requested && (d.State == metadata.DutyDraining || d.State == metadata.DutyOut)
+	return requested && (d.State == metadata.DriveDraining || d.State == metadata.DriveOut)
 }
 
 // PlanReplacement says what follows if a drive, which its node finds in the given state, gives way to
@@ -30,11 +30,11 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.DriveID, state
 	if err != nil {
 		return r, err
 	}
-	assumed, was := metadata.DutyDraining, t.Duty(old).State
+	assumed, was := metadata.DriveDraining, t.DriveState(old).State
 	switch {
-	case state == admin.StoreDown || was == metadata.DutyDead:
-		r.Duty, assumed = "dead", metadata.DutyDead
-	case state == admin.StoreFenced || was == metadata.DutyOut:
+	case state == admin.StoreDown || was == metadata.DriveDead:
+		r.Duty, assumed = "dead", metadata.DriveDead
+	case state == admin.StoreFenced || was == metadata.DriveOut:
 		r.Duty = "out"
 	default:
 		r.Duty = "draining"
@@ -52,15 +52,15 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.DriveID, state
 	for i := range drives {
 		if drives[i].ID == old {
 			drives[i].State = state // gossip may be behind
-			if assumed == metadata.DutyDraining {
+			if assumed == metadata.DriveDraining {
 				drives[i].State = admin.StoreUp // a fenced drive still supplies its chunks
 			}
 		}
 	}
 	nodes[at].Stores = append(drives, fresh)
-	if assumed == metadata.DutyDraining { // the schedule needs the successor
-		others := slices.DeleteFunc(slices.Clone(t.Duties), func(d metadata.Duty) bool { return d.Drive == old })
-		t.Duties = append(others, metadata.Duty{Drive: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
+	if assumed == metadata.DriveDraining { // the schedule needs the successor
+		others := slices.DeleteFunc(slices.Clone(t.DriveStates), func(d metadata.DriveState) bool { return d.Drive == old })
+		t.DriveStates = append(others, metadata.DriveState{Drive: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
 	}
 	r.StorePlan, err = p.planDrive(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
 	return r, err
@@ -76,13 +76,13 @@ func (p *Planner) Retire(ctx context.Context, old layout.DriveID, r admin.Replac
 		if err != nil {
 			return err
 		}
-		was := t.Duty(old)
-		change := metadata.Duty{Drive: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
-		if was.State == metadata.DutyDead {
+		was := t.DriveState(old)
+		change := metadata.DriveState{Drive: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
+		if was.State == metadata.DriveDead {
 			return nil
 		}
 		// The controller may have marked the drive out meanwhile.
-		if err := p.Registry.SetDuty(ctx, change); !errors.Is(err, metadata.ErrDutyChanged) {
+		if err := p.Registry.SetDriveState(ctx, change); !errors.Is(err, metadata.ErrDriveStateChanged) {
 			return err
 		}
 	}

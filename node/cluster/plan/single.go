@@ -14,7 +14,7 @@ import (
 // assuming that the stores in gone are removed too.
 func NeededGroups(t metadata.Topology, gone ...layout.DriveID) []layout.Group {
 	return layout.WithoutSecondCopies(t.Groups, func(s layout.DriveID) bool {
-		return t.Duty(s).State == metadata.DutyIn && !slices.Contains(gone, s)
+		return t.DriveState(s).State == metadata.DriveIn && !slices.Contains(gone, s)
 	})
 }
 

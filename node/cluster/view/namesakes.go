@@ -109,5 +109,5 @@ func (s succession) succeeds(next, old metadata.Member) bool {
 }
 
 func (s succession) hasDriveIn(node layout.NodeID) bool {
-	return slices.ContainsFunc(s.Stores, func(d metadata.Drive) bool { return d.Node == node && s.Duty(d.ID).State == metadata.DutyIn })
+	return slices.ContainsFunc(s.Stores, func(d metadata.Drive) bool { return d.Node == node && s.DriveState(d.ID).State == metadata.DriveIn })
 }

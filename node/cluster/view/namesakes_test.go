@@ -38,17 +38,17 @@ func TestWhichNodeANameMeans(t *testing.T) {
 		}
 		for i, letter := range tc.started {
 			m := metadata.Member{ID: layout.NodeID{byte(letter)}, Name: "node3", Incarnation: layout.Incarnation(i + 1)}
-			duty := metadata.Duty{Drive: layout.DriveID{byte(letter)}}
+			driveState := metadata.DriveState{Drive: layout.DriveID{byte(letter)}}
 			switch {
 			case letter == 'x':
 				m.Name = "node4"
 			case strings.ContainsRune(tc.out, letter):
-				duty.State = metadata.DutyOut
+				driveState.State = metadata.DriveOut
 			case strings.ContainsRune(tc.dead, letter):
-				duty.State = metadata.DutyDead
+				driveState.State = metadata.DriveDead
 			}
-			s.Members, s.Duties = append(s.Members, m), append(s.Duties, duty)
-			s.Stores = append(s.Stores, metadata.Drive{ID: duty.Drive, Node: m.ID})
+			s.Members, s.DriveStates = append(s.Members, m), append(s.DriveStates, driveState)
+			s.Stores = append(s.Stores, metadata.Drive{ID: driveState.Drive, Node: m.ID})
 			if !strings.ContainsRune(tc.removed, letter) {
 				s.servers = append(s.servers, metadata.Server{Node: m.ID})
 			}

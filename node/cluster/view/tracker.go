@@ -232,7 +232,7 @@ func allDrivesDead(t metadata.Topology, node layout.NodeID) (dead bool) {
 		if s.Node != node {
 			continue
 		}
-		if t.Duty(s.ID).State != metadata.DutyDead {
+		if t.DriveState(s.ID).State != metadata.DriveDead {
 			return false
 		}
 		dead = true

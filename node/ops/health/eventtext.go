@@ -125,7 +125,7 @@ func (n eventNames) driveSentence(e admin.Event, drive string) string {
 	reason := n.readable(e.Reason)
 	head, rest, hasRest := strings.Cut(reason, ": ")
 	switch {
-	case e.Kind == metadata.EventDuty:
+	case e.Kind == metadata.EventDriveState:
 		rest = strings.Replace(rest, "replaced by drive "+drive, "replaced by a new drive at the same path", 1)
 		return "Drive " + drive + " was marked " + head + when(rest != "", ": "+rest)
 	case e.Kind == metadata.EventDriveMissing:

@@ -47,7 +47,7 @@ func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 func TestReasonsSaySinceWhen(t *testing.T) {
 	at := time.Unix(1700000000, 0)
 	s := admin.Status{Reasons: []admin.Reason{{Code: admin.ReasonClock}, {Code: admin.ReasonSlow}}}
-	SetStartTimes(&s, []admin.Event{{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: x: y", Time: at}, {Kind: metadata.EventDuty, Reason: "node_slow", Time: at}})
+	SetStartTimes(&s, []admin.Event{{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: x: y", Time: at}, {Kind: metadata.EventDriveState, Reason: "node_slow", Time: at}})
 	if got := s.Reasons[0].Since; got == nil || !got.Equal(at) || s.Reasons[1].Since != nil {
 		t.Errorf("since %v and %v, want %v and nothing", got, s.Reasons[1].Since, at)
 	}

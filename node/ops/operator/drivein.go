@@ -28,8 +28,8 @@ func (o *Operator) DecideStore(ctx context.Context, d admin.StoreDecision) (admi
 		return admin.StorePlan{}, err
 	}
 	node, drive, known := findDrive(o.open.Status.Nodes(ctx), d.Store)
-	state := t.Duty(d.Store)
-	byOperator := !state.Auto && state.State != metadata.DutyIn
+	state := t.DriveState(d.Store)
+	byOperator := !state.Auto && state.State != metadata.DriveIn
 	if !known || byOperator && state.Version != d.Version {
 		return o.Planner.DecideStore(ctx, d) // which refuses both
 	}

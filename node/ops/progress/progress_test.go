@@ -31,8 +31,8 @@ func mirrored() *Cluster {
 	return c
 }
 
-func (c *Cluster) markOld(state metadata.DutyState) {
-	c.Topology.Duties = []metadata.Duty{{Drive: old, State: state, Since: c.Now}}
+func (c *Cluster) markOld(state metadata.DriveStateRecord) {
+	c.Topology.DriveStates = []metadata.DriveState{{Drive: old, State: state, Since: c.Now}}
 	c.Nodes[0].Stores[0].Duty = state.String()
 }
 
@@ -63,7 +63,7 @@ func (c *Cluster) want(t *testing.T, when, want string) {
 func TestADrainAdvancesThroughItsBatches(t *testing.T) {
 	c := mirrored()
 	c.report(census.DriveReport{Drive: spare})
-	c.markOld(metadata.DutyDraining)
+	c.markOld(metadata.DriveDraining)
 	c.want(t, "before the first move", "moving data: 0 %, 400.0 MiB left")
 	c.move(0)
 	c.want(t, "before the next census", "moving data: 0 %, 400.0 MiB left")
@@ -87,7 +87,7 @@ func TestADrainAdvancesThroughItsBatches(t *testing.T) {
 
 func TestADrainStallsWhileItsDestinationIsInMaintenance(t *testing.T) {
 	c := mirrored()
-	c.markOld(metadata.DutyDraining)
+	c.markOld(metadata.DriveDraining)
 	c.Nodes[2].MaintenanceUntil = time.Now().Add(time.Hour)
 	c.move(0)
 	c.want(t, "while a slot arrives", "moving data: 0 %, 400.0 MiB left")
@@ -101,7 +101,7 @@ func TestADrainStallsWhileItsDestinationIsInMaintenance(t *testing.T) {
 		t.Error("the maintenance is the reason, although the drive is fenced")
 	}
 	c.Nodes[2].Stores[0].State = admin.StoreUp
-	c.markOld(metadata.DutyDead)
+	c.markOld(metadata.DriveDead)
 	if c.Rebuilding().Total.Stalled {
 		t.Error("a rebuild counts as stalled")
 	}
@@ -112,7 +112,7 @@ func TestEarlierMovesAreNotProgress(t *testing.T) {
 	c.move(0)
 	c.settle(0)
 	c.Now++
-	c.markOld(metadata.DutyDraining)
+	c.markOld(metadata.DriveDraining)
 	c.want(t, "after a new decision", "moving data: 0 %, 300.0 MiB left")
 	c.move(1)
 	c.settle(1)
@@ -123,7 +123,7 @@ func TestEarlierMovesAreNotProgress(t *testing.T) {
 func TestARebuildSaysWhenItCannotProceed(t *testing.T) {
 	c := mirrored()
 	c.Nodes[0].Stores[0].State = admin.StoreDown
-	c.markOld(metadata.DutyDead)
+	c.markOld(metadata.DriveDead)
 	c.want(t, "with a spare drive", "rebuilding: 0 %, 400.0 MiB left")
 	added := &c.Nodes[2].Stores[0]
 	added.State, added.Dir = admin.StoreDown, "/new"

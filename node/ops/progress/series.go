@@ -28,8 +28,8 @@ func seriesBegan(t metadata.Topology, now layout.RegistryTime) layout.RegistryTi
 	}
 	slices.SortFunc(settled, func(a, b layout.Move) int { return cmp.Compare(b.Settled, a.Settled) })
 	for _, m := range settled {
-		decidedSince := func(d metadata.Duty) bool { return m.Settled <= d.Since && d.Since <= began }
-		if m.Settled+seriesGap < began || m.Settled <= began && slices.ContainsFunc(t.Duties, decidedSince) {
+		decidedSince := func(d metadata.DriveState) bool { return m.Settled <= d.Since && d.Since <= began }
+		if m.Settled+seriesGap < began || m.Settled <= began && slices.ContainsFunc(t.DriveStates, decidedSince) {
 			break
 		}
 		began = min(began, m.At)

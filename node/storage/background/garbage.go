@@ -41,7 +41,7 @@ func (w chunkHolders) Holder(l layout.Layout, i int) (layout.DriveID, bool) {
 	if g, _ := view.GroupOf(l); !known || !g.Old || view.Drives[drive].Alive {
 		return drive, known
 	}
-	if t, _ := w.cfg.Registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.Duty(drive).State >= metadata.DutyOut {
+	if t, _ := w.cfg.Registry.LocalTopology(); t.Scheme() == layout.SingleCopy || t.DriveState(drive).State >= metadata.DriveOut {
 		return layout.DriveID{}, true
 	}
 	return drive, true

@@ -85,8 +85,8 @@ func (c *backlogCounter) begin() {
 		c.scanWritten[s.ID()] = healerBytes{committed: healer.Written(), received: healer.Received()}
 	}
 	topology, _ := c.cfg.Registry.LocalTopology()
-	for _, drive := range topology.Duties {
-		c.scan.leaving[drive.Drive] = drive.State != metadata.DutyIn
+	for _, drive := range topology.DriveStates {
+		c.scan.leaving[drive.Drive] = drive.State != metadata.DriveIn
 	}
 }
 

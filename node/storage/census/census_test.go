@@ -163,8 +163,8 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	}
 	got := map[string]int{
 		"stop": problems(r.PartTallies),
-		"out":  problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DutyOut)),
-		"dead": problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DutyDead)), // this check scans the part records instead of the index
+		"out":  problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DriveOut)),
+		"dead": problems(plan.CounterFor(r, topology, layout.DriveID{2}, metadata.DriveDead)), // this check scans the part records instead of the index
 	}
 	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 1, IndexProblems: []string{"a wrong counter"}}))
 	got["stop, after a failed audit"] = problems(r.PartTallies) // the index is no longer trusted, so the part records are scanned

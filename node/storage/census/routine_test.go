@@ -190,7 +190,7 @@ func (r *routineRegistry) safety(ctx context.Context, count plan.PartCounter) pl
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
 	view, drive := plan.ViewWithout(topology.Groups, r.nodes, nil), layout.DriveID{1}
-	change := func(state metadata.DutyState) func() error {
+	change := func(state metadata.DriveStateRecord) func() error {
 		return func() error {
 			_, _, err := plan.EvaluateDriveChange(ctx, r.safety(ctx, plan.CounterFor(r, topology, drive, state)), topology, admin.StoreDecision{Store: drive}, state)
 			return err
@@ -213,8 +213,8 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			_, err := r.safety(ctx, r.PartTallies).Without(ctx, plan.Loss{Drives: []layout.DriveID{drive}})
 			return err
 		},
-		"check before a drain":     change(metadata.DutyDraining),
-		"check before marking out": change(metadata.DutyOut),
+		"check before a drain":     change(metadata.DriveDraining),
+		"check before marking out": change(metadata.DriveOut),
 		"check before a scheme change": func() error {
 			tallies, err := r.PartTallies(ctx)
 			plan.CountReencoding(tallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})

@@ -207,7 +207,7 @@ func (dm *Manager) checkExisting(found datadir.Drive, req AddRequest) error {
 	case found.ID == req.Replaces:
 		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path. If there is no free bay, and "partctl status" shows that a drive may fail, `+
 			`detach the old drive with "umount -l", mount the new one, and run this command again`, found.ID)
-	case t.Duty(found.ID).State == metadata.DutyDead:
+	case t.DriveState(found.ID).State == metadata.DriveDead:
 		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
 	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:
 		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive remove"`, found.ID, req.Replaces)

@@ -151,7 +151,7 @@ func (dm *Manager) saveDriveStates() {
 		if s.Node != dm.cfg.Self {
 			continue
 		}
-		dead := topology.Duty(s.ID).State == metadata.DutyDead
+		dead := topology.DriveState(s.ID).State == metadata.DriveDead
 		if known := dm.cfg.Dir.Identity(); !known.Remember(s.ID, dead) {
 			continue
 		}
@@ -172,7 +172,7 @@ func (dm *Manager) saveDriveStates() {
 func (dm *Manager) saveRetired(t metadata.Topology) {
 	id := dm.cfg.Dir.Identity()
 	var retired layout.DriveID
-	if t.Duty(id.Drive).State == metadata.DutyDead {
+	if t.DriveState(id.Drive).State == metadata.DriveDead {
 		if slots := plan.CountSlots(t)[id.Drive]; slots.Held+slots.Leaving == 0 {
 			retired = id.Drive
 		}

@@ -141,7 +141,7 @@ func (c *backupCopier) copyBackup(ctx context.Context, goal copyGoal, working []
 	}
 	t, _ := c.open.Registry.LocalTopology()
 	candidates := slices.DeleteFunc(slices.Clone(working), func(d *Drive) bool {
-		return goal.count == 0 || !d.separate || t.Duty(d.ID()).State != metadata.DutyIn
+		return goal.count == 0 || !d.separate || t.DriveState(d.ID()).State != metadata.DriveIn
 	})
 	holders, err := c.copyToEnough(ctx, goal, candidates)
 	tooFew := len(holders) < min(goal.count, len(candidates))

@@ -53,7 +53,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 		return nil
 	}
 	t, _ := dm.open.Registry.LocalTopology()
-	dead := t.Duty(d.ID()).State == metadata.DutyDead
+	dead := t.DriveState(d.ID()).State == metadata.DriveDead
 	if !dead && fenced == nil {
 		// The drive is neither dead nor fenced, so it must be a hung drive that is marked out and has no slots
 		// left. Its files cannot be closed while it hangs, so keep it open in case it responds again.
@@ -89,11 +89,11 @@ func (dm *Manager) needsDrive(id layout.DriveID, failed bool) bool {
 //     drive.
 //   - Every other drive is needed.
 func driveNeeded(t metadata.Topology, id layout.DriveID, failed bool) bool {
-	switch state := t.Duty(id).State; {
-	case state == metadata.DutyOut && failed:
+	switch state := t.DriveState(id).State; {
+	case state == metadata.DriveOut && failed:
 		slots := plan.CountSlots(t)[id]
 		return slots.Held+slots.Leaving > 0
-	case state != metadata.DutyDead:
+	case state != metadata.DriveDead:
 		return true
 	case failed:
 		return false

@@ -44,7 +44,7 @@ func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 		switch _, registered := t.Store(d.ID()); {
 		case !registered:
 			return 2
-		case t.Duty(d.ID()).State == metadata.DutyDead:
+		case t.DriveState(d.ID()).State == metadata.DriveDead:
 			return 1
 		}
 		return 0

@@ -87,7 +87,7 @@ func (dm *Manager) Run(ctx context.Context) error {
 		t, _ := dm.open.Registry.LocalTopology()
 		dm.unfencing.cancelOverruled(t)
 		set.updateReasons(func(c closedDrive) error {
-			if c.fenced() && t.Duty(c.ID).State == metadata.DutyDead {
+			if c.fenced() && t.DriveState(c.ID).State == metadata.DriveDead {
 				return errMarkedDead
 			}
 			return nil
@@ -168,16 +168,16 @@ func (dm *Manager) finishDriveChanges(ctx context.Context) {
 	}
 	id := dm.cfg.Dir.Identity()
 	for _, drive := range dm.knownDrives() {
-		state := t.Duty(drive)
-		if !plan.AwaitsRetirement(state) && (state.State != metadata.DutyDead || !id.Known(drive).Added) {
+		state := t.DriveState(drive)
+		if !plan.AwaitsRetirement(state) && (state.State != metadata.DriveDead || !id.Known(drive).Added) {
 			continue
 		}
 		_, open := dm.Get(drive)
 		switch slots := plan.CountSlots(t)[drive]; {
 		case slots.Held+slots.Leaving > 0:
-		case state.State != metadata.DutyDead:
-			state.State = metadata.DutyDead
-			err = errors.Join(err, dm.open.Registry.SetDuty(ctx, state))
+		case state.State != metadata.DriveDead:
+			state.State = metadata.DriveDead
+			err = errors.Join(err, dm.open.Registry.SetDriveState(ctx, state))
 		case !open:
 			err = errors.Join(err, dm.cfg.Dir.Update(func(id *datadir.Identity) { id.Forget(drive) }))
 			dm.cfg.Dir.LeaveTrace()

@@ -118,7 +118,7 @@ func (dm *Manager) checkPace(ctx context.Context, d *Drive, remote []time.Durati
 // retired reports whether the drive is out or dead, and other drives have all its data. Health ignores such a drive.
 func (dm *Manager) retired(d *Drive) bool {
 	t, _ := dm.open.Registry.LocalTopology()
-	if state := t.Duty(d.ID()).State; state != metadata.DutyOut && state != metadata.DutyDead {
+	if state := t.DriveState(d.ID()).State; state != metadata.DriveOut && state != metadata.DriveDead {
 		return false
 	}
 	slots := plan.CountSlots(t)[d.ID()]

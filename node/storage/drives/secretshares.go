@@ -41,7 +41,7 @@ func (c *backupCopier) splitSecrets(ctx context.Context, goal copyGoal, working 
 	t, _ := c.open.Registry.LocalTopology()
 	changed := false
 	for _, d := range working {
-		dead := t.Duty(d.ID()).State == metadata.DutyDead
+		dead := t.DriveState(d.ID()).State == metadata.DriveDead
 		if d.leaving.Swap(dead) && !dead { // it is back in service
 			d.erasureEnded.Store(false)
 			changed = true
@@ -74,8 +74,8 @@ func (c *backupCopier) splitSecrets(ctx context.Context, goal copyGoal, working 
 
 // mayHoldShare reports whether a drive is in service. A draining drive is, until its data has moved.
 func mayHoldShare(t metadata.Topology, id layout.DriveID) bool {
-	state := t.Duty(id).State
-	return state == metadata.DutyIn || state == metadata.DutyDraining
+	state := t.DriveState(id).State
+	return state == metadata.DriveIn || state == metadata.DriveDraining
 }
 
 // numberDisks returns the drives that should have a share, each with the number of its disk.

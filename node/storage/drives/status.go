@@ -147,7 +147,7 @@ func (dm *Manager) ForBackup() (drives []admin.BackupDrive, err error) {
 	t, _ := dm.open.Registry.LocalTopology()
 	for _, s := range dm.table.closed() {
 		taken := slices.ContainsFunc(drives, func(d admin.BackupDrive) bool { return d.Dir == s.Dir })
-		if !s.ID.IsZero() && s.Dir != "" && !taken && t.Duty(s.ID).State != metadata.DutyDead {
+		if !s.ID.IsZero() && s.Dir != "" && !taken && t.DriveState(s.ID).State != metadata.DriveDead {
 			drives = append(drives, admin.BackupDrive{ID: s.ID, Dir: s.Dir})
 		}
 	}

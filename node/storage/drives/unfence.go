@@ -135,15 +135,15 @@ func (u unfencer) heal(ctx context.Context, d *Drive, damaged []layout.ChunkID) 
 func (u unfencer) markIn(ctx context.Context) {
 	for {
 		t, _ := u.open.Registry.LocalTopology()
-		now, req := t.Duty(u.id), u.unfencing.get(u.id).request
-		if now.State == metadata.DutyIn || now.Auto && now.State == metadata.DutyOut || req.overruled(t) {
+		now, req := t.DriveState(u.id), u.unfencing.get(u.id).request
+		if now.State == metadata.DriveIn || now.Auto && now.State == metadata.DriveOut || req.overruled(t) {
 			return
 		}
-		err := u.open.Registry.SetDuty(ctx, metadata.Duty{Drive: u.id, State: metadata.DutyIn, Version: now.Version, Reason: req.Reason})
+		err := u.open.Registry.SetDriveState(ctx, metadata.DriveState{Drive: u.id, State: metadata.DriveIn, Version: now.Version, Reason: req.Reason})
 		if err == nil {
 			return
 		}
-		temporary := errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, metadata.ErrDutyChanged)
+		temporary := errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, metadata.ErrDriveStateChanged)
 		if !temporary || tick.Sleep(ctx, checkInterval) != nil {
 			u.cfg.Logger.Warn("cannot mark a verified drive in; run partctl drive in again", "store", u.id, "err", err)
 			return

@@ -22,8 +22,8 @@ type UnfenceRequest struct {
 
 // overruled reports whether an operator has taken the drive out of service since the request.
 func (req UnfenceRequest) overruled(t metadata.Topology) bool {
-	now := t.Duty(req.Drive)
-	return now.Version > req.Version && !now.Auto && now.State != metadata.DutyIn
+	now := t.DriveState(req.Drive)
+	return now.Version > req.Version && !now.Auto && now.State != metadata.DriveIn
 }
 
 // UnfenceReply is the response to an UnfenceRequest.

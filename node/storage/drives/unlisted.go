@@ -50,7 +50,7 @@ func (dm *Manager) checkUnclaimed(drive datadir.UsedDrive) error {
 	for _, m := range t.Members {
 		switch {
 		case m.ID != registered.Node || m.ID == self.Node:
-		case t.Duty(drive.Drive).State == metadata.DutyDead:
+		case t.DriveState(drive.Drive).State == metadata.DriveDead:
 			return fmt.Errorf(refusal, drive.Drive, m.Name, "it is marked dead there, and can be used here only if it is empty")
 		case m.Name == self.Name && len(self.Predecessors) > 0:
 			return fmt.Errorf(refusal, drive.Drive, m.Name,

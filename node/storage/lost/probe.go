@@ -78,7 +78,7 @@ func (p *Parts) open(ctx context.Context, l layout.Layout, i int, first, count i
 				return r, nil
 			}
 		}
-		if t, _ := p.cfg.Registry.LocalTopology(); !isGone(err) && t.Duty(id).State != metadata.DutyDead {
+		if t, _ := p.cfg.Registry.LocalTopology(); !isGone(err) && t.DriveState(id).State != metadata.DriveDead {
 			failure = err
 		}
 	}

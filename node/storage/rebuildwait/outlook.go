@@ -34,7 +34,7 @@ func (o Outlook) mustServe(name string) bool {
 // awaitsPeer reports whether a node is offline that is expected back with its drives.
 func (o Outlook) awaitsPeer(t metadata.Topology) bool {
 	return slices.ContainsFunc(o.Nodes, func(n admin.Node) bool {
-		inService := func(s metadata.Drive) bool { return s.Node == n.ID && t.Duty(s.ID).State < metadata.DutyOut }
+		inService := func(s metadata.Drive) bool { return s.Node == n.ID && t.DriveState(s.ID).State < metadata.DriveOut }
 		return !n.Alive && !n.IsFormer() && slices.ContainsFunc(t.Stores, inService)
 	})
 }
@@ -45,7 +45,7 @@ func (w *Wait) canRebuild(o Outlook, t metadata.Topology, s slot) bool {
 		return !slices.ContainsFunc(o.Rebuilds, func(r admin.Rebuild) bool { return r.Store == s.holder && r.Stalled && !r.Paused }) &&
 			!o.Stuck[s.holder]
 	}
-	if t.Duty(s.lost).State != metadata.DutyIn {
+	if t.DriveState(s.lost).State != metadata.DriveIn {
 		return !o.Stuck[s.lost]
 	}
 	drive, _ := t.Store(s.lost)

@@ -29,7 +29,7 @@ func (cfg Config) lostDrives(t metadata.Topology) (lost []layout.DriveID) {
 	for _, s := range t.Stores {
 		switch {
 		case names[s.Node] != cfg.Name:
-			alone = alone && t.Duty(s.ID).State == metadata.DutyDead
+			alone = alone && t.DriveState(s.ID).State == metadata.DriveDead
 		case s.Node != cfg.Self || cfg.Swapped(s.ID):
 			lost = append(lost, s.ID)
 		}

@@ -77,7 +77,7 @@ func (w *Wait) Reason() string {
 		return ""
 	}
 	for _, s := range slots {
-		if !s.assigned() && t.Duty(s.lost).State == metadata.DutyIn {
+		if !s.assigned() && t.DriveState(s.lost).State == metadata.DriveIn {
 			return fmt.Sprintf("the rebuild starts when the lost drive %s is marked out or replaced", s.lost)
 		}
 	}

@@ -57,7 +57,7 @@ func (s *scene) view() *layout.View {
 }
 
 func (s *scene) markOut() {
-	s.Duties = []metadata.Duty{{Drive: layout.DriveID{former}, State: metadata.DutyOut}}
+	s.DriveStates = []metadata.DriveState{{Drive: layout.DriveID{former}, State: metadata.DriveOut}}
 }
 
 func (s *scene) moveTo(drive byte) {

@@ -151,8 +151,8 @@ type healBench struct {
 	settled []metadata.SettledSlot
 	lost    map[layout.AttemptID]bool // parts that have lost all their chunks
 
-	unsettled []metadata.UnsettledSlot
-	duties    []metadata.Duty
+	unsettled   []metadata.UnsettledSlot
+	driveStates []metadata.DriveState
 
 	rewrites       rewrites
 	old            bool                           // the cluster version is too low for any feature
@@ -275,7 +275,7 @@ func (b *healBench) healerOf(i int, self layout.DriveID, store *faultyStore) *He
 		Records: b, Engine: b.engine, Self: self, Store: store, View: b.seen,
 		Changed: func(uint64) <-chan struct{} { return nil },
 		Topology: func(context.Context) (metadata.Topology, error) {
-			return metadata.Topology{Groups: b.registryGroups(), Duties: b.duties}, nil
+			return metadata.Topology{Groups: b.registryGroups(), DriveStates: b.driveStates}, nil
 		},
 		Attempt: b.attempt, Relabel: relabelled,
 		Now: func() layout.RegistryTime { return b.now }, Grace: time.Second,

@@ -208,7 +208,7 @@ func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	}
 	formers := group.Formers(id.slot)
 	mayJoinFormers := a.mayBeOnlyCopy(s) && !slices.Contains(formers, a.cfg.Self)
-	serves := func(former layout.DriveID) bool { return topology.Duty(former).State < metadata.DutyOut }
+	serves := func(former layout.DriveID) bool { return topology.DriveState(former).State < metadata.DriveOut }
 	if slices.ContainsFunc(formers, serves) && !mayJoinFormers {
 		return nil
 	}

@@ -103,7 +103,7 @@ func TestStraysAreReportedOnlyIfTheyAreNeeded(t *testing.T) {
 	g.Moves[0].Former = driveID(30)
 	b.view.Groups = []layout.Group{g}
 	sweep(0, "another has them")
-	b.duties = []metadata.Duty{{Drive: driveID(30), State: metadata.DutyOut}}
+	b.driveStates = []metadata.DriveState{{Drive: driveID(30), State: metadata.DriveOut}}
 	sweep(1, "the other is lost")
 }
 

@@ -113,7 +113,7 @@ func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	}
 	t, err := a.cfg.Topology(ctx)
 	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.DriveID) bool {
-		return view.Drives[s].Alive || t.Duty(s).State != metadata.DutyDead
+		return view.Drives[s].Alive || t.DriveState(s).State != metadata.DriveDead
 	})
 }
 

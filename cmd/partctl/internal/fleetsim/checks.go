@@ -291,15 +291,15 @@ func (c *cluster) checkReopens(ctx context.Context) {
 func (c *cluster) checkMove(m metadata.MoveSlot) {
 	t, id := c.topology(), slotID{m.Group, m.Slot}
 	g, from := t.Groups[m.Group], c.holder(id)
-	state := t.Duty(from.id).State
-	if state >= metadata.DutyOut || !from.online() || !c.slot(id).reachable() {
+	state := t.DriveState(from.id).State
+	if state >= metadata.DriveOut || !from.online() || !c.slot(id).reachable() {
 		return
 	}
 	after := slices.Clone(g.Slots)
 	after[m.Slot] = m.To
 	level, nodes := c.tolerance(g.Slots, c.slots[g.ID], g.Scheme)
 	levelAfter, nodesAfter := c.tolerance(after, c.slots[g.ID], g.Scheme)
-	if state == metadata.DutyDraining { // the operator gives up these drives, and what they added
+	if state == metadata.DriveDraining { // the operator gives up these drives, and what they added
 		level, nodes = min(level, g.Survives), 0
 	}
 	if levelAfter < level || nodesAfter < nodes && !g.Unsettled(m.Slot) {

@@ -288,5 +288,5 @@ func (c *cluster) state() State {
 // working returns the drives of a node that are online and in.
 func (c *cluster) working(n *node) []*drive {
 	t := c.topology()
-	return slices.DeleteFunc(slices.Clone(n.drives), func(d *drive) bool { return !d.online() || t.Duty(d.id).State != metadata.DutyIn })
+	return slices.DeleteFunc(slices.Clone(n.drives), func(d *drive) bool { return !d.online() || t.DriveState(d.id).State != metadata.DriveIn })
 }

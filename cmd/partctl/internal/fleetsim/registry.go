@@ -36,8 +36,8 @@ func (r *registry) LocalTopology() (metadata.Topology, uint64) {
 // TopologyChanged is needed only by Controller.Run.
 func (*registry) TopologyChanged(uint64) <-chan struct{} { return nil }
 
-func (r *registry) SetDuty(ctx context.Context, d metadata.Duty) error {
-	return r.changed(r.Memory.SetDuty(ctx, d))
+func (r *registry) SetDriveState(ctx context.Context, d metadata.DriveState) error {
+	return r.changed(r.Memory.SetDriveState(ctx, d))
 }
 
 func (r *registry) ChangeGroups(ctx context.Context, changes []metadata.GroupChange) error {

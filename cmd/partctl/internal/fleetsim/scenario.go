@@ -66,9 +66,9 @@ func (c *cluster) buy(ctx context.Context, e Event) *node {
 	return n
 }
 
-func (c *cluster) setDriveState(ctx context.Context, state metadata.DutyState, drives ...*drive) {
+func (c *cluster) setDriveState(ctx context.Context, state metadata.DriveStateRecord, drives ...*drive) {
 	for _, d := range drives {
-		c.fail(c.registry.SetDuty(ctx, metadata.Duty{Drive: d.id, State: state, Version: c.topology().Duty(d.id).Version, Reason: "operator"}))
+		c.fail(c.registry.SetDriveState(ctx, metadata.DriveState{Drive: d.id, State: state, Version: c.topology().DriveState(d.id).Version, Reason: "operator"}))
 	}
 	c.changed()
 }
@@ -79,8 +79,8 @@ func (c *cluster) lose(ctx context.Context, drives ...*drive) {
 		c.destroy(d)
 	}
 	c.runFor(ctx, outGrace+3*askDelay)
-	c.setDriveState(ctx, metadata.DutyOut, slices.DeleteFunc(slices.Clone(drives), func(d *drive) bool {
-		return c.topology().Duty(d.id).State >= metadata.DutyOut
+	c.setDriveState(ctx, metadata.DriveOut, slices.DeleteFunc(slices.Clone(drives), func(d *drive) bool {
+		return c.topology().DriveState(d.id).State >= metadata.DriveOut
 	})...)
 	c.finishAsForecast(ctx)
 }
@@ -88,7 +88,7 @@ func (c *cluster) lose(ctx context.Context, drives ...*drive) {
 func (c *cluster) replace(ctx context.Context, d *drive) {
 	c.destroy(d)
 	c.runFor(ctx, day)
-	c.setDriveState(ctx, metadata.DutyDead, d)
+	c.setDriveState(ctx, metadata.DriveDead, d)
 	c.runFor(ctx, time.Minute)
 	c.restart() // what the other drives have rebuilt by now has to move again
 	d.node.drives = slices.DeleteFunc(d.node.drives, func(other *drive) bool { return other == d })
@@ -119,9 +119,9 @@ func (c *cluster) outage(ctx context.Context, n *node, length time.Duration) {
 
 // drain drains drives, and removes them. If they cannot be emptied, they stay in use.
 func (c *cluster) drain(ctx context.Context, drives ...*drive) {
-	c.setDriveState(ctx, metadata.DutyDraining, drives...)
+	c.setDriveState(ctx, metadata.DriveDraining, drives...)
 	if c.in.Years > 0 && len(c.forecast().Waiting) > 0 { // partctl refuses that
-		c.setDriveState(ctx, metadata.DutyIn, drives...)
+		c.setDriveState(ctx, metadata.DriveIn, drives...)
 		c.event.Kind += " (refused)"
 		return
 	}
@@ -160,9 +160,9 @@ func (c *cluster) happenAtRandom(ctx context.Context, e Event, n *node, d *drive
 	case cancelDrain:
 		c.noteAbsence(n)
 		drives := c.working(n)
-		c.setDriveState(ctx, metadata.DutyDraining, drives...)
+		c.setDriveState(ctx, metadata.DriveDraining, drives...)
 		c.runFor(ctx, time.Hour)
-		c.setDriveState(ctx, metadata.DutyIn, drives...)
+		c.setDriveState(ctx, metadata.DriveIn, drives...)
 		c.checkReturn(func() { c.runFor(ctx, forever) })
 	case overlap:
 		c.overlap(ctx, n, d)

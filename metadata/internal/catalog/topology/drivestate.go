@@ -9,61 +9,61 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// DutyState is the state of a drive: in, draining, out or dead. The state decides whether the drive may hold
+// DriveStateRecord is the state of a drive: in, draining, out or dead. The state decides whether the drive may hold
 // slots, which are the positions in a placement group.
-type DutyState uint8
+type DriveStateRecord uint8
 
 // These are the drive states. The values are stored in rows and commands, and must not change. A drive whose state
 // was never set is in.
 const (
-	DutyIn       DutyState = 0 // holds slots and may receive more
-	DutyDraining DutyState = 1 // serves its chunks while its slots move to other drives
-	DutyOut      DutyState = 2 // treated as lost, but may return; its slots move to other drives
-	DutyDead     DutyState = 3 // permanently lost; never marked in again automatically
+	DriveIn       DriveStateRecord = 0 // holds slots and may receive more
+	DriveDraining DriveStateRecord = 1 // serves its chunks while its slots move to other drives
+	DriveOut      DriveStateRecord = 2 // treated as lost, but may return; its slots move to other drives
+	DriveDead     DriveStateRecord = 3 // permanently lost; never marked in again automatically
 )
 
 // String returns the name of the state as operators see it.
-func (s DutyState) String() string {
+func (s DriveStateRecord) String() string {
 	switch s {
-	case DutyIn:
+	case DriveIn:
 		return "in"
-	case DutyDraining:
+	case DriveDraining:
 		return "draining"
-	case DutyOut:
+	case DriveOut:
 		return "out"
-	case DutyDead:
+	case DriveDead:
 		return "dead"
 	}
 	return "unknown"
 }
 
-// Duty is the state of a drive, together with when and why it was set.
-type Duty struct {
+// DriveState is the state of a drive, together with when and why it was set.
+type DriveState struct {
 	Drive   layout.DriveID `json:"Store"`
-	State   DutyState
-	Version uint64              // incremented by every SetDuty; 0 if the state was never set
+	State   DriveStateRecord
+	Version uint64              // incremented by every SetDriveState; 0 if the state was never set
 	Auto    bool                // the leader set the state automatically, and may also revert it
 	Reason  string              // human-readable explanation
 	Since   layout.RegistryTime // when the state was set, on the registry's monotonic clock; filled in by the registry
 }
 
-func (d *Duty) Code(c *codec.Coder) {
+func (d *DriveState) Code(c *codec.Coder) {
 	c.Fixed(d.Drive[:])
-	codec.Uint(c, &d.State, DutyDead)
+	codec.Uint(c, &d.State, DriveDead)
 	c.Uint(&d.Version)
 	c.Bool(&d.Auto)
 	c.String(&d.Reason, txn.MaxNameSize)
 	c.Uint((*uint64)(&d.Since))
 }
 
-// Duty returns the state of a drive. If the state was never set, the result is DutyIn with version 0.
-func (t Topology) Duty(id layout.DriveID) Duty {
-	for _, d := range t.Duties {
+// DriveState returns the state of a drive. If the state was never set, the result is DriveIn with version 0.
+func (t Topology) DriveState(id layout.DriveID) DriveState {
+	for _, d := range t.DriveStates {
 		if d.Drive == id {
 			return d
 		}
 	}
-	return Duty{Drive: id}
+	return DriveState{Drive: id}
 }
 
 // Store returns the registered drive with the given ID, and whether it exists.
@@ -82,50 +82,50 @@ func LeavingNodes(t Topology) map[layout.NodeID]bool {
 	leaving := map[layout.NodeID]bool{}
 	for _, s := range t.Stores {
 		others, any := leaving[s.Node]
-		leaving[s.Node] = (!any || others) && t.Duty(s.ID).State != DutyIn
+		leaving[s.Node] = (!any || others) && t.DriveState(s.ID).State != DriveIn
 	}
 	return leaving
 }
 
-// SetDuty sets the state of a drive. It returns ErrDutyChanged if d.Version is not the current version of that
+// SetDriveState sets the state of a drive. It returns ErrDriveStateChanged if d.Version is not the current version of that
 // state.
-func (r *Catalog) SetDuty(ctx context.Context, d Duty) error {
-	return r.db.Do(ctx, &SetDuty{Request: layout.NewRequestID(), Duty: d, At: EventTime(r.db)})
+func (r *Catalog) SetDriveState(ctx context.Context, d DriveState) error {
+	return r.db.Do(ctx, &SetDriveState{Request: layout.NewRequestID(), DriveState: d, At: EventTime(r.db)})
 }
 
-// SetDuty is the command that sets the state of a drive. Duty.Version is the version that the caller expects, and
-// Duty.Since is ignored.
-type SetDuty struct {
-	Request layout.RequestID
-	Duty    Duty
-	At      time.Time // wall-clock time for the event that the command records
+// SetDriveState is the command that sets the state of a drive. DriveState.Version is the version that the caller expects, and
+// DriveState.Since is ignored.
+type SetDriveState struct {
+	Request    layout.RequestID
+	DriveState DriveState
+	At         time.Time // wall-clock time for the event that the command records
 }
 
-func (*SetDuty) CommandKind() txn.Kind { return txn.KindSetDriveState }
-func (x *SetDuty) Code(c *codec.Coder) {
+func (*SetDriveState) CommandKind() txn.Kind { return txn.KindSetDriveState }
+func (x *SetDriveState) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	x.Duty.Code(c)
+	x.DriveState.Code(c)
 	codeEventTime(c, &x.At)
 }
 
-func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
+func (x *SetDriveState) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
-		d := x.Duty
+		d := x.DriveState
 		if _, known := m.Drives[d.Drive]; !known {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		if m.Duties[d.Drive].Version != d.Version {
-			return txn.Refuse(txn.ErrDutyChanged), nil
+		if m.DriveStates[d.Drive].Version != d.Version {
+			return txn.Refuse(txn.ErrDriveStateChanged), nil
 		}
 		d.Version++
 		d.Since = m.Meta.Time
-		m.Duties[d.Drive] = d
+		m.DriveStates[d.Drive] = d
 		m.Meta.TopologyVersion++
 		m.MembersChanged = true // the new state may change whether the node should be a voter
 		if err := m.Put(driveStateKey(d.Drive), d.Code); err != nil {
 			return txn.Result{}, err
 		}
-		return txn.Result{}, m.Note(Event{Kind: EventDuty, Node: m.Drives[d.Drive].Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason, At: x.At})
+		return txn.Result{}, m.Note(Event{Kind: EventDriveState, Node: m.Drives[d.Drive].Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason, At: x.At})
 	})
 }
 
@@ -134,11 +134,11 @@ func driveStateKey(id layout.DriveID) []byte { return txn.RowKey(txn.RowDriveSta
 // Departures returns the drives that are draining, out or dead. Their slots must move to other drives.
 func (t Topology) Departures() map[layout.DriveID]layout.Departure {
 	departures := map[layout.DriveID]layout.Departure{}
-	for _, d := range t.Duties {
-		if d.State != DutyIn {
+	for _, d := range t.DriveStates {
+		if d.State != DriveIn {
 			departures[d.Drive] = layout.Departure{
-				Lost:      d.State >= DutyOut,
-				MayReturn: d.State == DutyOut,
+				Lost:      d.State >= DriveOut,
+				MayReturn: d.State == DriveOut,
 				Since:     d.Since,
 				Successor: layout.SuccessorIn(d.Reason),
 			}

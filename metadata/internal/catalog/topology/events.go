@@ -30,7 +30,7 @@ type Event struct {
 
 // These are the kinds of events. Filters and alerts depend on the values, so they must not change.
 const (
-	EventDuty         = "store-duty"     // a drive was marked in, draining, out or dead
+	EventDriveState   = "store-duty"     // a drive was marked in, draining, out or dead
 	EventSlotsMove    = "slots-move"     // the leader began to reassign placement group slots to other drives
 	EventSlotsWait    = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
 	EventDriveFenced  = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error

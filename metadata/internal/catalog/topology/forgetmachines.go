@@ -18,7 +18,7 @@ func ForgetMachines(m *Machine) error {
 	clear(m.Members)
 	clear(m.Live)
 	clear(m.Drives)
-	clear(m.Duties)
+	clear(m.DriveStates)
 	clear(m.Classes)
 	for i, old := range m.Groups {
 		g := layout.Group{ID: old.ID, Epoch: old.Epoch + 1, Purpose: old.Purpose, Halves: old.Halves}

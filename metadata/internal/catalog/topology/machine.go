@@ -18,10 +18,10 @@ type Machine struct {
 	Drives  map[layout.DriveID]Drive
 	// The slices in each group, such as Slots, are shared with readers of the topology. Clone such a slice before
 	// modifying it.
-	Groups  []layout.Group
-	Classes map[string]layout.Class
-	Duties  map[layout.DriveID]Duty
-	Live    map[layout.Incarnation]bool
+	Groups      []layout.Group
+	Classes     map[string]layout.Class
+	DriveStates map[layout.DriveID]DriveState
+	Live        map[layout.Incarnation]bool
 
 	// MembersChanged is set by changes that may affect which nodes should be Raft voters.
 	// catalog.Machine.TakeChanges reports the flag to its caller and clears it.
@@ -35,12 +35,12 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		return nil, err
 	}
 	m := &Machine{
-		Machine: below,
-		Members: map[layout.NodeID]Member{},
-		Drives:  map[layout.DriveID]Drive{},
-		Classes: map[string]layout.Class{},
-		Duties:  map[layout.DriveID]Duty{},
-		Live:    map[layout.Incarnation]bool{},
+		Machine:     below,
+		Members:     map[layout.NodeID]Member{},
+		Drives:      map[layout.DriveID]Drive{},
+		Classes:     map[string]layout.Class{},
+		DriveStates: map[layout.DriveID]DriveState{},
+		Live:        map[layout.Incarnation]bool{},
 	}
 	return m, errors.Join(
 		txn.Each(m.DB, txn.RowMember, (*Member).Code, func(n Member) { m.Members[n.ID], m.Live[n.Incarnation] = n, true }),

@@ -25,7 +25,7 @@ type MoveSlot struct {
 }
 
 // MoveSlot assigns a slot to the drive s.To. It returns ErrSlotChanged if the group has another epoch or already
-// contains that drive, and ErrDutyChanged if the drive is draining, out or dead.
+// contains that drive, and ErrDriveStateChanged if the drive is draining, out or dead.
 func (r *Catalog) MoveSlot(ctx context.Context, s MoveSlot) error {
 	t, _ := r.source.LocalTopology()
 	return r.db.Do(ctx, &MoveSlotCommand{Request: layout.NewRequestID(), MoveSlot: s, One: t.Settled(s)})
@@ -118,8 +118,8 @@ func (x *MoveSlotCommand) move(m *Machine) (txn.Result, error) {
 	switch {
 	case g.Epoch != x.Epoch || slices.Contains(g.Slots, x.To):
 		return txn.Refuse(txn.ErrSlotChanged), nil
-	case m.Duties[x.To].State != DutyIn:
-		return txn.Refuse(txn.ErrDutyChanged), nil
+	case m.DriveStates[x.To].State != DriveIn:
+		return txn.Refuse(txn.ErrDriveStateChanged), nil
 	}
 	g.Epoch++
 	g.Slots, g.Moves = slices.Clone(g.Slots), slices.Clone(g.Moves)
@@ -176,7 +176,7 @@ func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.Drive
 	}
 	var origin layout.DriveID
 	for _, p := range held {
-		gone := p.Store.IsZero() || p.Store == newHolder || m.Duties[p.Store].State == DutyDead
+		gone := p.Store.IsZero() || p.Store == newHolder || m.DriveStates[p.Store].State == DriveDead
 		if p.Slot == slot && !p.Store.IsZero() && m.Meta.Version() >= txn.Version9 {
 			if origin.IsZero() {
 				origin, gone = p.Store, false
@@ -196,7 +196,7 @@ func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.Drive
 // drive that now receives the slot, the current holder is recorded instead.
 func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.DriveID {
 	holder, before := g.Slots[x.Slot], g.Moves[x.Slot].Former
-	if before.IsZero() || before == x.To || m.Duties[before].State >= DutyOut {
+	if before.IsZero() || before == x.To || m.DriveStates[before].State >= DriveOut {
 		return holder
 	}
 	return before
@@ -283,7 +283,7 @@ func (m *Machine) mayAddFormer(g layout.Group, slot uint8, drive layout.DriveID)
 	if m.Meta.Version() >= txn.Version10 && len(g.Past) < MaxPast && !slices.Contains(formers, drive) {
 		return true
 	}
-	return !slices.ContainsFunc(formers, func(s layout.DriveID) bool { return m.Duties[s].State < DutyOut })
+	return !slices.ContainsFunc(formers, func(s layout.DriveID) bool { return m.DriveStates[s].State < DriveOut })
 }
 
 // putGroup stores a group and its moves. g.Moves must not be nil.
@@ -322,7 +322,7 @@ func CodeMoves(g *layout.Group) func(*codec.Coder) {
 // loadMoves loads the drive states and the moves of the groups. The groups must be loaded first.
 func (m *Machine) loadMoves() error {
 	return errors.Join(
-		txn.Each(m.DB, txn.RowDriveState, (*Duty).Code, func(d Duty) { m.Duties[d.Drive] = d }),
+		txn.Each(m.DB, txn.RowDriveState, (*DriveState).Code, func(d DriveState) { m.DriveStates[d.Drive] = d }),
 		txn.Scan(m.DB, []byte{txn.RowMoves}, func(k, v []byte) error {
 			if len(k) != 5 || int64(binary.BigEndian.Uint32(k[1:])) >= int64(len(m.Groups)) {
 				return codec.ErrMalformed

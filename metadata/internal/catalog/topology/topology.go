@@ -10,12 +10,12 @@ import (
 
 // Topology is a snapshot of the cluster's nodes, drives and placement groups.
 type Topology struct {
-	Cluster layout.ClusterID
-	Classes []layout.Class // sorted by name; a class selects the erasure coding scheme for new parts
-	Members []Member       // the nodes, sorted by ID
-	Stores  []Drive        // the drives, sorted by ID
-	Groups  []layout.Group
-	Duties  []Duty // drive states, sorted by drive ID; a drive without an entry is in service (DutyIn)
+	Cluster     layout.ClusterID
+	Classes     []layout.Class // sorted by name; a class selects the erasure coding scheme for new parts
+	Members     []Member       // the nodes, sorted by ID
+	Stores      []Drive        // the drives, sorted by ID
+	Groups      []layout.Group
+	DriveStates []DriveState // drive states, sorted by drive ID; a drive without an entry is in service (DriveIn)
 }
 
 // Scheme returns the erasure coding scheme for new parts. It is zero until the placement groups have been created.
@@ -43,11 +43,11 @@ func (m *Machine) Topology(cluster layout.ClusterID) Topology {
 		groups[i].Old = m.IsOld(g)
 	}
 	return Topology{
-		Cluster: cluster,
-		Classes: m.allClasses(),
-		Members: slices.SortedFunc(maps.Values(m.Members), func(a, b Member) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
-		Stores:  slices.SortedFunc(maps.Values(m.Drives), func(a, b Drive) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
-		Groups:  groups,
-		Duties:  slices.SortedFunc(maps.Values(m.Duties), func(a, b Duty) int { return bytes.Compare(a.Drive[:], b.Drive[:]) }),
+		Cluster:     cluster,
+		Classes:     m.allClasses(),
+		Members:     slices.SortedFunc(maps.Values(m.Members), func(a, b Member) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
+		Stores:      slices.SortedFunc(maps.Values(m.Drives), func(a, b Drive) int { return bytes.Compare(a.ID[:], b.ID[:]) }),
+		Groups:      groups,
+		DriveStates: slices.SortedFunc(maps.Values(m.DriveStates), func(a, b DriveState) int { return bytes.Compare(a.Drive[:], b.Drive[:]) }),
 	}
 }

@@ -66,7 +66,7 @@ var resultErrors = []struct {
 	{164, ErrHistoryDiverged},
 	{165, ErrReplicated},
 
-	{48, ErrDutyChanged},
+	{48, ErrDriveStateChanged},
 	{49, ErrSlotChanged},
 	{50, ErrSlotsMoved},
 	{51, ErrPartChanged},

@@ -249,7 +249,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		k.schemePaused = k.schemePaused || x.Paused
 		return err
 	},
-	txn.RowDriveState: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },
+	txn.RowDriveState: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.DriveState).Code) },
 	txn.RowServers:    func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // not decoded, because the encoding belongs to the Raft library
 
 	txn.RowProvision: (*rowCheck).provisionRecord,
