@@ -20,7 +20,7 @@ import (
 // internal/catalog. This file and the aliases_*.go files make them part of this package's API. The state machine
 // keeps its state as key-value pairs, which are called rows.
 //
-// Some names differ from the terms in the manual. A Store is a drive, and its DriveState is the drive state. A Wish is
+// Some names differ from the terms in the manual. A Store is a drive, and its DriveState is the drive state. A DesiredRole is
 // the desired Raft role of a cluster member. Rights are permissions, and to widen a part is to re-encode it.
 
 // Rows of the registry, and the arguments and results of its commands.
@@ -147,7 +147,7 @@ type (
 	VersionQuery       = objects.VersionQuery
 	VersioningState    = objects.VersioningState
 	WidenedPart        = maintenance.WidenedPart
-	Wish               = topology.Wish
+	DesiredRole        = topology.DesiredRole
 )
 
 // Limits and enumerations of the state machine.
@@ -289,10 +289,10 @@ const (
 	Version12                = txn.Version12
 	VersioningEnabled        = objects.VersioningEnabled
 	VersioningSuspended      = objects.VersioningSuspended
-	WishGone                 = topology.WishGone
-	WishNoVote               = topology.WishNoVote
-	WishNone                 = topology.WishNone
-	WishVote                 = topology.WishVote
+	DesiredGone              = topology.DesiredGone
+	DesiredNoVote            = topology.DesiredNoVote
+	DesiredNone              = topology.DesiredNone
+	DesiredVote              = topology.DesiredVote
 )
 
 // Errors of the state machine.

@@ -39,8 +39,8 @@ func (n *BackupNodes) addRow(key, value []byte) error {
 	case key[0] == txn.RowDriveState:
 		return appendDecoded(&n.DriveStates, value, (*DriveState).Code)
 	case key[0] == txn.RowDesiredRole && len(key) == 1+len(layout.NodeID{}):
-		var role topology.Wish
-		if err := codec.Decode(value, role.Code); err != nil || role != topology.WishGone {
+		var role topology.DesiredRole
+		if err := codec.Decode(value, role.Code); err != nil || role != topology.DesiredGone {
 			return err
 		}
 		n.Removed = append(n.Removed, layout.NodeID(key[1:]))

@@ -19,10 +19,10 @@ func TestReadBackupNodes(t *testing.T) {
 	if err != nil || len(nodes.Members) == 0 || len(nodes.Stores) == 0 {
 		t.Fatalf("%+v, %v", nodes, err)
 	}
-	for _, role := range []Wish{WishVote, WishGone} {
+	for _, role := range []DesiredRole{DesiredVote, DesiredGone} {
 		id := layout.NewNodeID()
 		err := nodes.addRow(txn.RowKey(txn.RowDesiredRole, id[:]), []byte{byte(role)})
-		if err != nil || slices.Contains(nodes.Removed, id) != (role == WishGone) {
+		if err != nil || slices.Contains(nodes.Removed, id) != (role == DesiredGone) {
 			t.Errorf("role %s: removed %v, %v", role, nodes.Removed, err)
 		}
 	}

@@ -336,7 +336,7 @@ func (p *minVersions) dismiss(oldJoiners []layout.NodeID) {
 			continue
 		}
 		for _, member := range m.Members {
-			if slices.Contains(oldJoiners, member.Node) && member.Wish != WishGone {
+			if slices.Contains(oldJoiners, member.Node) && member.DesiredRole != DesiredGone {
 				_ = change(any, MembersChange{Verb: MembersRemove, Node: member.Node, Force: true}) // on failure, a later call tries again
 			}
 		}

@@ -29,15 +29,15 @@ const (
 	// member that has caught up as the replacement.
 	MembersReplace MembersVerb = 4
 	// the desired role of Node is cleared, so the leader chooses its role again; a removed node may then rejoin
-	MembersUnwish MembersVerb = 5
+	MembersReset MembersVerb = 5
 )
 
 func (v MembersVerb) String() string {
-	return [...]string{"none", "promote", "demote", "remove", "replace", "unwish"}[min(v, MembersUnwish)]
+	return [...]string{"none", "promote", "demote", "remove", "replace", "unwish"}[min(v, MembersReset)]
 }
 
 // MembersChange is an operator's request to change the membership. The registry stores it as a desired role (type
-// Wish) for each affected node: voter, non-voter or removed. The leader then changes the Raft configuration to
+// DesiredRole) for each affected node: voter, non-voter or removed. The leader then changes the Raft configuration to
 // match.
 type MembersChange struct {
 	Verb MembersVerb
@@ -65,17 +65,17 @@ func (c MembersChange) takesOver() layout.NodeID {
 func (c MembersChange) roles() []topology.MemberRole {
 	switch c.Verb {
 	case MembersPromote:
-		return []topology.MemberRole{{Node: c.Node, Wish: WishVote}}
+		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredVote}}
 	case MembersDemote:
-		return []topology.MemberRole{{Node: c.Node, Wish: WishNoVote}}
-	case MembersUnwish:
-		return []topology.MemberRole{{Node: c.Node, Wish: WishNone}}
+		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredNoVote}}
+	case MembersReset:
+		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredNone}}
 	case MembersReplace:
 		if !c.By.IsZero() {
-			return []topology.MemberRole{{Node: c.By, Wish: WishVote}, {Node: c.Node, Wish: WishGone}}
+			return []topology.MemberRole{{Node: c.By, DesiredRole: DesiredVote}, {Node: c.Node, DesiredRole: DesiredGone}}
 		}
 	}
-	return []topology.MemberRole{{Node: c.Node, Wish: WishGone}}
+	return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredGone}}
 }
 
 // Members is the membership of the registry at one instant.
@@ -92,9 +92,9 @@ type Members struct {
 
 // RaftMember is one member of the registry.
 type RaftMember struct {
-	Node  layout.NodeID
-	Voter bool
-	Wish  Wish
+	Node        layout.NodeID
+	Voter       bool
+	DesiredRole DesiredRole `json:"Wish"`
 }
 
 // Members returns the current membership. The read is linearizable.
@@ -133,13 +133,13 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	}
 	m.Version = roles.Version
 	for _, s := range c.Servers {
-		member := RaftMember{Node: codec.NodeOf(s.ID), Voter: s.Suffrage == raft.Voter, Wish: roles.Of[codec.NodeOf(s.ID)]}
+		member := RaftMember{Node: codec.NodeOf(s.ID), Voter: s.Suffrage == raft.Voter, DesiredRole: roles.Of[codec.NodeOf(s.ID)]}
 		m.Members = append(m.Members, member)
 		delete(roles.Of, member.Node)
 	}
 	m.Settled = rolesSatisfied(m.Members)
 	for node, role := range roles.Of {
-		if role == WishGone {
+		if role == DesiredGone {
 			m.Removed = append(m.Removed, node)
 		}
 	}
@@ -150,7 +150,7 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 // rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
 //
 // The target number of voters depends on how many members may vote (see wantVoters), so it can fall when members
-// are demoted or removed. The number of members with the desired role WishVote may then exceed the target. The
+// are demoted or removed. The number of members with the desired role DesiredVote may then exceed the target. The
 // surplus members remain non-voters, and rolesSatisfied does not count that as an unmet role.
 func rolesSatisfied(members []RaftMember) bool {
 	mayVote, voters, chosen, waits := 0, 0, 0, false
@@ -159,13 +159,13 @@ func rolesSatisfied(members []RaftMember) bool {
 			voters++
 		}
 		switch {
-		case m.Wish == WishGone, m.Wish == WishNoVote && m.Voter:
+		case m.DesiredRole == DesiredGone, m.DesiredRole == DesiredNoVote && m.Voter:
 			return false
-		case m.Wish == WishNoVote:
+		case m.DesiredRole == DesiredNoVote:
 			continue
-		case m.Wish == WishVote && m.Voter:
+		case m.DesiredRole == DesiredVote && m.Voter:
 			chosen++
-		case m.Wish == WishVote:
+		case m.DesiredRole == DesiredVote:
 			waits = true
 		}
 		mayVote++
@@ -224,7 +224,7 @@ func (r *Raft) AddMember(ctx context.Context, node layout.NodeID, generation Gen
 // If several requests have the same MembersChange.Version, one is recorded and the others fail with
 // ErrMembersChanged. A request that is refused fails with ErrMembersUnsafe or ErrInvalid.
 func (r *Raft) ChangeMembers(ctx context.Context, c MembersChange) error {
-	if c.Verb < MembersPromote || c.Verb > MembersUnwish || c.Node.IsZero() || c.Verb != MembersReplace && !c.By.IsZero() {
+	if c.Verb < MembersPromote || c.Verb > MembersReset || c.Node.IsZero() || c.Verb != MembersReplace && !c.By.IsZero() {
 		return fmt.Errorf("%w: change of membership %+v", ErrInvalid, c)
 	}
 	return r.changeMembers(ctx, membersRequest{
@@ -379,9 +379,9 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		return r.addServer(ctx, codec.Server{Node: q.node, Generation: q.generation}, roles)
 	case !repeated && q.version != roles.Version:
 		return ErrMembersChanged
-	case !repeated && q.verb == MembersUnwish && roles.Of[q.node] == WishNone:
+	case !repeated && q.verb == MembersReset && roles.Of[q.node] == DesiredNone:
 		return fmt.Errorf("%w: node %s has no desired role to clear", ErrInvalid, q.node)
-	case !repeated && q.verb != MembersUnwish: // clearing a desired role needs no safety check
+	case !repeated && q.verb != MembersReset: // clearing a desired role needs no safety check
 		servers, err := r.serverStates(ctx)
 		if err != nil {
 			return err
@@ -391,7 +391,7 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		}
 	}
 	change := q.change()
-	_, err = r.propose(ctx, &topology.SetDesiredRoles{Request: q.id, Version: q.version, Wishes: change.roles()})
+	_, err = r.propose(ctx, &topology.SetDesiredRoles{Request: q.id, Version: q.version, DesiredRoles: change.roles()})
 	if err == nil && !repeated {
 		r.log.Info("changing registry membership at an operator's request", "verb", q.verb.String(), "peer", q.node, "by", q.by, "version", q.version)
 	}
@@ -414,7 +414,7 @@ func (r *Raft) refusal(err error, version uint64) error {
 }
 
 func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.DesiredRoles) error {
-	if roles.Of[s.Node] == WishGone {
+	if roles.Of[s.Node] == DesiredGone {
 		return ErrRemoved
 	}
 	minVersion := r.cfg.Pledges.Own()

@@ -221,7 +221,7 @@ func TestADesiredRoleCanBeCleared(t *testing.T) {
 		if removed := verb == MembersRemove; slices.Contains(m.Removed, n.id) != removed || m.has(n.id) == removed {
 			t.Errorf("after %s: %+v", verb, m)
 		}
-		clearRole := MembersChange{Verb: MembersUnwish, Node: n.id, Version: m.Version - 1}
+		clearRole := MembersChange{Verb: MembersReset, Node: n.id, Version: m.Version - 1}
 		if err := c.leader().ChangeMembers(t.Context(), clearRole); !errors.Is(err, ErrMembersChanged) {
 			t.Errorf("clearing the role on an older version = %v, want ErrMembersChanged", err)
 		}
@@ -238,7 +238,7 @@ func TestADesiredRoleCanBeCleared(t *testing.T) {
 		}
 		m = c.settled()
 		at := slices.IndexFunc(m.Members, func(o RaftMember) bool { return o.Node == n.id })
-		if at < 0 || m.Members[at].Wish != WishNone || len(m.Removed) != 0 || len(m.voters()) != 3 {
+		if at < 0 || m.Members[at].DesiredRole != DesiredNone || len(m.Removed) != 0 || len(m.voters()) != 3 {
 			t.Errorf("after %s and clearing the role: %+v", verb, m)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // This file decides which members should be voters. Its inputs are the Raft configuration, the state of each
-// server, and the desired roles that operators have set (type Wish). The desired role is WishVote (voter),
-// WishNoVote (non-voter), WishGone (removed) or WishNone (the leader chooses). A member is eligible to vote if its
-// desired role is WishVote or WishNone. The functions in this file have no side effects; voters_reconcile.go
+// server, and the desired roles that operators have set (type DesiredRole). The desired role is DesiredVote (voter),
+// DesiredNoVote (non-voter), DesiredGone (removed) or DesiredNone (the leader chooses). A member is eligible to vote if its
+// desired role is DesiredVote or DesiredNone. The functions in this file have no side effects; voters_reconcile.go
 // carries out the decisions.
 //
 // The leader calls nextStep again after every step and keeps no plan. A change that one leader began is therefore
@@ -39,7 +39,7 @@ type serverState struct {
 	server     raft.Server
 	node       layout.NodeID
 	votes      bool
-	role       Wish
+	role       DesiredRole
 	leaving    bool   // the node has drives, but all of them are draining, out or dead
 	drained    bool   // the node is leaving, and has a drive that is draining, so it does not count as lost
 	responsive bool   // the server responded to the term request
@@ -52,7 +52,7 @@ type serverState struct {
 	latency         time.Duration // the latency of the server's log appends, or 0 if unknown
 }
 
-func (s serverState) mayVote() bool { return s.role == WishNone || s.role == WishVote }
+func (s serverState) mayVote() bool { return s.role == DesiredNone || s.role == DesiredVote }
 
 // dependable reports whether the server is expected to be online. A drained node that is offline may only be restarting.
 func (s serverState) dependable() bool { return (s.responsive || s.drained) && !s.inMaintenance }
@@ -89,7 +89,7 @@ func nextStep(servers []serverState, self layout.NodeID) (memberChange, int) {
 		}
 	}
 	for i, s := range servers {
-		if s.role == WishGone && !s.votes {
+		if s.role == DesiredGone && !s.votes {
 			return changeRemove, i
 		}
 	}
@@ -115,7 +115,7 @@ func replacementCatchingUp(servers []serverState) bool {
 // than that, it is the number of candidates, rounded down to an odd number. As an exception, if there are exactly
 // two candidates and the target is three or more, both are chosen.
 //
-// wantedVoters prefers servers with the desired role WishVote, then servers that are not leaving (see
+// wantedVoters prefers servers with the desired role DesiredVote, then servers that are not leaving (see
 // serverState), then current voters. An offline voter therefore keeps its vote until its drives are marked out or
 // an operator removes it.
 //
@@ -140,7 +140,7 @@ func wantedVoters(servers []serverState, self layout.NodeID) []bool {
 	wanted := make([]bool, len(servers))
 	order := inOrder(servers, func(s serverState) int {
 		stays := !s.leaving && (s.votes || !s.inMaintenance)
-		return rank(s.role == WishVote, stays, s.votes && s.dependable(), !s.leaving, s.votes, s.node == self, s.responsive)
+		return rank(s.role == DesiredVote, stays, s.votes && s.dependable(), !s.leaving, s.votes, s.node == self, s.responsive)
 	})
 	for _, i := range order {
 		if s := servers[i]; votes > 0 && s.mayVote() && (s.votes || s.caughtUp) {
@@ -254,7 +254,7 @@ func validateChange(servers []serverState, self layout.NodeID, c MembersChange) 
 	}
 	changed := slices.Clone(servers)
 	for _, w := range c.roles() {
-		changed[at(w.Node)].role = w.Wish
+		changed[at(w.Node)].role = w.DesiredRole
 	}
 	return validateOutcome(servers, simulateSteps(changed, self), c)
 }

@@ -28,7 +28,7 @@ func pendingVoters(members []RaftMember, online []layout.NodeID) (pending []layo
 	var servers []serverState
 	for _, m := range members {
 		up := slices.Contains(online, m.Node)
-		servers = append(servers, serverState{node: m.Node, votes: m.Voter, role: m.Wish, responsive: up, caughtUp: up})
+		servers = append(servers, serverState{node: m.Node, votes: m.Voter, role: m.DesiredRole, responsive: up, caughtUp: up})
 	}
 	demoted := 0
 	for i, wanted := range wantedVoters(servers, layout.NodeID{}) {

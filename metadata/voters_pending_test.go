@@ -15,7 +15,7 @@ func TestPendingVoters(t *testing.T) {
 		var online []layout.NodeID
 		for i, role := range roles {
 			id := layout.NodeID{byte(i + 1)}
-			members = append(members, RaftMember{Node: id, Voter: role == 'v', Wish: map[rune]Wish{'d': WishNoVote, 'p': WishVote}[role]})
+			members = append(members, RaftMember{Node: id, Voter: role == 'v', DesiredRole: map[rune]DesiredRole{'d': DesiredNoVote, 'p': DesiredVote}[role]})
 			if role != 'o' {
 				online = append(online, id)
 			}

@@ -38,7 +38,7 @@ func eachConfiguration(others int, f func(servers []serverState)) {
 func configurations(others int, kinds []serverState, f func(servers []serverState)) {
 	var all []serverState
 	for _, s := range kinds {
-		for role := range WishGone + 1 {
+		for role := range DesiredGone + 1 {
 			for _, votes := range []bool{false, true} {
 				s.role, s.votes = role, votes
 				all = append(all, s)
@@ -62,7 +62,7 @@ func configurations(others int, kinds []serverState, f func(servers []serverStat
 			build(append(slices.Clone(servers), all[i]), i)
 		}
 	}
-	for role := range WishGone + 1 {
+	for role := range DesiredGone + 1 {
 		leader := serverState{votes: true, role: role, responsive: true, caughtUp: true, applied: 10}
 		build([]serverState{leader}, 0)
 		if kinds[len(kinds)-1].leaving {
@@ -115,7 +115,7 @@ func TestEveryStepKeepsAMajorityAndLeadsToAnOddNumber(t *testing.T) {
 				}
 				servers[i].votes = false
 			case changeRemove:
-				if servers[i].votes || servers[i].role != WishGone {
+				if servers[i].votes || servers[i].role != DesiredGone {
 					t.Fatalf("%s: removes member %d of %s", describe(start), i, describe(servers))
 				}
 				servers = slices.Delete(servers, i, i+1)
@@ -157,7 +157,7 @@ func checkFinalState(t *testing.T, start, servers []serverState) {
 		return // a member may have to keep its vote against its desired role
 	}
 	for _, s := range servers {
-		if s.role == WishGone || s.votes && s.role == WishNoVote {
+		if s.role == DesiredGone || s.votes && s.role == DesiredNoVote {
 			t.Fatalf("%s: a desired role is not met: %s", describe(start), describe(servers))
 		}
 	}
@@ -168,7 +168,7 @@ func checkFinalState(t *testing.T, start, servers []serverState) {
 
 func membersOf(servers []serverState) (members []RaftMember) {
 	for _, s := range servers {
-		members = append(members, RaftMember{Node: s.node, Voter: s.votes, Wish: s.role})
+		members = append(members, RaftMember{Node: s.node, Voter: s.votes, DesiredRole: s.role})
 	}
 	return members
 }
@@ -178,7 +178,7 @@ func membersOf(servers []serverState) (members []RaftMember) {
 func TestAVoterIsReplacedNotOnlyRemoved(t *testing.T) {
 	voter := serverState{votes: true, responsive: true, caughtUp: true, applied: 9}
 	gone, spare := voter, serverState{responsive: true}
-	gone.role = WishGone
+	gone.role = DesiredGone
 	servers := []serverState{voter, voter, gone, spare}
 	for i := range servers {
 		servers[i].node = testNodeID(byte(i + 1))
@@ -203,7 +203,7 @@ func TestAnOfflineVoterKeepsItsVote(t *testing.T) {
 	const others = 5
 	eachConfiguration(others, func(start []serverState) {
 		voters, _ := countVotes(start)
-		requested := slices.ContainsFunc(start, func(s serverState) bool { return s.role != WishNone || s.leaving })
+		requested := slices.ContainsFunc(start, func(s serverState) bool { return s.role != DesiredNone || s.leaving })
 		if requested || voters%2 == 0 || voters > wantVoters(len(start)) {
 			return
 		}
@@ -366,7 +366,7 @@ func TestUnsafeDecisionsAreRefused(t *testing.T) {
 	}
 	full := parseServers("VVVVVN")
 	for i := range 5 {
-		full[i].role = WishVote
+		full[i].role = DesiredVote
 	}
 	if err := validateChange(full, node(1), MembersChange{Verb: MembersPromote, Node: node(6)}); !errors.Is(err, ErrMembersUnsafe) {
 		t.Errorf("promote a sixth chosen voter = %v, want ErrMembersUnsafe", err)

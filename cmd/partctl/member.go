@@ -19,7 +19,7 @@ import (
 )
 
 func newMember(e *env) *cobra.Command {
-	reset := newMemberVerb(e, metadata.MembersUnwish, "reset", "Let the cluster choose a node's role automatically again",
+	reset := newMemberVerb(e, metadata.MembersReset, "reset", "Let the cluster choose a node's role automatically again",
 		`Undo the effect of promoting, demoting, removing or replacing a node, so that
 the cluster decides automatically whether it votes. A node that is being removed
 stays a member. A node that was already removed joins again when you restart it.
@@ -142,7 +142,7 @@ func newMemberChange(e *env, cmd *cobra.Command, verb metadata.MembersVerb) *mem
 	flags := cmd.Flags()
 	flags.Uint64Var(&m.version, "version", 0, "make the change only if the membership has this `version`, from \"partctl member list\" (default: the current one)")
 	flags.DurationVar(&m.wait, "wait", time.Minute, "how long to wait for the change to take effect; 0 does not wait")
-	if verb != metadata.MembersPromote && verb != metadata.MembersUnwish {
+	if verb != metadata.MembersPromote && verb != metadata.MembersReset {
 		flags.BoolVar(&m.force, "force", false, "proceed even if the remaining voters cannot tolerate a node failure")
 	}
 	if m.removes() {
@@ -170,7 +170,7 @@ func (m *memberChange) forceWarning() string {
 
 // approve asks on a terminal where the change needs it, and sets m.yes if it is to be made.
 func (m *memberChange) approve(ctx context.Context, l admin.MemberList, node, by string) error {
-	id, err := findMember(l, node, m.verb == metadata.MembersUnwish)
+	id, err := findMember(l, node, m.verb == metadata.MembersReset)
 	if err != nil {
 		return nil // decide reports it
 	}
@@ -183,7 +183,7 @@ func (m *memberChange) approve(ctx context.Context, l admin.MemberList, node, by
 		}
 		m.yes, err = m.env.approved(ctx, m.yes, will+m.forceWarning())
 		return err
-	case m.verb == metadata.MembersUnwish:
+	case m.verb == metadata.MembersReset:
 		will = fmt.Sprintf("This lets the cluster choose the role of node %s again. If it was removed, it can rejoin.", name)
 	case m.force:
 		will = fmt.Sprintf("This makes node %s a non-voter.", name) + m.forceWarning()
@@ -200,7 +200,7 @@ func (m *memberChange) outcome(name string, settled bool) string {
 		return fmt.Sprintf(`The change to node %s is recorded, but not complete yet. "partctl member list" shows its progress.`, name)
 	case m.removes():
 		return fmt.Sprintf("Removed node %s from the registry.", name)
-	case m.verb == metadata.MembersUnwish:
+	case m.verb == metadata.MembersReset:
 		return fmt.Sprintf("The cluster now chooses the role of node %s.", name)
 	case m.verb == metadata.MembersPromote:
 		return fmt.Sprintf("Promoted node %s.", name)
@@ -266,12 +266,12 @@ func (m *memberChange) subject(ctx context.Context, c *admin.Client, l admin.Mem
 func decisions(l admin.MemberList) map[layout.NodeID]string {
 	decided := map[layout.NodeID]string{}
 	for _, m := range l.Members {
-		if m.Wish != metadata.WishNone.String() {
+		if m.Wish != metadata.DesiredNone.String() {
 			decided[m.ID] = m.Wish
 		}
 	}
 	for _, n := range l.Removed {
-		decided[n.ID] = metadata.WishGone.String()
+		decided[n.ID] = metadata.DesiredGone.String()
 	}
 	return decided
 }
@@ -284,7 +284,7 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 			return err
 		}
 	}
-	if change.Node, err = findMember(l, node, m.verb == metadata.MembersUnwish); err != nil {
+	if change.Node, err = findMember(l, node, m.verb == metadata.MembersReset); err != nil {
 		return m.noMember(ctx, c, l, node, err)
 	}
 	change = withoutVoteToGive(l, change)

@@ -167,7 +167,7 @@ func (m *memberChange) releaseVote(ctx context.Context, c *admin.Client, id layo
 		return err
 	}
 	votes := slices.ContainsFunc(l.Members, func(member admin.Member) bool {
-		return member.ID == id && member.Role != admin.RoleNonvoter && member.Wish != metadata.WishGone.String()
+		return member.ID == id && member.Role != admin.RoleNonvoter && member.Wish != metadata.DesiredGone.String()
 	})
 	if outdated := m.version != 0 && m.version != l.Version; !votes && !outdated { // the cluster refuses an outdated version
 		return nil

@@ -608,7 +608,7 @@ func TestMemberCommandsDecide(t *testing.T) {
 		{"member remove node1 --yes --force", metadata.MembersRemove, 0, -1, true},
 		{"node replace node2 node3 --yes --version 7", metadata.MembersReplace, 1, 2, false},
 		{"node replace node2 --yes", metadata.MembersReplace, 1, -1, false},
-		{"member reset node2", metadata.MembersUnwish, 1, -1, false},
+		{"member reset node2", metadata.MembersReset, 1, -1, false},
 	}
 	for _, tc := range tests {
 		t.Run(tc.args, func(t *testing.T) {

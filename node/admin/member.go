@@ -58,7 +58,7 @@ func (c *Client) ChangeMembers(ctx context.Context, change metadata.MembersChang
 
 // membersVerbs are the verbs by their names on the wire.
 var membersVerbs = []metadata.MembersVerb{
-	metadata.MembersPromote, metadata.MembersDemote, metadata.MembersRemove, metadata.MembersReplace, metadata.MembersUnwish,
+	metadata.MembersPromote, metadata.MembersDemote, metadata.MembersRemove, metadata.MembersReplace, metadata.MembersReset,
 }
 
 // Leadership says who leads the registry.

@@ -170,7 +170,7 @@ func TestAnUnmountedDriveReturnsAfterRetirement(t *testing.T) {
 	}
 	l, err := v.Admin(v.via).Members(t.Context())
 	v.Must(err)
-	v.Must(v.Admin(v.via).ChangeMembers(t.Context(), metadata.MembersChange{Verb: metadata.MembersUnwish, Node: old.ID, Version: l.Version}))
+	v.Must(v.Admin(v.via).ChangeMembers(t.Context(), metadata.MembersChange{Verb: metadata.MembersReset, Node: old.ID, Version: l.Version}))
 	v.awaitRetired(next)
 	checkAll(t, v.Cluster, testrand.New(t), i, v.objects)
 }

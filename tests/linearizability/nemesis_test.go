@@ -335,7 +335,7 @@ func (s *strike) demote() (hit bool, err error) {
 				}
 			}
 		}
-		if m.Wish != metadata.WishNoVote.String() && victim != (layout.NodeID{}) {
+		if m.Wish != metadata.DesiredNoVote.String() && victim != (layout.NodeID{}) {
 			s.decide(ctx, metadata.MembersChange{Verb: metadata.MembersDemote, Node: victim, Version: l.Version})
 		}
 		return false
@@ -346,7 +346,7 @@ func (s *strike) demote() (hit bool, err error) {
 	defer cancel()
 	voted := hit && s.untilMembers(back, func(l admin.MemberList) bool {
 		m, _ := member(l, victim)
-		if m.Wish != metadata.WishVote.String() {
+		if m.Wish != metadata.DesiredVote.String() {
 			s.decide(back, metadata.MembersChange{Verb: metadata.MembersPromote, Node: victim, Version: l.Version})
 		}
 		return m.Role == admin.RoleVoter || m.Role == admin.RoleLeader

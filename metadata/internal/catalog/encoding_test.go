@@ -74,7 +74,7 @@ func samples() []txn.Command {
 		&objects.DeleteObject{Request: testRequest(3), Bucket: "photos", Key: "k"},
 		start,
 		groups,
-		&topology.SetDesiredRoles{Request: testRequest(4), Version: 300, Wishes: []topology.MemberRole{{Node: testNodeID(1), Wish: topology.WishVote}, {Node: testNodeID(2), Wish: topology.WishGone}}},
+		&topology.SetDesiredRoles{Request: testRequest(4), Version: 300, DesiredRoles: []topology.MemberRole{{Node: testNodeID(1), DesiredRole: topology.DesiredVote}, {Node: testNodeID(2), DesiredRole: topology.DesiredGone}}},
 		&TakeDigest{},
 		&access.CreateUser{Request: testRequest(6), User: access.User{ID: "usr-1", Name: "William", Created: created}},
 		&deleteUser{Request: testRequest(7), ID: "usr-1"},

@@ -205,7 +205,7 @@ func (g *generator) rare(step uint64) txn.Command {
 		groups.Request = request
 		return groups
 	case 2:
-		return &topology.SetDesiredRoles{Request: request, Version: g.Uint64N(5), Wishes: []topology.MemberRole{{Node: testNodeID(byte(20 + g.IntN(3))), Wish: topology.Wish(g.IntN(int(topology.WishGone) + 1))}}}
+		return &topology.SetDesiredRoles{Request: request, Version: g.Uint64N(5), DesiredRoles: []topology.MemberRole{{Node: testNodeID(byte(20 + g.IntN(3))), DesiredRole: topology.DesiredRole(g.IntN(int(topology.DesiredGone) + 1))}}}
 	default:
 		return &TakeDigest{}
 	}

@@ -174,7 +174,7 @@ func find(nodes []admin.Node, id layout.NodeID) admin.Node {
 
 // stays reports whether a node is a member that is not being removed.
 func stays(members metadata.Members, id layout.NodeID) bool {
-	return slices.ContainsFunc(members.Members, func(m metadata.RaftMember) bool { return m.Node == id && m.Wish != metadata.WishGone })
+	return slices.ContainsFunc(members.Members, func(m metadata.RaftMember) bool { return m.Node == id && m.DesiredRole != metadata.DesiredGone })
 }
 
 // leavesPair reports whether id has no vote, and the only other members are two voters. They vote together only because id

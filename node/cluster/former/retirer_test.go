@@ -94,7 +94,7 @@ func TestEachConditionPreventsRetirement(t *testing.T) {
 		"slot unsettled":    {func(f *fakeCluster) { f.topology.Groups[0].Moves = []layout.Move{{Former: oldDrive}} }, errNeeded},
 		"no successor":      {func(f *fakeCluster) { f.nodes[0].Successor = layout.NodeID{} }, errNoSuccessor},
 		"successor offline": {func(f *fakeCluster) { f.nodes[1].Alive = false }, errNoSuccessor},
-		"successor removed": {func(f *fakeCluster) { f.members[1].Wish = metadata.WishGone }, errNoSuccessor},
+		"successor removed": {func(f *fakeCluster) { f.members[1].DesiredRole = metadata.DesiredGone }, errNoSuccessor},
 		"part unreadable":   {func(f *fakeCluster) { f.unreadable = true }, errUnreadable},
 		"part lost":         {func(f *fakeCluster) { f.nodes[2].Heal.LostParts = 1 }, errUnreadable},
 		"count fails":       {func(f *fakeCluster) { f.countErr = failure }, failure},
@@ -103,7 +103,7 @@ func TestEachConditionPreventsRetirement(t *testing.T) {
 		"hold on a node":    {func(f *fakeCluster) { f.nodes[2].RestoreHold = true }, errHeld},
 		"hold elsewhere":    {func(f *fakeCluster) { f.holdErr = failure }, failure},
 		"vote cannot move":  {func(f *fakeCluster) { f.members[0].Voter, f.changeErr = true, failure }, failure},
-		"being removed":     {func(f *fakeCluster) { f.members[0].Wish = metadata.WishGone }, nil},
+		"being removed":     {func(f *fakeCluster) { f.members[0].DesiredRole = metadata.DesiredGone }, nil},
 	} {
 		f := newFakeCluster()
 		tc.change(f)

@@ -25,8 +25,8 @@ func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) 
 // memberReason describes a membership change for the event log.
 func (o *Operator) memberReason(c metadata.MembersChange) string {
 	verb := c.Verb.String()
-	if c.Verb == metadata.MembersUnwish {
-		// partctl's name for MembersUnwish, which clears the Raft role that an operator had requested for the node
+	if c.Verb == metadata.MembersReset {
+		// partctl's name for MembersReset, which clears the Raft role that an operator had requested for the node
 		verb = "reset"
 	}
 	reason := verb + " " + o.open.View.Ref(c.Node).Name

@@ -231,7 +231,7 @@ func TestClientGetsWhatTheServiceSays(t *testing.T) {
 		{Verb: metadata.MembersDemote, Node: self.ID, Version: 2, Force: true},
 		{Verb: metadata.MembersRemove, Node: self.ID},
 		{Verb: metadata.MembersReplace, Node: self.ID, By: layout.NewNodeID(), Version: 1 << 63},
-		{Verb: metadata.MembersUnwish, Node: self.ID, Version: 3},
+		{Verb: metadata.MembersReset, Node: self.ID, Version: 3},
 	} {
 		same(t, "ChangeMembers", nil, client.ChangeMembers(ctx, change), any(nil))
 		same(t, "ChangeMembers asked for", f.asked, nil, any(change))

@@ -230,7 +230,7 @@ func (cl *Cluster) MembersAndNodes(ctx context.Context) (admin.MemberList, []adm
 	}
 	leader := cl.open.Registry.Status().Leader
 	for _, member := range m.Members {
-		entry := admin.Member{NodeRef: cl.open.View.Ref(member.Node), Role: admin.RoleNonvoter, Wish: member.Wish.String()}
+		entry := admin.Member{NodeRef: cl.open.View.Ref(member.Node), Role: admin.RoleNonvoter, Wish: member.DesiredRole.String()}
 		switch {
 		case member.Node == leader:
 			entry.Role = admin.RoleLeader

@@ -12,43 +12,43 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Wish is the desired role of a member: whether an operator wants it to be a Raft voter. Desired roles are stored
+// DesiredRole is the desired role of a member: whether an operator wants it to be a Raft voter. Desired roles are stored
 // in the registry, and the leader changes Raft's configuration to match them. See "Desired roles" in
 // metadata/DESIGN.md.
-type Wish uint8
+type DesiredRole uint8
 
 // These are the desired roles. The values are stored and must not change.
 const (
-	WishNone   Wish = 0 // no preference; the leader makes the member a voter if the cluster needs more voters
-	WishVote   Wish = 1 // preferred as a voter over members with WishNone
-	WishNoVote Wish = 2 // keeps a copy of the registry but does not vote
-	WishGone   Wish = 3 // removed from the cluster, and cannot rejoin
+	DesiredNone   DesiredRole = 0 // no preference; the leader makes the member a voter if the cluster needs more voters
+	DesiredVote   DesiredRole = 1 // preferred as a voter over members with DesiredNone
+	DesiredNoVote DesiredRole = 2 // keeps a copy of the registry but does not vote
+	DesiredGone   DesiredRole = 3 // removed from the cluster, and cannot rejoin
 )
 
-func (w Wish) String() string {
-	return [...]string{"none", "vote", "no-vote", "gone"}[min(w, WishGone)]
+func (w DesiredRole) String() string {
+	return [...]string{"none", "vote", "no-vote", "gone"}[min(w, DesiredGone)]
 }
 
 // MemberRole is the desired role of one member.
 type MemberRole struct {
-	Node layout.NodeID
-	Wish Wish
+	Node        layout.NodeID
+	DesiredRole DesiredRole
 }
 
 func (w *MemberRole) Code(c *codec.Coder) {
 	c.Fixed(w.Node[:])
-	w.Wish.Code(c)
+	w.DesiredRole.Code(c)
 }
 
-func (w *Wish) Code(c *codec.Coder) {
-	codec.Uint(c, w, WishGone)
+func (w *DesiredRole) Code(c *codec.Coder) {
+	codec.Uint(c, w, DesiredGone)
 }
 
 // DesiredRoles holds the desired roles of all members. Version is the membership version, which increases with
 // every change of the desired roles or of Raft's configuration.
 type DesiredRoles struct {
 	Version uint64
-	Of      map[layout.NodeID]Wish
+	Of      map[layout.NodeID]DesiredRole
 }
 
 func MembershipVersionKey() []byte           { return []byte{txn.RowDesiredRole} }
@@ -56,7 +56,7 @@ func desiredRoleKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowDesiredR
 
 // ReadDesiredRoles reads all desired roles and the membership version.
 func ReadDesiredRoles(rows pebble.Reader) (w DesiredRoles, err error) {
-	w.Of = map[layout.NodeID]Wish{}
+	w.Of = map[layout.NodeID]DesiredRole{}
 	err = txn.Scan(rows, []byte{txn.RowDesiredRole}, func(k, v []byte) error {
 		if len(k) == 1 {
 			return codec.Decode(v, func(c *codec.Coder) { c.Uint(&w.Version) })
@@ -66,7 +66,7 @@ func ReadDesiredRoles(rows pebble.Reader) (w DesiredRoles, err error) {
 			return codec.ErrMalformed
 		}
 		copy(node[:], k[1:])
-		var role Wish
+		var role DesiredRole
 		err := codec.Decode(v, role.Code)
 		w.Of[node] = role
 		return err
@@ -76,16 +76,16 @@ func ReadDesiredRoles(rows pebble.Reader) (w DesiredRoles, err error) {
 
 // SetDesiredRoles is the command that sets the desired roles of members.
 type SetDesiredRoles struct {
-	Request layout.RequestID
-	Version uint64
-	Wishes  []MemberRole
+	Request      layout.RequestID
+	Version      uint64
+	DesiredRoles []MemberRole
 }
 
 func (*SetDesiredRoles) CommandKind() txn.Kind { return txn.KindSetDesiredRoles }
 func (x *SetDesiredRoles) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Uint(&x.Version)
-	codec.List(c, &x.Wishes, txn.MaxDesiredRoles, (*MemberRole).Code)
+	codec.List(c, &x.DesiredRoles, txn.MaxDesiredRoles, (*MemberRole).Code)
 }
 
 // Apply stores the desired roles. It rejects the command with ErrMembersChanged if x.Version is not the current
@@ -99,10 +99,10 @@ func (x *SetDesiredRoles) Apply(m *Machine) (txn.Result, error) {
 		if version != x.Version {
 			return txn.Refuse(txn.ErrMembersChanged), nil
 		}
-		for _, w := range x.Wishes {
+		for _, w := range x.DesiredRoles {
 			err := m.Delete(desiredRoleKey(w.Node))
-			if w.Wish != WishNone {
-				err = m.Put(desiredRoleKey(w.Node), w.Wish.Code)
+			if w.DesiredRole != DesiredNone {
+				err = m.Put(desiredRoleKey(w.Node), w.DesiredRole.Code)
 			}
 			if err != nil {
 				return txn.Result{}, err

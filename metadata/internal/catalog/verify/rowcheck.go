@@ -379,7 +379,7 @@ func (k *rowCheck) desiredRole(key, value []byte) error {
 		var version uint64
 		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&version) })
 	}
-	var w topology.Wish
+	var w topology.DesiredRole
 	return codec.Decode(value, w.Code)
 }
 
