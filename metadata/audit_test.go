@@ -51,7 +51,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.MinimumVersions = acceptAllVersions{} })
 			setUpRegistry(t, c.nodes[0])
 			plantIndexRow(c)
 			c.takeDigest()
@@ -93,7 +93,7 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.MinimumVersions = acceptAllVersions{} })
 			setUpRegistry(t, c.nodes[0])
 			plantRow(c, "N0123456789abcdef", []byte{2})
 			c.takeDigest()
@@ -112,7 +112,7 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 
 func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.MinimumVersions = acceptAllVersions{} })
 	setUpRegistry(t, c.nodes[0])
 	plantIndexRow(c)
 	var backup bytes.Buffer

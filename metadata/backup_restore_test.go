@@ -79,7 +79,7 @@ func TestRestoredBackupIsACluster(t *testing.T) {
 
 func TestRestoreRecomputesAWrongCounter(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.MinimumVersions = acceptAllVersions{} })
 	setUpRegistry(t, c.nodes[0])
 	plantRow(c, "Bb", []byte{9, 9})
 	var backup bytes.Buffer

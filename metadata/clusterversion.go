@@ -14,19 +14,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// Pledges gives access to the minimum versions of nodes. A node's minimum version (its pledge) is a durable
+// MinimumVersions gives access to the minimum versions of nodes. A node's minimum version (its pledge) is a durable
 // promise never to run a release that does not support that cluster version. The cluster version determines which
 // data formats may be written. Every member raises its minimum version before the cluster version rises, so every
 // member can always read the log.
-type Pledges interface {
+type MinimumVersions interface {
 	// Own returns this node's minimum version.
 	Own() Version
 	// Ask makes a node, which may be this one, raise its minimum version to v. If that node's registry is open,
-	// the node must save the version through Raft.Pledge.
+	// the node must save the version through Raft.RaiseMinimumVersion.
 	Ask(ctx context.Context, node layout.NodeID, v Version) error
 }
 
-// fixedVersion is the default Pledges. It cannot raise minimum versions, so the cluster version never rises.
+// fixedVersion is the default MinimumVersions. It cannot raise minimum versions, so the cluster version never rises.
 type fixedVersion struct{}
 
 func (fixedVersion) Own() Version { return Version1 }
@@ -46,11 +46,11 @@ func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 // format to fall back to. A command needs no such call, because its version is checked when it is proposed.
 func (r *Raft) Require(v Version) error { return txn.Require(r.Version(), v) }
 
-// Pledge calls save, which must durably raise this node's minimum version. During the call, Pledge holds the lock
+// RaiseMinimumVersion calls save, which must durably raise this node's minimum version. During the call, RaiseMinimumVersion holds the lock
 // for membership changes. The lock is needed because a leader makes each joining node adopt the leader's minimum
 // version. Without the lock, this node could check a joining node against the old minimum version, and add it
 // after the minimum version had risen.
-func (r *Raft) Pledge(ctx context.Context, save func() error) error {
+func (r *Raft) RaiseMinimumVersion(ctx context.Context, save func() error) error {
 	done, err := r.changeServers(ctx)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 //   - The configuration entry follows the version entry, and the leader that adds the node already has the minimum
 //     version v. That leader first makes the node raise its minimum version to v too.
 //   - The leader that adds the node still has a minimum version below v, and so does not require v of the node.
-//     Because of the lock in Pledge, that leader appends the configuration entry before it raises its own minimum
+//     Because of the lock in RaiseMinimumVersion, that leader appends the configuration entry before it raises its own minimum
 //     version, and therefore before the version entry is proposed. Usually the configuration entry then precedes
 //     the version entry in the log, and the first case applies. Otherwise the configuration entry has a later term
 //     than the version entry. In that case, RaiseVersion runs on a deposed leader, and the version entry is never
@@ -119,7 +119,7 @@ func (r *Raft) askMinimumVersion(ctx context.Context, members []RaftMember, v Ve
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return errors.Join(fanout.Map(members, func(m RaftMember) error {
-		if err := r.cfg.Pledges.Ask(ctx, m.Node, v); err != nil {
+		if err := r.cfg.MinimumVersions.Ask(ctx, m.Node, v); err != nil {
 			return fmt.Errorf("node %s is not ready to finish the upgrade: %w", m.Node, err)
 		}
 		return nil
@@ -133,7 +133,7 @@ func (r *Raft) askNewcomer(ctx context.Context, node layout.NodeID, v Version) e
 	if v == Version1 || node == r.cfg.Node {
 		return nil
 	}
-	if err := r.cfg.Pledges.Ask(ctx, node, v); err != nil {
+	if err := r.cfg.MinimumVersions.Ask(ctx, node, v); err != nil {
 		r.log.Warn("a joining node has not confirmed that it supports the cluster version; upgrade it if it runs an older release", "peer", node, "version", v, "err", err)
 		return fmt.Errorf("%w: node %s must run the release of the other nodes to be a member: %w", ErrInvalid, node, err)
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// minVersions holds the durable minimum versions (see Pledges) of the nodes of a simulated cluster. A node may run
+// minVersions holds the durable minimum versions (see MinimumVersions) of the nodes of a simulated cluster. A node may run
 // an old release, which supports only Version1 and cannot raise its minimum version.
 type minVersions struct {
 	w      *world
@@ -33,7 +33,7 @@ type minVersions struct {
 
 func trackMinVersions(w *world) *minVersions {
 	p := &minVersions{w: w, old: map[layout.NodeID]bool{}, given: map[layout.NodeID]Version{}}
-	w.tune = func(c *Config) { c.Pledges = nodeMinVersions{p, c.Node} }
+	w.tune = func(c *Config) { c.MinimumVersions = nodeMinVersions{p, c.Node} }
 	return p
 }
 
@@ -82,7 +82,7 @@ func (p nodeMinVersions) Ask(ctx context.Context, node layout.NodeID, v Version)
 	}
 	for _, other := range p.w.running() {
 		if other.node.id == node {
-			return other.Pledge(ctx, func() error { return p.save(node, v) })
+			return other.RaiseMinimumVersion(ctx, func() error { return p.save(node, v) })
 		}
 	}
 	return p.save(node, v) // the node is not running in this cluster, for example because it is still joining

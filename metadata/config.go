@@ -79,9 +79,9 @@ type Config struct {
 	Peers Peers
 	Raft  StreamLayer
 
-	// Pledges reads and raises the minimum versions of nodes, which must rise before the cluster version can. If
+	// MinimumVersions reads and raises the minimum versions of nodes, which must rise before the cluster version can. If
 	// it is nil, the cluster version never rises.
-	Pledges Pledges
+	MinimumVersions MinimumVersions
 
 	// Timeout limits how long one operation waits for its result, including any elections. It applies a second
 	// time if the leader is being replaced. Default DefaultTimeout.
@@ -267,8 +267,8 @@ func (c Config) withDefaults() Config {
 	if c.SteppedDown == nil {
 		c.SteppedDown = func(string) {}
 	}
-	if c.Pledges == nil {
-		c.Pledges = fixedVersion{}
+	if c.MinimumVersions == nil {
+		c.MinimumVersions = fixedVersion{}
 	}
 	if c.fs == nil {
 		c.fs = disk.LinkFS{FS: vfs.Default}

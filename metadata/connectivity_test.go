@@ -88,7 +88,7 @@ func newWalledWorld(t *testing.T, nodes int) (*world, *firewall, []*process) {
 	versions := trackMinVersions(w)
 	w.tune = func(c *Config) {
 		walled := walledNode{c.Raft, c.Peers, wall, c.Node}
-		c.Raft, c.Peers, c.Pledges = walled, walled, nodeMinVersions{versions, c.Node}
+		c.Raft, c.Peers, c.MinimumVersions = walled, walled, nodeMinVersions{versions, c.Node}
 		c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
 	}
 	w.calm = weather{delay: time.Millisecond}

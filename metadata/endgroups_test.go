@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
-// acceptAllVersions implements Pledges for nodes that accept every minimum version.
+// acceptAllVersions implements MinimumVersions for nodes that accept every minimum version.
 type acceptAllVersions struct{}
 
 func (acceptAllVersions) Own() Version                                      { return Known }
@@ -30,7 +30,7 @@ func endEmptyGroups(t *testing.T, atOnce bool) {
 	var later atomic.Int64
 	c := newCluster(t, 1, func(cfg *Config) {
 		since := time.Now()
-		cfg.Pledges, cfg.elapsed = acceptAllVersions{}, func() time.Duration { return time.Since(since) + time.Duration(later.Load()) }
+		cfg.MinimumVersions, cfg.elapsed = acceptAllVersions{}, func() time.Duration { return time.Since(since) + time.Duration(later.Load()) }
 	})
 	r := c.leader()
 	setUpRegistry(t, r)
@@ -64,7 +64,7 @@ func endEmptyGroups(t *testing.T, atOnce bool) {
 // A scheme change first adds placement groups, and then sets the storage class to the new scheme. The leader may
 // retire the new, still unused groups between the two steps.
 func TestSetClassReportsEndedGroupsAsAConflict(t *testing.T) {
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+	c := newCluster(t, 1, func(cfg *Config) { cfg.MinimumVersions = acceptAllVersions{} })
 	r, ctx := c.leader(), t.Context()
 	setUpRegistry(t, r)
 	c.eventually("version 4", func() bool { return r.RaiseVersion(ctx, Version4) == nil })

@@ -18,7 +18,7 @@ func TestIndexWaitsForSpace(t *testing.T) {
 	var free atomic.Uint64
 	free.Store(1 << 30)
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Pledges, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
+		cfg.MinimumVersions, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
 		cfg.LowSpace, cfg.SpaceInterval = 1000, 5*time.Millisecond
 	})
 	n := c.follower()

@@ -417,7 +417,7 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 	if roles.Of[s.Node] == DesiredGone {
 		return ErrRemoved
 	}
-	minVersion := r.cfg.Pledges.Own()
+	minVersion := r.cfg.MinimumVersions.Own()
 	if err := r.askNewcomer(ctx, s.Node, minVersion); err != nil {
 		return err
 	}
@@ -431,7 +431,7 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 		// wraps ErrUnavailable, which means that the outcome is unknown.
 		return ErrFull
 	}
-	if r.cfg.Pledges.Own() != minVersion {
+	if r.cfg.MinimumVersions.Own() != minVersion {
 		// This leader's minimum version has risen since the call to askNewcomer, so the node may not support the
 		// new one. errNotLeader makes the caller retry, which asks the node again.
 		return errNotLeader

@@ -24,10 +24,10 @@ import (
 func mirrorIn(cfg *Config, dir string) {
 	cfg.Mirrors = Mirrors{Dirs: func() []string { return []string{dir} }}
 	cfg.MirrorInterval = 5 * time.Millisecond
-	cfg.Pledges = anyVersion{}
+	cfg.MinimumVersions = anyVersion{}
 }
 
-// anyVersion implements Pledges so that a cluster can raise its version.
+// anyVersion implements MinimumVersions so that a cluster can raise its version.
 type anyVersion struct{ fixedVersion }
 
 func (anyVersion) Ask(context.Context, layout.NodeID, Version) error { return nil }

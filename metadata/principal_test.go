@@ -36,7 +36,7 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 	t.Parallel()
 	var elapsed atomic.Int64
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Pledges, cfg.elapsed = acceptAllVersions{}, func() time.Duration { return time.Duration(elapsed.Load()) }
+		cfg.MinimumVersions, cfg.elapsed = acceptAllVersions{}, func() time.Duration { return time.Duration(elapsed.Load()) }
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 1, 10*time.Millisecond
 	})
 	leader, policy := c.setUpAccess()
@@ -107,7 +107,7 @@ func TestAccessCanBeRevokedInAFullRegistry(t *testing.T) {
 	var free atomic.Uint64
 	free.Store(1 << 30)
 	c := newCluster(t, 1, func(cfg *Config) {
-		cfg.Pledges, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
+		cfg.MinimumVersions, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
 		cfg.LowSpace, cfg.SpaceInterval = 1000, 5*time.Millisecond
 	})
 	n, policy := c.setUpAccess()

@@ -50,7 +50,7 @@ func runFaultyWorld(t *testing.T, nodes int, test func(*testing.T, *faultyWorld)
 		versions := trackMinVersions(w.world)
 		w.tune = func(c *Config) {
 			h, port := w.of(c.Node), faultyPort{c.Raft, c.Peers, w, c.Node}
-			c.Raft, c.Peers, c.Pledges, c.openLog = port, port, nodeMinVersions{versions, c.Node}, h.slow(c.openLog)
+			c.Raft, c.Peers, c.MinimumVersions, c.openLog = port, port, nodeMinVersions{versions, c.Node}, h.slow(c.openLog)
 			c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
 			c.Busy, c.DriveBusy = h.overloaded.Load, h.busy.Load
 			c.SteppedDown = func(reason string) { h.reasons <- reason }

@@ -25,7 +25,7 @@ type loneRegistry struct {
 
 func newLoneRegistry(t *testing.T) *loneRegistry {
 	c := newCluster(t, 1, func(cfg *Config) {
-		cfg.Archive, cfg.Pledges = true, acceptAllVersions{}
+		cfg.Archive, cfg.MinimumVersions = true, acceptAllVersions{}
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 1<<30, 4, time.Hour
 	})
 	l := &loneRegistry{cluster: c, n: c.nodes[0]}

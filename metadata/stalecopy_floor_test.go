@@ -14,7 +14,7 @@ func newWorldWithoutMarks(t *testing.T, nodes int) (*world, []*virtualNode) {
 	w.solid, w.forked = true, true
 	versions := trackMinVersions(w)
 	w.tune = func(c *Config) {
-		c.Pledges, c.HeartbeatTimeout, c.MarksInterval = nodeMinVersions{versions, c.Node}, DefaultHeartbeatTimeout, time.Hour
+		c.MinimumVersions, c.HeartbeatTimeout, c.MarksInterval = nodeMinVersions{versions, c.Node}, DefaultHeartbeatTimeout, time.Hour
 	}
 	w.calm = weather{delay: time.Millisecond}
 	w.net.setWeather(w.calm)

@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
-// minVersions implements metadata.Pledges, through which the registry reads and raises the minimum versions of
-// nodes. "Pledge" is the API's name for a minimum version.
+// minVersions implements metadata.MinimumVersions, through which the registry reads and raises the minimum versions of
+// nodes. "RaiseMinimumVersion" is the API's name for a minimum version.
 //
 // The cluster version determines which data formats may be written. A node's minimum version is its durable
 // promise to run only releases that support at least that cluster version. The minimum version is stored in
@@ -78,7 +78,7 @@ func (a *Agent) setMinVersion(ctx context.Context, req formRequest) error {
 	if a.unusable.Load() != nil && req.Kind == formMinVersion && !req.Raises {
 		// This node's registry is damaged, and the node is asking to rejoin with an empty copy (see
 		// awaitRecovery). The leader adds the node only after the node has raised its minimum version to the
-		// current cluster version. The call to registry.Pledge below is not needed in this case, because a node
+		// current cluster version. The call to registry.RaiseMinimumVersion below is not needed in this case, because a node
 		// without a registry cannot lead or add members.
 		return a.formation.setMinVersion(req, req.Version)
 	}
@@ -86,11 +86,11 @@ func (a *Agent) setMinVersion(ctx context.Context, req formRequest) error {
 	if member == nil {
 		// This node is starting. It may already have opened its registry, so it may become the leader at any
 		// moment. A leader requires each new member to accept the leader's own minimum version, so that version
-		// must not change while a member is being added. Only registry.Pledge can prevent such a change, and the
+		// must not change while a member is being added. Only registry.RaiseMinimumVersion can prevent such a change, and the
 		// registry is not accessible here until a.member is set.
 		return calls.ErrStarting
 	}
-	return member.registry.Pledge(ctx, func() error { return a.formation.setMinVersion(req, member.registry.Version()) })
+	return member.registry.RaiseMinimumVersion(ctx, func() error { return a.formation.setMinVersion(req, member.registry.Version()) })
 }
 
 // setMinVersion validates a formMinVersion or formHold request, and saves the change in node.json. version is the

@@ -25,7 +25,7 @@ func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming 
 	id, versions := a.cfg.Dir.Identity(), &minVersions{agent: a}
 	cfg.Dir, cfg.Existing = filepath.Join(a.cfg.Dir.cfg.Path, datadir.RegistryDir), true
 	cfg.Node, cfg.Generation, cfg.Cluster = id.Node, id.CurrentGeneration(), id.Cluster
-	cfg.Peers, cfg.Pledges = peer.Registry{Client: a.registryPeers()}, versions
+	cfg.Peers, cfg.MinimumVersions = peer.Registry{Client: a.registryPeers()}, versions
 	a.registryConfig = cfg
 	if err := a.makeRegistry(cfg, firstDrive); err != nil {
 		return nil, err

@@ -101,7 +101,7 @@ func awaitsRetirement(former admin.NodeRef) string {
 }
 
 // survey asks every member for its release, the newest version that it supports (Knows), its minimum version
-// (Pledged) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
+// (MinimumVersion) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
 // respond. Former identities (see package former) are left out.
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}

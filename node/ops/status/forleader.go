@@ -53,7 +53,7 @@ func disksIn(r Report) map[layout.DriveID]string {
 // ForUpgrade asks a node for its release and versions. Knows is 0 if it does not respond.
 func (cl *Cluster) ForUpgrade(ctx context.Context, node layout.NodeID) (m admin.UpgradeMember) {
 	if s := cl.Try(ctx, node); s != nil {
-		m.Program, m.Knows, m.Pledged, m.Holds = s.Version, s.Knows, s.Pledged, s.Holds
+		m.Program, m.Knows, m.Pledged, m.Holds = s.Version, s.Knows, s.MinimumVersion, s.Holds
 	}
 	return m
 }

@@ -50,13 +50,13 @@ type Report struct {
 	Certificate *admin.Certificate `json:"certificate,omitempty"`
 	Backup      *admin.Backup      `json:"backup,omitempty"`
 
-	// Knows is the highest cluster version that the node's binary supports. Pledged is the node's minimum version:
+	// Knows is the highest cluster version that the node's binary supports. MinimumVersion is the node's minimum version:
 	// the node has promised to run only binaries that support at least that cluster version. Holds is true while
 	// an operator has set the upgrade hold on the node, which keeps the minimum version, and so the cluster
 	// version, from rising.
-	Knows   metadata.Version `json:"knows"`
-	Pledged metadata.Version `json:"pledged"`
-	Holds   bool             `json:"holds,omitempty"`
+	Knows          metadata.Version `json:"knows"`
+	MinimumVersion metadata.Version `json:"pledged"`
+	Holds          bool             `json:"holds,omitempty"`
 
 	Seals string `json:"seals,omitempty"` // ID of the key-encryption key with which the node encrypts new secrets
 
@@ -98,7 +98,7 @@ func (rp *Reporter) Own() Report {
 	id, agent := rp.cfg.Dir.Identity(), rp.cfg.Agent
 	s := Report{
 		Version: version.String(), Clock: rp.cfg.Now(), GossipPort: rp.cfg.Calls.Gossip.Port(), S3Listen: rp.cfg.Servers.Addrs().S3,
-		Knows: metadata.Known, Pledged: agent.MinVersion(), Holds: id.Held, RestoreHold: id.RestoreHold,
+		Knows: metadata.Known, MinimumVersion: agent.MinVersion(), Holds: id.Held, RestoreHold: id.RestoreHold,
 		Damage: agent.Damage(), Outdated: agent.Outdated(), OtherHistory: agent.Quarantined(),
 		Queue: new(rp.queueStatus()), SlowPeers: rp.cfg.Calls.Peers.Links().SlowPeers(), Seals: rp.cfg.Ring.First(),
 		Certificate: rp.cfg.Servers.CertificateStatus(), Hardware: rp.cfg.Drives.Hardware(), DataDir: rp.cfg.DataDir,
