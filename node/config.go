@@ -100,7 +100,7 @@ type Config struct {
 
 	// PeerTLS selects whether nodes use mutual TLS with each other: "on", "off" or "auto". TLS must be on for all
 	// nodes or for none. The default, "auto", means "on" for a node that joined with a join token (see
-	// Invitation). For any other node, it means "off" if PeerListen is a loopback address, and "on" if it is not.
+	// JoinToken). For any other node, it means "off" if PeerListen is a loopback address, and "on" if it is not.
 	PeerTLS string
 
 	// Advertise is the host name or IP address at which other nodes reach this node. Default: the host in
@@ -131,7 +131,7 @@ type Config struct {
 	// fields and ClusterSecret are required, except in these cases:
 	//
 	//   - The values are already saved in DataDir.
-	//   - Invitation supplies the values.
+	//   - JoinToken supplies the values.
 	//   - The node bootstraps a cluster alone, and ClusterSecret is empty. The node then generates and saves the
 	//     missing values, and also SealingKeys if that field is empty.
 	AccessKeyID, SecretAccessKey string
@@ -171,9 +171,9 @@ type Config struct {
 	// the same on every node. See AccessKeyID for when it is required.
 	ClusterSecret string
 
-	// Invitation holds the secrets and seeds of the cluster to join. To obtain it, call Accept with a join token
+	// JoinToken holds the secrets and seeds of the cluster to join. To obtain it, call Accept with a join token
 	// that a member of that cluster has issued. The node uses these values for the fields that are not set in this
-	// Config, and saves them in DataDir. Invitation has no effect on a node that already belongs to a cluster.
+	// Config, and saves them in DataDir. JoinToken has no effect on a node that already belongs to a cluster.
 	Invitation *datadir.Secrets
 
 	// AdminToken is the bearer token of the admin API. It is required unless AdminListen is a loopback address or
@@ -421,7 +421,7 @@ type Config struct {
 	Now     func() time.Time
 
 	// Greet, if not nil, shows the operator the access keys of a new node. It is called only on a node that
-	// generated its cluster secret or received it through Invitation. The call is made when the node is ready, or
+	// generated its cluster secret or received it through JoinToken. The call is made when the node is ready, or
 	// after five seconds if the node is still not ready. If Greet returns an error, it is called again at the next
 	// start. After Greet has succeeded, it is never called again.
 	Greet func(Greeting) error

@@ -17,7 +17,7 @@ import (
 
 // This file determines a node's secrets: the root access key, the cluster secret and the key-encryption keys
 // (SealingKeys). The secrets need not be configured. A node that bootstraps a cluster alone generates them. A node
-// that joins with a join token receives them from the cluster, in Config.Invitation. In both cases, the node saves
+// that joins with a join token receives them from the cluster, in Config.JoinToken. In both cases, the node saves
 // the secrets in secrets.json in the data directory. A configured value takes precedence over a saved value.
 
 // withSecrets returns a copy of c whose unset secrets are filled in from secrets.json. That file can also supply
@@ -155,10 +155,10 @@ func missingSecrets(dir string) error {
 		path, datadir.RestoreAdvice(dir, datadir.SecretsFile))
 }
 
-// newSecrets returns the secrets for a node that has no cluster yet. If Invitation is set, the result is the
+// newSecrets returns the secrets for a node that has no cluster yet. If JoinToken is set, the result is the
 // secrets of the invitation, and ok is true.
 //
-// Without an Invitation, newSecrets returns the secrets in `saved`, with a generated value for each missing
+// Without an JoinToken, newSecrets returns the secrets in `saved`, with a generated value for each missing
 // secret. ok is then true only if the node bootstraps a cluster alone: it has no configured cluster secret, has no
 // seeds, and expects no other nodes. Any other node must not use generated secrets, because all nodes of a cluster
 // need the same secrets.

@@ -63,7 +63,7 @@ func (c *core) greet(ctx context.Context) error {
 		return nil
 	}
 	g.OneCopy = admin.CountGroups(c.view.Current()).Empty > 0
-	if i, err := c.agent.NewInvitation(membership.InvitationLifetime); err == nil {
+	if i, err := c.agent.NewJoinToken(membership.JoinTokenLifetime); err == nil {
 		g.Invite = &i
 	}
 	if err == nil {

@@ -16,7 +16,7 @@ import (
 // member, and receives the secrets in return.
 
 // Accept presents a join token to the node at address. It returns the secrets of that node's cluster, and the
-// seeds, which are the gossip addresses through which to join. To join the cluster, set Config.Invitation to the
+// seeds, which are the gossip addresses through which to join. To join the cluster, set Config.JoinToken to the
 // result. address is a host or a URL. Its port is optional, and defaults to 7071, the port for requests from other
 // nodes.
 func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error) {
@@ -36,7 +36,7 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 // IssuedToken reports whether a join token was made with the cluster secret of the node that c configures. It
 // ignores whether the token has expired, and contacts no node.
 func (c Config) IssuedToken(token string) (bool, error) {
-	given, err := peer.ParseInvitation(token)
+	given, err := peer.ParseJoinToken(token)
 	if err != nil {
 		return false, err
 	}
@@ -46,6 +46,6 @@ func (c Config) IssuedToken(token string) (bool, error) {
 	if c.ClusterSecret == "" {
 		return false, cmp.Or(missingSecrets(c.DataDir), errors.New("cluster_secret is not set"))
 	}
-	own, err := peer.NewInvitation(c.ClusterSecret, given.Until())
+	own, err := peer.NewJoinToken(c.ClusterSecret, given.Until())
 	return own == given, err
 }

@@ -146,7 +146,7 @@ func (n *Node) open() error {
 
 // openDir locks the data directory and reads the node's identity. It fills in the node's name and secrets in n.cfg
 // from the values that are saved in the directory. A new node has no saved values. Its name defaults to the host
-// name, and it may generate its secrets or take them from Config.Invitation; see Config.withSecrets.
+// name, and it may generate its secrets or take them from Config.JoinToken; see Config.withSecrets.
 func (n *Node) openDir() error {
 	if err := datadir.Make(n.cfg.DataDir); err != nil {
 		return err

@@ -187,7 +187,7 @@ func (s *service) invite(cmd *cobra.Command, cfg serveConfig, address, token str
 			return err
 		}
 	}
-	return s.account.do(func() error { return saveInvitation(c.DataDir, got) })
+	return s.account.do(func() error { return saveJoinToken(c.DataDir, got) })
 }
 
 // secretsToSave returns the invitation without the secrets that are configured.
@@ -197,8 +197,8 @@ func secretsToSave(c node.Config) datadir.Secrets {
 	})
 }
 
-// saveInvitation leaves the secrets of a node that has a cluster as they are.
-func saveInvitation(dir string, secrets datadir.Secrets) error {
+// saveJoinToken leaves the secrets of a node that has a cluster as they are.
+func saveJoinToken(dir string, secrets datadir.Secrets) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

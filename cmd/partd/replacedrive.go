@@ -109,7 +109,7 @@ func replaceDrive(cmd *cobra.Command, environ []string, q replace.Request) error
 		if err != nil {
 			return err
 		}
-		return user.do(func() error { return saveInvitation(cfg.DataDir, secretsToSave(invited)) })
+		return user.do(func() error { return saveJoinToken(cfg.DataDir, secretsToSave(invited)) })
 	}
 	return c.Run(cmd.Context())
 }

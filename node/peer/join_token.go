@@ -22,21 +22,21 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Invitation is a join token. It lets a machine that does not have the cluster's secrets request them from a node.
+// JoinToken is a join token. It lets a machine that does not have the cluster's secrets request them from a node.
 // A token is derived from the cluster secret and the token's expiry time, so every node can verify a token and no
 // node has to store it.
 //
 // The joining machine and the node prove to each other that they know the token. Each presents a TLS certificate
 // that is signed with a key derived from the token. The token therefore also authenticates the cluster to the
 // joining machine. See "Join tokens" in DESIGN.md.
-type Invitation struct {
+type JoinToken struct {
 	until uint32 // expiry, as Unix time in minutes
 	key   [17]byte
 }
 
-// NewInvitation derives a join token from the cluster secret. The token expires at the given time, rounded down to
+// NewJoinToken derives a join token from the cluster secret. The token expires at the given time, rounded down to
 // the minute.
-func NewInvitation(secret string, until time.Time) (i Invitation, err error) {
+func NewJoinToken(secret string, until time.Time) (i JoinToken, err error) {
 	i.until = uint32(until.Unix() / 60)
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore invitation 1 "+strconv.Itoa(int(i.until)), len(i.key))
 	copy(i.key[:], key)
@@ -44,61 +44,61 @@ func NewInvitation(secret string, until time.Time) (i Invitation, err error) {
 }
 
 // Until returns when the token expires.
-func (i Invitation) Until() time.Time { return time.Unix(60*int64(i.until), 0) }
+func (i JoinToken) Until() time.Time { return time.Unix(60*int64(i.until), 0) }
 
 // The text form of a token is one word of lower-case letters and digits, so that it is easy to copy whole. It is
 // invitationMark followed by the base32 encoding of the expiry (4 bytes), the key, and a CRC-32C of both.
 const (
-	invitationMark = "join"
-	invitationSize = 4 + len(Invitation{}.key) + 4 // a multiple of 5, so the last base32 character has no unused bits
+	joinTokenMark = "join"
+	joinTokenSize = 4 + len(JoinToken{}.key) + 4 // a multiple of 5, so the last base32 character has no unused bits
 )
 
-var errInvitation = errors.New("invalid join token: copy the whole token, or create one with \"partctl node invite\"")
+var errJoinToken = errors.New("invalid join token: copy the whole token, or create one with \"partctl node invite\"")
 
-func invitationEncoding() *base32.Encoding {
+func joinTokenEncoding() *base32.Encoding {
 	return base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 }
 
-func (i Invitation) String() string {
+func (i JoinToken) String() string {
 	b := append(binary.BigEndian.AppendUint32(nil, i.until), i.key[:]...)
-	return invitationMark + invitationEncoding().EncodeToString(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))))
+	return joinTokenMark + joinTokenEncoding().EncodeToString(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))))
 }
 
-// ParseInvitation parses the output of String. It ignores white space, in case a terminal has wrapped the line.
-func ParseInvitation(text string) (i Invitation, err error) {
+// ParseJoinToken parses the output of String. It ignores white space, in case a terminal has wrapped the line.
+func ParseJoinToken(text string) (i JoinToken, err error) {
 	word := strings.Join(strings.Fields(text), "")
-	b, err := invitationEncoding().DecodeString(strings.TrimPrefix(word, invitationMark))
-	if err != nil || len(b) != invitationSize {
-		return i, errInvitation
+	b, err := joinTokenEncoding().DecodeString(strings.TrimPrefix(word, joinTokenMark))
+	if err != nil || len(b) != joinTokenSize {
+		return i, errJoinToken
 	}
 	i.until = binary.BigEndian.Uint32(b)
 	copy(i.key[:], b[4:])
 	if i.String() != word {
-		return i, errInvitation
+		return i, errJoinToken
 	}
 	return i, nil
 }
 
-// invitationName is the suffix of the TLS server name that a joining machine requests. The full name is the
+// joinTokenName is the suffix of the TLS server name that a joining machine requests. The full name is the
 // token's expiry followed by this suffix. The node reads the expiry from the name, and derives the token from the
 // expiry and the cluster secret. The certificates of both ends contain the full name.
-const invitationName = ".invitation.partstore"
+const joinTokenName = ".invitation.partstore"
 
-func (i Invitation) name() string { return strconv.Itoa(int(i.until)) + invitationName }
+func (i JoinToken) name() string { return strconv.Itoa(int(i.until)) + joinTokenName }
 
-func (i Invitation) issuer(self layout.NodeID) (*issuer, error) {
+func (i JoinToken) issuer(self layout.NodeID) (*issuer, error) {
 	return newIssuer(self, i.name(), string(i.key[:]))
 }
 
 // invited derives the join token that belongs to a TLS server name. ok is false if the name is not a token's name,
 // or if this server does not accept join requests.
-func (s *Server) invited(name string) (i Invitation, ok bool) {
-	until, ok := strings.CutSuffix(name, invitationName)
+func (s *Server) invited(name string) (i JoinToken, ok bool) {
+	until, ok := strings.CutSuffix(name, joinTokenName)
 	minutes, err := strconv.ParseUint(until, 10, 32)
 	if !ok || err != nil || s.cfg.Invited == nil {
 		return i, false
 	}
-	i, err = NewInvitation(s.cfg.Secret, time.Unix(60*int64(minutes), 0))
+	i, err = NewJoinToken(s.cfg.Secret, time.Unix(60*int64(minutes), 0))
 	return i, err == nil
 }
 
@@ -122,7 +122,7 @@ func (s *Server) serveInvited(w http.ResponseWriter, r *http.Request) {
 
 // Accept uses the token to send a join request to the node at addr, and returns the response of that node's
 // ServerConfig.Invited. It returns ErrUnauthorized if the token is not from that node's cluster.
-func (i Invitation) Accept(ctx context.Context, addr string, request []byte) ([]byte, error) {
+func (i JoinToken) Accept(ctx context.Context, addr string, request []byte) ([]byte, error) {
 	certs, err := i.issuer(layout.NewNodeID()) // certificates need a node ID, and this machine has none yet
 	if err != nil {
 		return nil, err

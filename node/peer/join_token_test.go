@@ -14,9 +14,9 @@ import (
 
 var soon = time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC)
 
-func invitation(t *testing.T, secret string) Invitation {
+func joinToken(t *testing.T, secret string) JoinToken {
 	t.Helper()
-	i, err := NewInvitation(secret, soon)
+	i, err := NewJoinToken(secret, soon)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func startHost(t *testing.T, encrypt bool) string {
 }
 
 func TestAJoinTokenAllowsOnlyJoinRequests(t *testing.T) {
-	addr, i := startHost(t, true), invitation(t, tlsSecret)
+	addr, i := startHost(t, true), joinToken(t, tlsSecret)
 	if response, err := i.Accept(t.Context(), addr, []byte("guest")); err != nil || string(response) != "welcome, guest" {
 		t.Errorf("Accept = %q, %v", response, err)
 	}
@@ -64,7 +64,7 @@ func TestAJoinTokenAllowsOnlyJoinRequests(t *testing.T) {
 	if _, err := i.Accept(t.Context(), addr, []byte("no")); !errors.As(err, &refused) || refused.Code != "ended" {
 		t.Errorf("a refusal is %v", err)
 	}
-	if _, err := invitation(t, "another secret!!").Accept(t.Context(), addr, nil); !errors.Is(err, ErrUnauthorized) {
+	if _, err := joinToken(t, "another secret!!").Accept(t.Context(), addr, nil); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("with the invitation of another cluster: %v", err)
 	}
 	if _, err := i.Accept(t.Context(), startHost(t, false), nil); !errors.Is(err, ErrUnreachable) {
@@ -101,8 +101,8 @@ func TestAJoinTokenAllowsOnlyJoinRequests(t *testing.T) {
 	}
 }
 
-func FuzzParseInvitation(f *testing.F) {
-	i, err := NewInvitation(tlsSecret, soon)
+func FuzzParseJoinToken(f *testing.F) {
+	i, err := NewJoinToken(tlsSecret, soon)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func FuzzParseInvitation(f *testing.F) {
 	f.Add(i.String()[1:])
 	f.Add(strings.ToUpper(i.String()))
 	f.Fuzz(func(t *testing.T, text string) {
-		i, err := ParseInvitation(text)
+		i, err := ParseJoinToken(text)
 		if word := strings.Join(strings.Fields(text), ""); err == nil && i.String() != word {
 			t.Errorf("%q is taken for %s", text, i)
 		}

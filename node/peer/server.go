@@ -59,7 +59,7 @@ type ServerConfig struct {
 	// FormationCalls are additional services that nodes may also call before they have joined a cluster.
 	FormationCalls map[string]Handler
 
-	// Invited handles a request from a machine that has a join token (see Invitation). `until` is the token's
+	// Invited handles a request from a machine that has a join token (see JoinToken). `until` is the token's
 	// expiry, which Invited must check. Join requests are accepted only over TLS. Default: join requests are
 	// refused.
 	Invited func(ctx context.Context, until time.Time, request []byte) ([]byte, error)

@@ -140,7 +140,7 @@ func certificateIDs(state tls.ConnectionState) (node layout.NodeID, cluster layo
 // tlsConfig returns the server's TLS configuration. Other nodes are authenticated with certs, whose CA key is
 // derived from the cluster secret.
 //
-// A machine that wants to join the cluster has no cluster secret yet, but only a join token (see Invitation). It
+// A machine that wants to join the cluster has no cluster secret yet, but only a join token (see JoinToken). It
 // requests a TLS server name that contains the token's expiry. From that expiry and the cluster secret,
 // Server.invited derives the same token. Both ends of that connection then use a CA key that is derived from the
 // token.

@@ -86,15 +86,15 @@ func startCluster(t *testing.T, top topology, settings ...string) *cluster {
 }
 
 // join starts the node with the command in the output of "partctl node invite".
-func (m *machine) join(invitation string) {
+func (m *machine) join(joinToken string) {
 	m.c.t.Helper()
-	for _, words := range commandsIn(invitation) {
+	for _, words := range commandsIn(joinToken) {
 		if words[1] == "join" {
 			m.launch(append(words, "--data-dir", m.dataDir())...)
 			return
 		}
 	}
-	m.c.t.Fatalf("no join command in:\n%s", invitation)
+	m.c.t.Fatalf("no join command in:\n%s", joinToken)
 }
 
 func (c *cluster) node(i int) *machine { return c.machines[i-1] }

@@ -26,11 +26,11 @@ func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
 				c := startCluster(t, threeNodes, fmt.Sprint("PARTSTORE_OUT_GRACE=", grace))
 				c.store(smallObjects(10)...)
 				first, m := c.node(1), c.node(3)
-				invitation, dead := first.must("partctl node invite"), c.driveOn(m, m.drives[0]).ID
+				joinToken, dead := first.must("partctl node invite"), c.driveOn(m, m.drives[0]).ID
 				lost := time.Now()
 				m.lose()
 				m.drives[0].replace()
-				m.join(invitation)
+				m.join(joinToken)
 				if grace > waitTimeout {
 					m.awaitReport("already has an offline node named node3")
 					c.await("the drive is marked dead", func() error { // the dead node may have been the leader

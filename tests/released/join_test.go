@@ -27,13 +27,13 @@ func refusesJoin(t *testing.T, old programs) {
 	env := []string{"PARTSTORE_PEER_TLS=on", "PARTSTORE_ADMIN_TOKEN=the-token-of-the-join-test"}
 	c := start(t, testprocess.Config{Partd: today.partd, Dir: t.TempDir(), Nodes: 1, Env: env})
 	c.rises(today.knows)
-	invitation, err := c.Admin(1).Invite(t.Context(), time.Hour)
+	joinToken, err := c.Admin(1).Invite(t.Context(), time.Hour)
 	c.Must(err)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	dir := t.TempDir()
-	out, err := exec.CommandContext(ctx, old.partd, "join", invitation.Address, "--token", invitation.Token, "--data-dir", dir).CombinedOutput()
+	out, err := exec.CommandContext(ctx, old.partd, "join", joinToken.Address, "--token", joinToken.Token, "--data-dir", dir).CombinedOutput()
 	if saved, _ := os.ReadDir(dir); err == nil || len(saved) > 0 || !strings.Contains(string(out), "too old for cluster version") {
 		t.Errorf("join: %v, and it saved %v\n%s", err, saved, out)
 	}

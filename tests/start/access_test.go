@@ -47,7 +47,7 @@ func TestOnlyRootAndTheServiceAccountChangeANewCluster(t *testing.T) {
 	const create, refusal = "key create usr-root", "only root and the account that runs partd"
 
 	first := m.as(service, "partd", "serve", "--data-dir", m.dir)
-	invitation := first.invitation()
+	joinToken := first.joinToken()
 	for _, uid := range []uint32{0, service} {
 		expect(m, uid, create, 0, "")
 		expect(m, uid, create+" --token-file "+wrong, 0, "")
@@ -57,7 +57,7 @@ func TestOnlyRootAndTheServiceAccountChangeANewCluster(t *testing.T) {
 	expect(m, stranger, "node list", 0, m.identity().Name)
 	expect(m, stranger, "overview -o json", 0, m.identity().Name)
 
-	all[1].start(all[1].command(invitation)).joined()
+	all[1].start(all[1].command(joinToken)).joined()
 	expect(all[1], stranger, create, 4, refusal)
 
 	first.Stop(syscall.SIGTERM)

@@ -43,9 +43,9 @@ type movable struct {
 
 func growMovable(all []machine) *movable {
 	c := &movable{nodes: []*process{all[0].partd("serve")}, addrs: []string{all[0].addr()}}
-	invitation := c.nodes[0].invitation()
+	joinToken := c.nodes[0].joinToken()
 	for _, m := range all[1:] {
-		p := m.start(m.command(invitation))
+		p := m.start(m.command(joinToken))
 		p.joined()
 		c.nodes, c.addrs = append(c.nodes, p), append(c.addrs, m.addr())
 	}

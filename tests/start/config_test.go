@@ -44,7 +44,7 @@ func TestConfigReachesNodesThatJoinAndReturn(t *testing.T) {
 	a.config(0, "unset heal_interval")
 	a.ctl(0, words("node", "invite"),
 		"s3_region: first", `backup_interval: the cluster value is "5h"`, "heal_interval: the cluster value was unset")
-	second := b.start(b.command(first.invitation() + " --name b"))
+	second := b.start(b.command(first.joinToken() + " --name b"))
 	second.wantRegion(root, "first")
 
 	second.serving().Stop(syscall.SIGTERM)
@@ -69,10 +69,10 @@ func TestConfigWithoutAQuorum(t *testing.T) {
 	all := machines(t, 2)
 	a, b := all[0], all[1]
 	first := a.partd("serve").serving()
-	invitation := first.invitation()
+	joinToken := first.joinToken()
 	first.Stop(syscall.SIGTERM)
 	first = a.partd("serve", "--cors-origins", "https://app.example.com").serving() // the use of the token promotes this
-	second := b.start(b.command(invitation)).serving()
+	second := b.start(b.command(joinToken)).serving()
 	second.Stop(syscall.SIGTERM)
 	first.Stop(syscall.SIGTERM)
 

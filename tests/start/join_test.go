@@ -36,8 +36,8 @@ func (p *process) greeted() {
 	p.Eventually("a greeting", func() bool { return strings.Contains(p.Stdout.String(), "partctl node invite") })
 }
 
-// invitation is the command for further machines, obtained as a new node's greeting says.
-func (p *process) invitation() string {
+// joinToken is the command for further machines, obtained as a new node's greeting says.
+func (p *process) joinToken() string {
 	p.m.t.Helper()
 	p.greeted()
 	out, status := p.m.ask("node", "invite")
@@ -89,10 +89,10 @@ func TestOneCommandAddsAMachine(t *testing.T) {
 	testtier.Slow(t)
 	all := machines(t, 3)
 	first := all[0].partd("serve")
-	invitation := first.invitation()
+	joinToken := first.joinToken()
 	running := []*process{first}
 	for _, m := range all[1:] {
-		p := m.start(m.command(invitation))
+		p := m.start(m.command(joinToken))
 		p.joined()
 		running = append(running, p)
 	}
@@ -127,9 +127,9 @@ func TestTheFirstNodeStartsBeforeItsNetwork(t *testing.T) {
 	}
 	address("del")
 	first := all[0].partd("serve")
-	invitation := strings.Replace(first.invitation(), "127.0.0.1", all[0].addr(), 1)
+	joinToken := strings.Replace(first.joinToken(), "127.0.0.1", all[0].addr(), 1)
 	address("add")
-	second := all[1].start(all[1].command(invitation))
+	second := all[1].start(all[1].command(joinToken))
 	second.joined()
 	first.Eventually("with the other", func() bool { return all[0].alive() == 2 })
 }
@@ -138,8 +138,8 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 	testtier.Slow(t)
 	all := machines(t, 3)
 	own, other := all[0].partd("serve"), all[1].partd("serve")
-	invitation, foreign := own.invitation(), other.invitation()
-	token := line(invitation, "--token")
+	joinToken, foreign := own.joinToken(), other.joinToken()
+	token := line(joinToken, "--token")
 	token, _, _ = strings.Cut(token, " ")
 	wrong := token[:9] + "a" + token[10:]
 	if wrong == token {
@@ -149,19 +149,19 @@ func TestTokensThatLetNobodyIn(t *testing.T) {
 	if err := json.Unmarshal([]byte(all[0].file(datadir.SecretsFile)), &secrets); err != nil {
 		t.Fatal(err)
 	}
-	late, err := peer.NewInvitation(secrets.ClusterSecret, time.Now().Add(-time.Hour))
+	late, err := peer.NewJoinToken(secrets.ClusterSecret, time.Now().Add(-time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}
 	guest := all[2]
 	for _, tc := range []struct{ name, command, says string }{
-		{"ended", strings.Replace(invitation, token, late.String(), 1), "the join token expired at"},
+		{"ended", strings.Replace(joinToken, token, late.String(), 1), "the join token expired at"},
 		{"belongs to another cluster", strings.Replace(foreign, all[1].addr(), all[0].addr(), 1), "belongs to another cluster"},
-		{"cut off", strings.Replace(invitation, token, token[:len(token)-1], 1), "invalid join token"},
-		{"with a wrong letter", strings.Replace(invitation, token, wrong, 1), "invalid join token"},
-		{"none", strings.Replace(invitation, "--token "+token, "", 1), "partctl node invite"},
-		{"for a port of clients", strings.Replace(invitation, all[0].addr(), "http://"+all[0].addr()+":7070", 1), "check that it is the peer port"},
-		{"for nobody", strings.Replace(invitation, all[0].addr(), all[0].addr()+":1", 1), "refused"},
+		{"cut off", strings.Replace(joinToken, token, token[:len(token)-1], 1), "invalid join token"},
+		{"with a wrong letter", strings.Replace(joinToken, token, wrong, 1), "invalid join token"},
+		{"none", strings.Replace(joinToken, "--token "+token, "", 1), "partctl node invite"},
+		{"for a port of clients", strings.Replace(joinToken, all[0].addr(), "http://"+all[0].addr()+":7070", 1), "check that it is the peer port"},
+		{"for nobody", strings.Replace(joinToken, all[0].addr(), all[0].addr()+":1", 1), "refused"},
 	} {
 		p := guest.start(guest.command(tc.command))
 		if status := p.Wait(); status == 0 || !strings.Contains(p.Stderr.String(), tc.says) {
@@ -186,9 +186,9 @@ func TestJoinDoesNotStartASeparateCluster(t *testing.T) {
 	testtier.Slow(t)
 	all := machines(t, 2)
 	old := all[0].partd("serve")
-	invitation := strings.Replace(old.invitation(), all[0].addr(), all[1].addr(), 1)
+	joinToken := strings.Replace(old.joinToken(), all[0].addr(), all[1].addr(), 1)
 	old.Stop(syscall.SIGTERM)
-	p := all[0].start(all[0].command(invitation))
+	p := all[0].start(all[0].command(joinToken))
 	if status := p.Wait(); status == 0 || !strings.Contains(p.Stderr.String(), "already holds a cluster of one node") {
 		t.Errorf("status %d: %s", status, p.Stderr.String())
 	}
@@ -204,25 +204,25 @@ func TestJoiningIsKilled(t *testing.T) {
 		t.Run("", func(t *testing.T) {
 			all := machines(t, 2)
 			first := all[0].partd("serve")
-			invitation, guest := first.invitation(), all[1]
+			joinToken, guest := first.joinToken(), all[1]
 			for range 4 {
-				p := guest.again(invitation)
+				p := guest.again(joinToken)
 				time.Sleep(time.Duration(rnd.Int64N(int64(1200 * time.Millisecond))))
 				p.Stop(syscall.SIGKILL)
 				if id := guest.identity(); !id.Cluster.IsZero() && id.Cluster != all[0].identity().Cluster {
 					t.Fatalf("it is of cluster %s", id.Cluster)
 				}
 			}
-			p := guest.again(invitation)
+			p := guest.again(joinToken)
 			p.Eventually("with the other", func() bool { return guest.alive() == 2 })
 		})
 	}
 }
 
 // again starts a node that is to join.
-func (m machine) again(invitation string) *process {
+func (m machine) again(joinToken string) *process {
 	if m.file(datadir.SecretsFile) != "" {
 		return m.partd("serve")
 	}
-	return m.start(m.command(invitation))
+	return m.start(m.command(joinToken))
 }

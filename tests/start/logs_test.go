@@ -57,9 +57,9 @@ func TestLogsTellAFailureFromAShutdown(t *testing.T) {
 	}
 	serve := func(i int) *process { return all[i].partd(append([]string{"serve"}, flags(i)...)...) }
 	running := []*process{serve(0)}
-	invitation := running[0].invitation()
+	joinToken := running[0].joinToken()
 	for i := 1; i < 3; i++ {
-		join := all[i].command(invitation)
+		join := all[i].command(joinToken)
 		join.Args = append(join.Args, flags(i)...)
 		running = append(running, all[i].start(join))
 		running[i].joined()

@@ -49,7 +49,7 @@ func TestARestoredClusterIgnoresASurvivor(t *testing.T) {
 	testtier.Slow(t)
 	all, dir := machines(t, 4), filepath.Join(t.TempDir(), "backup")
 	lost, survivor := all[0].partd("serve", "--name", "a").serving(), all[1]
-	surviving := survivor.start(survivor.command(lost.invitation() + " --name b")).ready()
+	surviving := survivor.start(survivor.command(lost.joinToken() + " --name b")).ready()
 	user, secrets, old := all[0].root().storeEncrypted(), all[0].secrets(), all[0].identity()
 	survivor.ctl(0, words("backup", "create", dir))
 	survivor.ctl(1, words("backup", "restore", dir, "--replace"), "would lose it", "partctl backup repair")
@@ -63,8 +63,8 @@ func TestARestoredClusterIgnoresASurvivor(t *testing.T) {
 		t.Errorf("the restored node would contact %q", seeds)
 	}
 	first.partd("serve", "--name", "a", "--seeds", survivor.addr()+":7072").serving()
-	invitation := "partd join " + line(first.ctl(0, words("node", "invite")), "partd join")
-	all[2].start(all[2].command(invitation + " --name b")).serving()
+	joinToken := "partd join " + line(first.ctl(0, words("node", "invite")), "partd join")
+	all[2].start(all[2].command(joinToken + " --name b")).serving()
 	seeded := words("serve", "--name", "c", "--seeds", first.addr()+":7072", "--bootstrap-expect", "2")
 	all[3].partd(append(seeded, secretFlags(t, secrets)...)...).serving()
 

@@ -22,7 +22,7 @@ import (
 // Accept runs on a machine that joins a cluster with a join token, a temporary secret that an operator has created
 // for that purpose. tokenserver.go has the cluster's side. Accept presents token to the member at address, which may be
 // a URL. It returns the cluster's secrets and seeds (the addresses of its nodes), for use as
-// node.Config.Invitation.
+// node.Config.JoinToken.
 //
 // Accept retries for up to acceptTimeout if the member asks it to wait. Accept also checks that the member is
 // reachable at the address that the member advertises to other nodes. If that check fails, Accept tells the
@@ -32,7 +32,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	if err != nil {
 		return nil, err
 	}
-	i, err := peer.ParseInvitation(token)
+	i, err := peer.ParseJoinToken(token)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 // was restored from a backup has the same secret as the original.
 func InvitingCluster(ctx context.Context, address, token string) (layout.ClusterID, error) {
 	addr, errAddr := parsePeer(address)
-	i, errToken := peer.ParseInvitation(token)
+	i, errToken := peer.ParseJoinToken(token)
 	if err := cmp.Or(errAddr, errToken); err != nil {
 		return layout.ClusterID{}, err
 	}
@@ -82,7 +82,7 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 	return details.Cluster, nil
 }
 
-func presentToken(ctx context.Context, i peer.Invitation, addr string, req tokenRequest) (joinDetails, error) {
+func presentToken(ctx context.Context, i peer.JoinToken, addr string, req tokenRequest) (joinDetails, error) {
 	req.Knows = metadata.Known
 	return calls.JSON[tokenRequest, joinDetails](ctx, req, func(ctx context.Context, b []byte) ([]byte, error) {
 		return i.Accept(ctx, addr, b)

@@ -24,8 +24,8 @@ import (
 // This file creates tokens and serves the requests that present them. The joining machine's side is in
 // tokenclient.go.
 
-// InvitationLifetime is the lifetime of the join token that a node prints when it starts a new cluster.
-const InvitationLifetime = 24 * time.Hour
+// JoinTokenLifetime is the lifetime of the join token that a node prints when it starts a new cluster.
+const JoinTokenLifetime = 24 * time.Hour
 
 // Invite creates a join token for an operator who has requested one through the admin API. The result also says
 // whether this node's key-encryption keys, which encrypt the secrets in the registry, come from its settings
@@ -34,7 +34,7 @@ func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 	if err := mb.registry.Require(metadata.Version3); err != nil {
 		return admin.Invitation{}, err
 	}
-	i, err := mb.NewInvitation(lifetime)
+	i, err := mb.NewJoinToken(lifetime)
 	if err != nil {
 		return i, err
 	}
@@ -43,9 +43,9 @@ func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 	return i, nil
 }
 
-// NewInvitation creates a join token that expires after lifetime. It fails unless the setting peer_tls, which
+// NewJoinToken creates a join token that expires after lifetime. It fails unless the setting peer_tls, which
 // encrypts the connections between nodes, is on.
-func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) {
+func (a *Agent) NewJoinToken(lifetime time.Duration) (admin.Invitation, error) {
 	if !a.cfg.PeerTLS && a.cfg.PeerOnLoopback {
 		return admin.Invitation{}, fmt.Errorf(`%w: joining with a token needs peer_tls and a peer_listen address that the new node can reach. `+
 			`This node listens on loopback; restart it with "partd serve" and the defaults of both settings`, admin.ErrRefused)
@@ -53,7 +53,7 @@ func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) 
 	if !a.cfg.PeerTLS {
 		return admin.Invitation{}, fmt.Errorf("%w: joining with a token needs peer_tls, which is off on this node; set the seeds and secrets in the new node's configuration instead", admin.ErrRefused)
 	}
-	i, err := peer.NewInvitation(a.cfg.Secrets.ClusterSecret, a.cfg.Now().Add(lifetime))
+	i, err := peer.NewJoinToken(a.cfg.Secrets.ClusterSecret, a.cfg.Now().Add(lifetime))
 	self, _ := a.cfg.Calls.Gossip.Member(a.cfg.Dir.self)
 	return admin.Invitation{Address: strings.TrimSuffix(self.PeerAddr(), ":"+defaultPeerPort), Token: i.String(), Until: i.Until().UTC()}, err
 }

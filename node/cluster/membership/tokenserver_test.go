@@ -7,7 +7,7 @@ import (
 
 func TestInviteOnLoopbackNamesTheListener(t *testing.T) {
 	a := &Agent{cfg: Config{PeerOnLoopback: true}}
-	if _, err := a.NewInvitation(InvitationLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
+	if _, err := a.NewJoinToken(JoinTokenLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
 		t.Errorf("invite: %v", err)
 	}
 }

@@ -188,14 +188,14 @@ func (o *Operator) Leaving() bool { return o.leaving.Load() }
 // Invite creates a join token, a secret with which a new node can join the cluster.
 // The token expires after lifetime.
 func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.Invitation, error) {
-	invitation, err := o.open.Member.Invite(ctx, lifetime)
+	joinToken, err := o.open.Member.Invite(ctx, lifetime)
 	if err != nil {
-		return invitation, err
+		return joinToken, err
 	}
 	shared, err := o.open.ClusterConfig.Promote(ctx, admin.ActorOf(ctx).String())
 	o.open.ClusterConfig.AddOwnDefaults(&shared)
 	if len(shared.Promoted)+len(shared.Skipped) > 0 {
-		invitation.Settings = &shared
+		joinToken.Settings = &shared
 	}
-	return invitation, err
+	return joinToken, err
 }
