@@ -127,7 +127,7 @@ func (t *takeover) result(d *datadir.Directory, predecessor layout.ClusterID, si
 	return r
 }
 
-func (r *takeoverResult) did(s *datadir.Successor) {
+func (r *takeoverResult) did(s *datadir.RestoredCluster) {
 	r.Done, r.Successor = true, &s.Cluster
 }
 

@@ -93,7 +93,7 @@ func (t *takeover) recover(ctx context.Context) (err error) {
 
 // recoverNow recovers the copy in d, if there is no quorum and the operator
 // confirmed it.
-func (t *takeover) recoverNow(ctx context.Context, d *datadir.Directory, r *recoverResult) (done *datadir.Successor, err error) {
+func (t *takeover) recoverNow(ctx context.Context, d *datadir.Directory, r *recoverResult) (done *datadir.RestoredCluster, err error) {
 	secret, err := t.secret()
 	if err != nil {
 		return nil, err

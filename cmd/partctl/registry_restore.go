@@ -196,7 +196,7 @@ func writeLockBuckets(w io.Writer, report metadata.BackupReport) {
 // confirmed it.
 func (t *takeover) restoreNow(
 	ctx context.Context, d *datadir.Directory, f *os.File, report metadata.BackupReport, amended metadata.Credentials, r *takeoverResult,
-) (*datadir.Successor, error) {
+) (*datadir.RestoredCluster, error) {
 	if err := d.CheckBackup(report.BackupInfo); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 	if err := d.checkFormed(); err != nil {
 		return err
 	}
-	if s := d.id.Successor; s != nil {
+	if s := d.id.RestoredCluster; s != nil {
 		return fmt.Errorf("directory %s %w", d.path, s.unfinishedError())
 	}
 	if !d.id.Made() {

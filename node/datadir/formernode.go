@@ -108,7 +108,7 @@ func findFormerNode(path, name string, storeDirs []string, backup metadata.Backu
 // mayBeStandIn reports whether an earlier restore may have created this node because it did not find the drives.
 func (id Identity) mayBeStandIn(backup metadata.BackupNodes) bool {
 	isMember := slices.ContainsFunc(backup.Members, func(m metadata.Member) bool { return m.ID == id.Node })
-	return !isMember && id.Successor == nil && slices.Contains(id.Predecessors, backup.Cluster)
+	return !isMember && id.RestoredCluster == nil && slices.Contains(id.Predecessors, backup.Cluster)
 }
 
 // driveSurvey holds the drives of a machine that belong to the cluster of a backup.

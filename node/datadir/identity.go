@@ -110,9 +110,9 @@ type Identity struct {
 	// RestoredKeys lists the IDs of the keys in secrets.json that the settings lacked during RestoreHold. They decrypt
 	// until they are erased, because the restored registry may be older than a rotation.
 	RestoredKeys []string `json:"restored_keys,omitempty"`
-	// Successor, if not nil, is the restored cluster that the directory is being moved into. The node does not
+	// RestoredCluster, if not nil, is the restored cluster that the directory is being moved into. The node does not
 	// start until the move is finished.
-	Successor *Successor `json:"successor,omitempty"`
+	RestoredCluster *RestoredCluster `json:"successor,omitempty"`
 }
 
 // CheckVersion returns an error if this release does not support the node's minimum version.
@@ -176,8 +176,8 @@ func Load(dir, name string) (Identity, error) {
 		return Identity{}, err
 	case name != "" && id.Name != "" && id.Name != name:
 		return Identity{}, fmt.Errorf("directory %s belongs to node %q (ID %s), not to %q; check data_dir and the node name, and that two drives were not swapped", dir, id.Name, id.Node, name)
-	case id.Successor != nil:
-		return Identity{}, fmt.Errorf("directory %s %w", dir, id.Successor.unfinishedError())
+	case id.RestoredCluster != nil:
+		return Identity{}, fmt.Errorf("directory %s %w", dir, id.RestoredCluster.unfinishedError())
 	}
 	return id, nil
 }

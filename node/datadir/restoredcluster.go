@@ -41,8 +41,8 @@ import (
 // A crash before step 2 leaves the old node intact. After a later crash, repeating the command finishes the move,
 // because each step detects whether it has already been done.
 
-// Successor describes the restored cluster that a directory is being moved into.
-type Successor struct {
+// RestoredCluster describes the restored cluster that a directory is being moved into.
+type RestoredCluster struct {
 	Cluster    layout.ClusterID    `json:"cluster"`
 	Generation metadata.Generation `json:"generation"` // the generation of the node's registry in the restored cluster
 	By         Takeover            `json:"by"`
@@ -65,7 +65,7 @@ const (
 	ByAdopt   Takeover = "adopt"   // another node has built the registry
 )
 
-func (s *Successor) unfinishedError() error {
+func (s *RestoredCluster) unfinishedError() error {
 	return fmt.Errorf("%w %s; to finish it, repeat the same \"partctl registry %s\" command", ErrHalfWay, s.Cluster, s.By)
 }
 
@@ -277,11 +277,11 @@ func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 // The keys and users in amended replace those of the backup.
 func (d *Directory) Restore(
 	info metadata.BackupInfo, backup io.Reader, amended metadata.Credentials, progress func(rows int),
-) (*Successor, error) {
+) (*RestoredCluster, error) {
 	if err := d.CheckBackup(info); err != nil {
 		return nil, err
 	}
-	return d.buildAndMove(successorOf(info), func(cfg metadata.Config) error {
+	return d.buildAndMove(restoredClusterOf(info), func(cfg metadata.Config) error {
 		report, err := metadata.RestoreBackup(backup, cfg, amended, progress)
 		if err == nil && report.BackupInfo != info {
 			err = errAnotherBackup
@@ -290,13 +290,13 @@ func (d *Directory) Restore(
 	})
 }
 
-func successorOf(b metadata.BackupInfo) Successor {
-	return Successor{By: ByRestore, Predecessor: b.Cluster, Index: b.Index, Created: b.Created}
+func restoredClusterOf(b metadata.BackupInfo) RestoredCluster {
+	return RestoredCluster{By: ByRestore, Predecessor: b.Cluster, Index: b.Index, Created: b.Created}
 }
 
 // Recover moves the directory into a restored cluster whose registry is built from s, the node's own copy.
-func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Successor, error) {
-	to := Successor{By: ByRecover, Predecessor: d.id.Cluster, Index: s.Report().Last}
+func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*RestoredCluster, error) {
+	to := RestoredCluster{By: ByRecover, Predecessor: d.id.Cluster, Index: s.Report().Last}
 	return d.buildAndMove(to, func(cfg metadata.Config) error {
 		_, err := s.Recover(cfg, progress)
 		return errors.Join(err, s.Close()) // close the old registry, because its directory is about to be renamed
@@ -305,7 +305,7 @@ func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Suc
 
 // buildAndMove picks the ID of the restored cluster, calls the function `fill` to build the new registry (step 1),
 // and then performs the remaining steps.
-func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error) (*Successor, error) {
+func (d *Directory) buildAndMove(to RestoredCluster, fill func(metadata.Config) error) (*RestoredCluster, error) {
 	to.Cluster = to.Predecessor.NewSuccessor()
 	if err := d.checkDrive(to); err != nil {
 		return nil, err
@@ -323,8 +323,8 @@ func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error)
 
 // Adopt moves the directory into a restored cluster whose registry another node has built. Its arguments are the
 // IDs of the old cluster and of the restored cluster.
-func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
-	s := &Successor{Cluster: to, By: ByAdopt, Predecessor: from}
+func (d *Directory) Adopt(from, to layout.ClusterID) (*RestoredCluster, error) {
+	s := &RestoredCluster{Cluster: to, By: ByAdopt, Predecessor: from}
 	if from.IsZero() || to.IsZero() || from == to {
 		return nil, fmt.Errorf("%w: cannot move from cluster %s to cluster %s; give the old and the new cluster ID", ErrWrongCluster, from, to)
 	}
@@ -340,29 +340,29 @@ func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
 // FinishRestore finishes an interrupted Restore of the backup that info describes, and returns the restored
 // cluster. It returns nil, nil if no move is in progress, and an error that wraps ErrHalfWay if a different move
 // is in progress.
-func (d *Directory) FinishRestore(info metadata.BackupInfo) (*Successor, error) {
-	want := successorOf(info)
-	return d.finishIf(func(s Successor) bool {
+func (d *Directory) FinishRestore(info metadata.BackupInfo) (*RestoredCluster, error) {
+	want := restoredClusterOf(info)
+	return d.finishIf(func(s RestoredCluster) bool {
 		return s.By == want.By && s.Predecessor == want.Predecessor && s.Index == want.Index && s.Created.Equal(want.Created)
 	})
 }
 
 // FinishRecover is like FinishRestore, but finishes an interrupted Recover.
-func (d *Directory) FinishRecover() (*Successor, error) {
-	return d.finishIf(func(s Successor) bool { return s.By == ByRecover })
+func (d *Directory) FinishRecover() (*RestoredCluster, error) {
+	return d.finishIf(func(s RestoredCluster) bool { return s.By == ByRecover })
 }
 
 // FinishAdopt is like FinishRestore, but finishes an interrupted Adopt. It also succeeds if that Adopt has already
 // finished.
-func (d *Directory) FinishAdopt(from, to layout.ClusterID) (*Successor, error) {
+func (d *Directory) FinishAdopt(from, to layout.ClusterID) (*RestoredCluster, error) {
 	if d.id.Cluster == to && slices.Contains(d.id.Predecessors, from) {
-		return &Successor{Cluster: to, By: ByAdopt, Predecessor: from}, nil
+		return &RestoredCluster{Cluster: to, By: ByAdopt, Predecessor: from}, nil
 	}
-	return d.finishIf(func(s Successor) bool { return s.By == ByAdopt && s.Predecessor == from && s.Cluster == to })
+	return d.finishIf(func(s RestoredCluster) bool { return s.By == ByAdopt && s.Predecessor == from && s.Cluster == to })
 }
 
-func (d *Directory) finishIf(same func(Successor) bool) (*Successor, error) {
-	s := d.id.Successor
+func (d *Directory) finishIf(same func(RestoredCluster) bool) (*RestoredCluster, error) {
+	s := d.id.RestoredCluster
 	switch {
 	case s == nil:
 		return nil, nil
@@ -373,7 +373,7 @@ func (d *Directory) finishIf(same func(Successor) bool) (*Successor, error) {
 }
 
 // begin performs step 2, and then the remaining steps.
-func (d *Directory) begin(s Successor) error {
+func (d *Directory) begin(s RestoredCluster) error {
 	s.Generation = d.id.CurrentGeneration() + 1
 	if err := d.crash(); err != nil {
 		return err
@@ -381,7 +381,7 @@ func (d *Directory) begin(s Successor) error {
 	if err := d.restoreFiles(); err != nil {
 		return err
 	}
-	if err := d.set(func(id *Identity) { id.Successor = &s }); err != nil {
+	if err := d.set(func(id *Identity) { id.RestoredCluster = &s }); err != nil {
 		return err
 	}
 	return d.finish()
@@ -411,7 +411,7 @@ func (d *Directory) drivePath() string       { return filepath.Join(d.path, Stor
 func (d *Directory) newRegistryPath() string { return filepath.Join(d.path, newRegistryDir) }
 
 // checkDrive returns an error if relabelStore would find the wrong drive, or no drive, in the data directory.
-func (d *Directory) checkDrive(to Successor) error {
+func (d *Directory) checkDrive(to RestoredCluster) error {
 	if d.id.lacksOwnDrive() {
 		return nil
 	}
@@ -437,8 +437,8 @@ func (d *Directory) relabelDrive() error {
 	if d.id.lacksOwnDrive() {
 		return nil // the node's drives are all outside the data directory, and OpenDrives relabels them at the next start
 	}
-	to := d.id.Successor.Cluster
-	if err := d.checkDrive(*d.id.Successor); err != nil {
+	to := d.id.RestoredCluster.Cluster
+	if err := d.checkDrive(*d.id.RestoredCluster); err != nil {
 		return err
 	}
 	drive, _, err := chunkstore.Identify(vfs.OS{}, d.drivePath())
@@ -461,7 +461,7 @@ func (d *Directory) relabelDrive() error {
 
 // quarantineRegistry performs step 4, unless the new registry has already been moved into place.
 func (d *Directory) quarantineRegistry() error {
-	s := d.id.Successor
+	s := d.id.RestoredCluster
 	if waiting, err := vfs.Exists(d.newRegistryPath()); s.By != ByAdopt && !waiting {
 		return err
 	}
@@ -473,7 +473,7 @@ func (d *Directory) quarantineRegistry() error {
 
 // installRegistry performs step 5.
 func (d *Directory) installRegistry() error {
-	if d.id.Successor.By == ByAdopt {
+	if d.id.RestoredCluster.By == ByAdopt {
 		return os.RemoveAll(d.newRegistryPath()) // remove any leftovers of an interrupted restore or recovery
 	}
 	err := os.Rename(d.newRegistryPath(), filepath.Join(d.path, RegistryDir))
@@ -486,7 +486,7 @@ func (d *Directory) installRegistry() error {
 // commitIdentity performs step 6.
 func (d *Directory) commitIdentity() error {
 	return d.set(func(id *Identity) {
-		s := id.Successor
+		s := id.RestoredCluster
 		id.Predecessors = slices.Clone(id.Predecessors)
 		for _, c := range []layout.ClusterID{s.Predecessor, id.Cluster} {
 			if !c.IsZero() && !slices.Contains(id.Predecessors, c) {
@@ -495,7 +495,7 @@ func (d *Directory) commitIdentity() error {
 		}
 		id.Cluster, id.Formed, id.Bootstrapped = s.Cluster, true, false
 		id.Proposer, id.Promised, id.Released = layout.NodeID{}, nil, nil
-		id.Generation, id.Damage, id.Successor = s.Generation, "", nil
+		id.Generation, id.Damage, id.RestoredCluster = s.Generation, "", nil
 		id.Unusable, id.RestoreHold, id.GCPausedUntil = "", true, time.Time{}
 		if s.By != ByAdopt {
 			id.Registry = s.Generation

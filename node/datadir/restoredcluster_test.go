@@ -113,24 +113,24 @@ var adopted = layout.ClusterID{7}
 // the move, and finish resumes it after a crash.
 var takeovers = []struct {
 	by     Takeover
-	begin  func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
-	finish func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
+	begin  func(t *testing.T, d *Directory, backup []byte) (*RestoredCluster, error)
+	finish func(t *testing.T, d *Directory, backup []byte) (*RestoredCluster, error)
 }{
-	{ByRestore, func(t *testing.T, d *Directory, backup []byte) (*Successor, error) {
+	{ByRestore, func(t *testing.T, d *Directory, backup []byte) (*RestoredCluster, error) {
 		return d.Restore(verified(t, backup), bytes.NewReader(backup), metadata.Credentials{}, quiet)
-	}, func(t *testing.T, d *Directory, backup []byte) (*Successor, error) {
+	}, func(t *testing.T, d *Directory, backup []byte) (*RestoredCluster, error) {
 		return d.FinishRestore(verified(t, backup))
 	}},
-	{ByRecover, func(t *testing.T, d *Directory, _ []byte) (*Successor, error) {
+	{ByRecover, func(t *testing.T, d *Directory, _ []byte) (*RestoredCluster, error) {
 		s, err := d.Survivor(secret)
 		if err != nil {
 			return nil, err
 		}
 		return d.Recover(s, quiet)
-	}, func(_ *testing.T, d *Directory, _ []byte) (*Successor, error) { return d.FinishRecover() }},
-	{ByAdopt, func(_ *testing.T, d *Directory, _ []byte) (*Successor, error) {
+	}, func(_ *testing.T, d *Directory, _ []byte) (*RestoredCluster, error) { return d.FinishRecover() }},
+	{ByAdopt, func(_ *testing.T, d *Directory, _ []byte) (*RestoredCluster, error) {
 		return d.Adopt(d.Identity().Cluster, adopted)
-	}, func(_ *testing.T, d *Directory, _ []byte) (*Successor, error) {
+	}, func(_ *testing.T, d *Directory, _ []byte) (*RestoredCluster, error) {
 		return d.FinishAdopt(d.Identity().Cluster, adopted)
 	}},
 }
@@ -162,7 +162,7 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 				if finished := crash >= steps; finished != (err == nil) || err != nil && !errors.Is(err, errCrash) {
 					t.Fatalf("%d steps of %d: %v", crash, steps, err)
 				}
-				begun := d.id.Successor != nil
+				begun := d.id.RestoredCluster != nil
 				if err := d.Close(); err != nil {
 					t.Fatal(err)
 				}
@@ -221,7 +221,7 @@ func checkMoved(t *testing.T, dir string, old Identity, by Takeover) {
 		t.Fatal(err)
 	}
 	if id.Node != old.Node || id.Drive != old.Drive || !id.Formed || id.CurrentGeneration() != 2 || id.Predecessor() != old.Cluster ||
-		id.Cluster == old.Cluster || id.Successor != nil || id.Bootstrapped || id.Made() != (by != ByAdopt) {
+		id.Cluster == old.Cluster || id.RestoredCluster != nil || id.Bootstrapped || id.Made() != (by != ByAdopt) {
 		t.Errorf("identity %+v after %+v", id, old)
 	}
 	if _, err := os.Stat(filepath.Join(dir, QuarantinedPrefix+"1", "vote")); err != nil {
