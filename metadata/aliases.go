@@ -38,7 +38,7 @@ type (
 	BucketChange       = objects.BucketChange
 	BucketQuery        = objects.BucketQuery
 	BucketRestore      = transfer.BucketRestore
-	BucketRights       = objects.BucketRights
+	BucketPermissions  = objects.BucketPermissions
 	BucketDocument     = objects.BucketDocument
 	BucketSettings     = objects.BucketSettings
 	Checksum           = objects.Checksum
@@ -408,7 +408,7 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 // PinBuckets returns a context that protects a request from acting on the wrong bucket. That could happen if the
 // request's bucket is deleted while the request runs, and another bucket is created with the same name.
 //
-// The first time that the context is used to look up a bucket name with BucketRights, or to create it with
+// The first time that the context is used to look up a bucket name with BucketPermissions, or to create it with
 // CreateBucket, the context remembers (pins) that bucket. Later commands and queries with the context return
 // ErrBucketReplaced if the name then belongs to a different bucket.
 //

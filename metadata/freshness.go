@@ -2,7 +2,7 @@ package metadata
 
 import "context"
 
-// IsRecent reports whether this node's copy of the registry is known to be at most RightsAge out of date.
+// IsRecent reports whether this node's copy of the registry is known to be at most PermissionsAge out of date.
 func (r *Raft) IsRecent() bool { return replica{r}.Recent() }
 
 type failureKey struct{}

@@ -52,7 +52,7 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 	want := func(f Freshness, document string) {
 		t.Helper()
 		p, err := node.KeyPrincipal(ctx, "K", f)
-		b, err2 := node.BucketRights(ctx, "b")
+		b, err2 := node.BucketPermissions(ctx, "b")
 		if err != nil || err2 != nil || string(p.Policies[0].Document) != document || string(b.ACL) != document {
 			t.Fatalf("principal %+v, %v; bucket %+v, %v; want %q", p, err, b, err2, document)
 		}
@@ -62,7 +62,7 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 		want(ReadCurrent, fmt.Sprint(i))
 	}
 	change("before")
-	elapsed.Add(int64(RightsAge + 1))
+	elapsed.Add(int64(PermissionsAge + 1))
 	want(ReadRecent, "before")
 	_, err := node.RootPrincipal(ctx, "ROOT", ReadRecent)
 	if _, err2 := node.UserPrincipal(ctx, "usr-1", ReadRecent); err != nil || err2 != nil {
@@ -84,7 +84,7 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 	unavailable(node.KeyPrincipal(short, "unknown", ReadRecent))
 	unavailable(node.UserPrincipal(short, "unknown", ReadRecent))
 	unavailable(node.ProviderRoles(short, "unknown", ReadRecent))
-	elapsed.Add(int64(RightsAge + 1))
+	elapsed.Add(int64(PermissionsAge + 1))
 	unavailable(node.KeyPrincipal(short, "K", ReadRecent))
 	unavailable(node.RootPrincipal(short, "ROOT", ReadRecent))
 	unavailable(node.UserPrincipal(short, "usr-1", ReadRecent))

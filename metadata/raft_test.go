@@ -183,7 +183,7 @@ func TestCutOffNodeKnowsNothing(t *testing.T) {
 		if _, err := cut.UploadOpen(ctx, unknown); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("UploadOpen on a node cut off = %v, want ErrUnavailable", err)
 		}
-		if _, err := cut.BucketRights(ctx, "no-such-bucket"); !errors.Is(err, ErrUnavailable) {
+		if _, err := cut.BucketPermissions(ctx, "no-such-bucket"); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("BucketRights of an unknown bucket on a node cut off = %v, want ErrUnavailable", err)
 		}
 		if _, err := cut.UploadOpen(ctx, ref); err != nil {

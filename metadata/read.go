@@ -48,7 +48,7 @@ func (r replica) Sync(ctx context.Context) error { return r.sync(ctx) }
 
 func (r replica) Recent() bool {
 	synced := r.synced.Load()
-	return synced != 0 && r.cfg.elapsed()-time.Duration(synced-1) <= RightsAge
+	return synced != 0 && r.cfg.elapsed()-time.Duration(synced-1) <= PermissionsAge
 }
 
 func (r replica) Acquire() (txn.Database, error) {
@@ -83,12 +83,12 @@ func (r *Raft) inService() error {
 	return nil
 }
 
-// RightsAge is the maximum age of the rows that authentication and permission checks may use. A disabled key or a
+// PermissionsAge is the maximum age of the rows that authentication and permission checks may use. A disabled key or a
 // revoked permission therefore stops working on every node within this time.
-const RightsAge = time.Second
+const PermissionsAge = time.Second
 
 // noteSync records that the rows include every change that was acknowledged before the time `began`, which is a
-// value of Config.elapsed. Recent uses that time to decide whether the rows are at most RightsAge old.
+// value of Config.elapsed. Recent uses that time to decide whether the rows are at most PermissionsAge old.
 func (r *Raft) noteSync(began time.Duration) {
 	for at := int64(began) + 1; ; { // add 1, because 0 means that no time has been recorded yet
 		last := r.synced.Load()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Keys and permissions are confirmed with the leader once per RightsAge. A partitioned node keeps using them for
+// Keys and permissions are confirmed with the leader once per PermissionsAge. A partitioned node keeps using them for
 // that long, and then returns ErrUnavailable.
 func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 	t.Parallel()
@@ -28,15 +28,15 @@ func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	look := func(when string) (rights BucketRights, k AccessKey) {
+	look := func(when string) (permissions BucketPermissions, k AccessKey) {
 		t.Helper()
-		rights, err1 := node.BucketRights(ctx, "b")
+		permissions, err1 := node.BucketPermissions(ctx, "b")
 		k, err2 := node.Key(ctx, "K")
 		bucket, err3 := node.DomainBucket(ctx, "a.example")
-		if err := errors.Join(err1, err2, err3); err != nil || string(rights.ACL) != "all" || string(k.Sealed) != "sealed" || bucket != "" {
-			t.Fatalf("%s: %+v, %+v, %q, %v", when, rights, k, bucket, err)
+		if err := errors.Join(err1, err2, err3); err != nil || string(permissions.ACL) != "all" || string(k.Sealed) != "sealed" || bucket != "" {
+			t.Fatalf("%s: %+v, %+v, %q, %v", when, permissions, k, bucket, err)
 		}
-		return rights, k
+		return permissions, k
 	}
 	_, was := look("at first")
 	disabled := was
@@ -47,7 +47,7 @@ func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 	if err := leader.ChangeKey(ctx, was, disabled); !errors.Is(err, ErrKeyChanged) {
 		t.Errorf("a second change of what it was = %v, want ErrKeyChanged", err)
 	}
-	elapsed.Add(int64(RightsAge + 1))
+	elapsed.Add(int64(PermissionsAge + 1))
 	if _, k := look("after RightsAge"); !k.Disabled {
 		t.Error("a disabled key counts for longer than RightsAge")
 	}
@@ -55,10 +55,10 @@ func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 	c.net.isolate(node.id, cutAll)
 	defer c.net.isolate(node.id, cutNothing)
 	look("cut off")
-	elapsed.Add(int64(RightsAge + 1))
+	elapsed.Add(int64(PermissionsAge + 1))
 	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
-	if _, err := node.BucketRights(short, "b"); !errors.Is(err, ErrUnavailable) {
+	if _, err := node.BucketPermissions(short, "b"); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("BucketRights, cut off for longer than RightsAge = %v, want ErrUnavailable", err)
 	}
 	if _, err := node.Key(short, "K"); !errors.Is(err, ErrUnavailable) {

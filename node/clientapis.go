@@ -169,7 +169,7 @@ func (n *Node) newMinIOPaths(v *clustersettings.Values, startingUntil time.Time)
 			if n.catchUpSettings(ctx) != nil || n.settings.Get().MinIOAdminAPI { // a node that has just started may have missed a change
 				return false
 			}
-			_, err := n.core.Load().registry.BucketRights(ctx, name)
+			_, err := n.core.Load().registry.BucketPermissions(ctx, name)
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
 		StartingUntil: startingUntil,

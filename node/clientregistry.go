@@ -33,7 +33,7 @@ func (c *core) redundancyGuard() *redundancy.Guard {
 // ChangeSetting stores the document of a bucket setting, or deletes the setting if document is nil.
 //
 // If the change enables default encryption and the cluster has other nodes, ChangeSetting then sleeps for
-// metadata.RightsAge. That is how long the other nodes may keep using an outdated copy of the setting. Without the
+// metadata.PermissionsAge. That is how long the other nodes may keep using an outdated copy of the setting. Without the
 // sleep, the client's next request could reach such a node. The node would store an object unencrypted, or would
 // start an unencrypted multipart upload whose parts are refused once the setting takes effect.
 func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error {
@@ -41,5 +41,5 @@ func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s meta
 	if err != nil || s != metadata.SettingEncryption || document == nil || r.member.IsAlone() {
 		return err
 	}
-	return tick.Sleep(ctx, metadata.RightsAge)
+	return tick.Sleep(ctx, metadata.PermissionsAge)
 }

@@ -45,21 +45,21 @@ func TestPinnedBucketIsNeverConfusedWithARecreatedOne(t *testing.T) {
 		looked, created := metadata.PinBuckets(ctx, time.Unix(1, 0)), metadata.PinBuckets(ctx, time.Unix(1, 0))
 		late := metadata.PinBuckets(ctx, time.Unix(3, 0)) // this request began after the bucket was recreated, but sees the old bucket, as on a lagging node
 		must(t, r.CreateBucket(created, metadata.Bucket{Name: "b", Owner: "usr-a", Created: time.Unix(1, 999)}))
-		_, err := r.BucketRights(looked, "b")
-		_, errLate := r.BucketRights(late, "b")
+		_, err := r.BucketPermissions(looked, "b")
+		_, errLate := r.BucketPermissions(late, "b")
 		must(t, errors.Join(err, errLate, put(looked), r.DeleteObject(created, "b", "k"), r.DeleteBucket(ctx, "b")))
 		must(t, r.CreateBucket(ctx, metadata.Bucket{Name: "b", Owner: "usr-a", Created: time.Unix(2, 0)}))
 		u := upload("b")
 		must(t, errors.Join(put(ctx), r.CreateUpload(ctx, u)))
 
 		for _, pinned := range []context.Context{looked, created} {
-			_, errRights := r.BucketRights(pinned, "b")
+			_, errPermissions := r.BucketPermissions(pinned, "b")
 			_, errObject := r.Object(pinned, "b", "k")
 			_, _, errParts := r.ObjectParts(pinned, "b", "k")
 			_, errList := r.Objects(pinned, "b", metadata.ListQuery{Limit: 1})
 			_, errUpload := r.UploadOpen(pinned, u.UploadRef)
 			for i, err := range []error{
-				errRights, errObject, errParts, errList, errUpload, put(pinned), r.DeleteObject(pinned, "b", "k"),
+				errPermissions, errObject, errParts, errList, errUpload, put(pinned), r.DeleteObject(pinned, "b", "k"),
 				r.CommitPart(pinned, u.UploadRef, part(1)), r.ChangeSetting(pinned, "b", metadata.SettingPolicy, []byte("{}")),
 			} {
 				if !errors.Is(err, metadata.ErrBucketReplaced) {

@@ -29,7 +29,7 @@ func (l ACL) allows(who policy.Subject, needs permission) bool {
 
 // HonorsPublicRead reports whether the S3 ACL public-read takes effect in a bucket. It does if the bucket's Object
 // Ownership setting enables ACLs, and its Block Public Access setting does not ignore them.
-func HonorsPublicRead(b metadata.BucketRights) bool {
+func HonorsPublicRead(b metadata.BucketPermissions) bool {
 	return b.Ownership.EnablesACLs() && !ReadPublicAccess(b.Public).IgnoreACLs
 }
 
@@ -41,7 +41,7 @@ var (
 
 // listsPublicly reports whether the bucket b has the ACL public-read, and that ACL allows the listing request that
 // `need` describes. An ACL that cannot be parsed allows nothing.
-func (j *Judge) listsPublicly(who policy.Subject, need policy.Need, b metadata.BucketRights) bool {
+func (j *Judge) listsPublicly(who policy.Subject, need policy.Need, b metadata.BucketPermissions) bool {
 	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false
 	}

@@ -51,10 +51,10 @@ func (b aclBench) enable() error {
 	return b.service.PutSetting(b.Context(), object.Setting{Bucket: "bucket", Name: metadata.SettingOwnership, Document: metadata.ObjectWriter.Document()})
 }
 
-func (b aclBench) rights() metadata.BucketRights {
-	rights, err := b.service.BucketRights(b.Context(), "bucket")
+func (b aclBench) permissions() metadata.BucketPermissions {
+	permissions, err := b.service.BucketPermissions(b.Context(), "bucket")
 	b.must(err)
-	return rights
+	return permissions
 }
 
 func TestLookupRepeatsTheACLCheck(t *testing.T) {
@@ -66,7 +66,7 @@ func TestLookupRepeatsTheACLCheck(t *testing.T) {
 	} {
 		b.must(b.put(true))
 		target := object.Target{Bucket: "bucket", Key: "key", Judge: b.service.NewJudge(t.Context())}
-		b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.rights(), "key"))
+		b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.permissions(), "key"))
 		if layer := target.Judge.DecidedBy(false); layer != object.LayerObjectACL {
 			t.Errorf("allowed by %q", layer)
 		}
@@ -94,7 +94,7 @@ func TestOnlyACLsCostALookup(t *testing.T) {
 	b := newACLBench(t, metadata.Known)
 	lookups := func(user string) (n int) {
 		counting := object.New(object.Config{Registry: countedLookups{b.registry, &n}})
-		_ = counting.NewJudge(t.Context()).May(policy.Subject{User: user}, policy.GetObject, b.rights(), "key")
+		_ = counting.NewJudge(t.Context()).May(policy.Subject{User: user}, policy.GetObject, b.permissions(), "key")
 		return n
 	}
 	if n := lookups(""); n != 0 {

@@ -115,14 +115,14 @@ func (s *Service) NewJudge(ctx context.Context) *Judge {
 
 // May is like Check, but takes an Action instead of a policy.Need. It checks the permissions that the action needs
 // if the request uses no optional features, such as tags.
-func (j *Judge) May(who policy.Subject, do policy.Action, b metadata.BucketRights, key string) error {
+func (j *Judge) May(who policy.Subject, do policy.Action, b metadata.BucketPermissions, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
 
 // Check returns nil if the caller (`who`) may do what `need` describes to the object with the given key in the
 // bucket b.
-func (j *Judge) Check(who policy.Subject, need policy.Need, b metadata.BucketRights, key string) error {
-	r, err := j.RightsFor(who, need, b)
+func (j *Judge) Check(who policy.Subject, need policy.Need, b metadata.BucketPermissions, key string) error {
+	r, err := j.PermissionsFor(who, need, b)
 	if err == nil {
 		err = r.To(key)
 	}
@@ -135,9 +135,9 @@ func (j *Judge) Check(who policy.Subject, need policy.Need, b metadata.BucketRig
 	return err
 }
 
-// Rights is a partly evaluated permission check for one caller, action and bucket. Its method To completes the
+// Permissions is a partly evaluated permission check for one caller, action and bucket. Its method To completes the
 // check for an object key.
-type Rights struct {
+type Permissions struct {
 	bucket     string
 	need       policy.Need
 	policy     policy.Ruling // the statements of the bucket policy that may apply
@@ -147,18 +147,18 @@ type Rights struct {
 	authorizer *Judge // nil if the action needs no permission
 }
 
-// RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
+// PermissionsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
 // more than checking one. If the action is CreateBucket, the bucket does not exist yet, and only the name in b is
 // set.
-func (j *Judge) RightsFor(who policy.Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
+func (j *Judge) PermissionsFor(who policy.Subject, need policy.Need, b metadata.BucketPermissions) (r Permissions, err error) {
 	rule, anonymous := rules[need.Action], who.User == ""
 	switch {
 	case rule.needs == none, need.Action == policy.DeleteObjects && !anonymous:
-		return Rights{}, nil
+		return Permissions{}, nil
 	case anonymous && (rule.anonymous == never || who.Alone):
 		return r, j.conclude(layerDecision{layer: LayerDefault})
 	case need.Action == policy.DeleteObjects:
-		return Rights{}, j.mayDeleteSomething(who, b)
+		return Permissions{}, j.mayDeleteSomething(who, b)
 	}
 	var p policy.Policy
 	// The bucket policy is ignored when the bucket's owner reads, replaces or deletes that policy. An owner can
@@ -172,7 +172,7 @@ func (j *Judge) RightsFor(who policy.Subject, need policy.Need, b metadata.Bucke
 	if anonymous && rule.anonymous == byS3Policy && !p.Current() && !j.listsPublicly(who, need, b) {
 		return r, j.conclude(layerDecision{layer: LayerDefault})
 	}
-	r = Rights{bucket: b.Name, need: need, authorizer: j}
+	r = Permissions{bucket: b.Name, need: need, authorizer: j}
 	r.objectACL = objectReads.Has(need.Action) && !who.Alone && HonorsPublicRead(b) && !need.ReachesHistory(b.Bucket)
 	if p != nil {
 		if r.policy, err = p.Ruling(&j.Effort, who, need, b.Bucket, ReadPublicAccess(b.Public).RestrictPolicies); err != nil {
@@ -191,8 +191,8 @@ func (j *Judge) RightsFor(who policy.Subject, need policy.Need, b metadata.Bucke
 
 // mayDeleteSomething refuses an anonymous DeleteObjects request before its body is read, unless the bucket policy
 // could allow the deletion of some keys.
-func (j *Judge) mayDeleteSomething(who policy.Subject, b metadata.BucketRights) error {
-	r, err := j.RightsFor(who, policy.Needs(policy.DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
+func (j *Judge) mayDeleteSomething(who policy.Subject, b metadata.BucketPermissions) error {
+	r, err := j.PermissionsFor(who, policy.Needs(policy.DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
 	if err == nil && !r.policy.MayAllow() {
 		return j.conclude(layerDecision{layer: LayerDefault})
 	}
@@ -208,7 +208,7 @@ var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 // decide makes the final decision for an object key, by combining the results of all layers. It calls the function
 // `row` to get the object's tags and ACL only if the decision depends on them, and may call that function once for
 // each layer.
-func (r Rights) decide(key string, row func() (rowFacts, error)) error {
+func (r Permissions) decide(key string, row func() (rowFacts, error)) error {
 	j := r.authorizer
 	if j == nil {
 		return nil
@@ -259,7 +259,7 @@ func (j *Judge) ACL(document []byte) (ACL, error) {
 }
 
 // withoutPolicies returns the layer that allows an action if no policy matches, or "" if there is none.
-func (j *Judge) withoutPolicies(who policy.Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
+func (j *Judge) withoutPolicies(who policy.Subject, need policy.Need, b metadata.BucketPermissions) (Layer, error) {
 	rule := rules[need.Action]
 	if rule.needs == authenticated {
 		if need.Action == policy.CreateBucket && who.Identity != nil && who.Identity.Restricted {

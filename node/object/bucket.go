@@ -10,14 +10,14 @@ import (
 	"github.com/partstore/partstore/node/auth/iam"
 )
 
-// BucketRights looks up a bucket together with the settings that are needed to authorize its requests. The result
+// BucketPermissions looks up a bucket together with the settings that are needed to authorize its requests. The result
 // may be slightly stale, so the bucket may already have been deleted. The request then fails later, when its
 // operation accesses the registry.
-func (s *Service) BucketRights(ctx context.Context, name string) (metadata.BucketRights, error) {
+func (s *Service) BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error) {
 	if !iam.IsBucketName(name) {
-		return metadata.BucketRights{}, metadata.ErrBucketNotFound
+		return metadata.BucketPermissions{}, metadata.ErrBucketNotFound
 	}
-	return s.cfg.Registry.BucketRights(ctx, name)
+	return s.cfg.Registry.BucketPermissions(ctx, name)
 }
 
 // CORSRules returns the CORS document of the bucket that the request r addresses, or nil if there is none. name is
@@ -27,11 +27,11 @@ func (s *Service) BucketRights(ctx context.Context, name string) (metadata.Bucke
 // If `found` is the zero value, CORSRules looks up the bucket itself, with two exceptions in which it returns nil.
 // The first is that r has no Origin header. The second is that the argument `unavailable` is true, which means
 // that the request has just failed to reach the registry.
-func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, found metadata.BucketRights, unavailable bool) ([]byte, error) {
+func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, found metadata.BucketPermissions, unavailable bool) ([]byte, error) {
 	if found.Name != "" || r.Header.Get("Origin") == "" || unavailable {
 		return found.CORS, nil
 	}
-	b, err := s.BucketRights(ctx, name)
+	b, err := s.BucketPermissions(ctx, name)
 	if errors.Is(err, metadata.ErrBucketNotFound) {
 		return nil, nil
 	}

@@ -69,8 +69,8 @@ func TestConditionalPutLeavesNothing(t *testing.T) {
 	}
 }
 
-func (contested) BucketRights(context.Context, string) (metadata.BucketRights, error) {
-	return metadata.BucketRights{}, nil
+func (contested) BucketPermissions(context.Context, string) (metadata.BucketPermissions, error) {
+	return metadata.BucketPermissions{}, nil
 }
 
 func (contested) CheckQuota(context.Context, metadata.PlannedWrite) error { return nil }

@@ -16,7 +16,7 @@ type Expiration struct {
 
 // Expiration returns the earliest expiration of an object under the lifecycle rules of its bucket.
 // The object must be the current version.
-func (s *Service) Expiration(b metadata.BucketRights, o metadata.Object) (first Expiration, err error) {
+func (s *Service) Expiration(b metadata.BucketPermissions, o metadata.Object) (first Expiration, err error) {
 	if len(b.Lifecycle) == 0 || o.DeleteMarker {
 		return first, nil
 	}
@@ -34,7 +34,7 @@ func (s *Service) Expiration(b metadata.BucketRights, o metadata.Object) (first 
 
 // VersionExpiration is like Expiration, but for a version that was looked up by its ID and may be noncurrent. It
 // returns the zero value for a noncurrent version, because the rules for current versions no longer apply to it.
-func (s *Service) VersionExpiration(ctx context.Context, b metadata.BucketRights, o metadata.Object) (Expiration, error) {
+func (s *Service) VersionExpiration(ctx context.Context, b metadata.BucketPermissions, o metadata.Object) (Expiration, error) {
 	e, err := s.Expiration(b, o)
 	if err != nil || e.At.IsZero() {
 		return e, err

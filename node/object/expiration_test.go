@@ -29,7 +29,7 @@ func TestObjectsExpireWhenAnnounced(t *testing.T) {
 		if o.Bucket, o.Modified = "b", noon; o.Key == "match" {
 			want = Expiration{due, "r"}
 		}
-		if got, err := s.Expiration(metadata.BucketRights{Lifecycle: []byte("rule")}, *o); err != nil || got != want {
+		if got, err := s.Expiration(metadata.BucketPermissions{Lifecycle: []byte("rule")}, *o); err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", o.Key, got, err, want)
 		}
 	}

@@ -58,13 +58,13 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 		return x, Refuse(ErrInvalid, "%v", err)
 	}
 	action := sim.Need.All.List()[0]
-	b := metadata.BucketRights{Bucket: metadata.Bucket{Name: q.Bucket}}
+	b := metadata.BucketPermissions{Bucket: metadata.Bucket{Name: q.Bucket}}
 	switch {
 	case sim.Need.Action == policy.ListBuckets:
 	case !iam.IsBucketName(q.Bucket):
 		return x, Refuse(ErrInvalid, "%s needs a valid bucket name, not %.100q", action, q.Bucket)
 	case sim.Need.Action != policy.CreateBucket:
-		if b, err = s.BucketRights(ctx, q.Bucket); err != nil {
+		if b, err = s.BucketPermissions(ctx, q.Bucket); err != nil {
 			return x, err
 		}
 	}

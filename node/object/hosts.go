@@ -72,7 +72,7 @@ func (s *Service) Hosts() Hosts { return s.inEffect().hosts }
 //     bucket.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	hosts := s.Hosts()
-	bound, err := s.cfg.Registry.LocalBucketRights(d.Bucket)
+	bound, err := s.cfg.Registry.LocalBucketPermissions(d.Bucket)
 	if err != nil {
 		return "", unlessNoBucket(err)
 	}
@@ -84,7 +84,7 @@ func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	if !iam.IsBucketName(name) {
 		return "", nil
 	}
-	named, err := s.cfg.Registry.LocalBucketRights(name)
+	named, err := s.cfg.Registry.LocalBucketPermissions(name)
 	if err != nil || len(named.Website) == 0 || named.Owner == bound.Owner || label == "" && d.Created.Before(named.Created) {
 		return "", unlessNoBucket(err)
 	}

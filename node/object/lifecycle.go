@@ -33,7 +33,7 @@ type LifecycleRegistry interface {
 	Uploads(ctx context.Context, bucket string, q metadata.ListQuery, afterID string) (metadata.UploadPage, error)
 	AbortUpload(ctx context.Context, ref metadata.UploadRef) error
 	Knows(metadata.Version) bool
-	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
+	BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error)
 	ObjectVersions(ctx context.Context, bucket string, q metadata.VersionQuery) (metadata.VersionPage, error)
 	DeleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error)
 	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)

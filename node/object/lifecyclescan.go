@@ -80,7 +80,7 @@ func (s *bucketScan) start(ctx context.Context) error {
 		return err
 	}
 	if r := s.Registry; r.Knows(metadata.Version7) {
-		b, err := r.BucketRights(ctx, s.bucket)
+		b, err := r.BucketPermissions(ctx, s.bucket)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (s *bucketScan) check(ctx context.Context) error {
 	if err := s.checkLeader(ctx); err != nil || !s.batches {
 		return err
 	}
-	switch b, err := s.Registry.BucketRights(ctx, s.bucket); {
+	switch b, err := s.Registry.BucketPermissions(ctx, s.bucket); {
 	case err != nil:
 		return err
 	case b.Restoring:

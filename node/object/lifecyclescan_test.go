@@ -77,8 +77,8 @@ func (s *agingStore) DeleteVersions(ctx context.Context, bucket string, list []m
 	return s.Registry.DeleteVersions(ctx, bucket, list, bypass)
 }
 
-func (s *agingStore) BucketRights(ctx context.Context, name string) (metadata.BucketRights, error) {
-	b, err := s.Registry.BucketRights(ctx, name)
+func (s *agingStore) BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error) {
+	b, err := s.Registry.BucketPermissions(ctx, name)
 	b.Restoring = s.restoring
 	return b, err
 }
@@ -349,7 +349,7 @@ func TestOnlyCurrentVersionsHaveAnExpiration(t *testing.T) {
 	for _, step := range []string{"1", "on 2", "x"} {
 		s.play(step)
 		for _, v := range s.versions("b") {
-			e, err := service.VersionExpiration(t.Context(), metadata.BucketRights{Lifecycle: []byte("b")}, v.Object)
+			e, err := service.VersionExpiration(t.Context(), metadata.BucketPermissions{Lifecycle: []byte("b")}, v.Object)
 			if want := v.Latest && !v.DeleteMarker; err != nil || e.At.Equal(s.now.Add(day)) != want || e.At.IsZero() == want {
 				t.Errorf("after %q, version of size %d: %+v, %v", step, v.Size, e, err)
 			}

@@ -19,7 +19,7 @@ const describesAtOnce = 16
 // The version may be a stub: a placeholder for an object that a migration has not copied yet. If the decision
 // depends on tags or an ACL that have not been fetched for that stub, ToListed returns metadata.ErrStub. The
 // caller can then call DescribeStubs and list again.
-func (r Rights) ToListed(o *metadata.Object) error {
+func (r Permissions) ToListed(o *metadata.Object) error {
 	return r.decide(o.Key, func() (rowFacts, error) {
 		if o.Stub == metadata.StubListed {
 			return rowFacts{}, metadata.ErrStub

@@ -91,7 +91,7 @@ func (f rowFacts) isOf(bucket, key string) bool { return f.bucket == bucket && f
 
 // rowGrant is a permission that was granted based on an object's row, together with the facts of that row.
 type rowGrant struct {
-	rights Rights
+	permissions Permissions
 	rowFacts
 }
 
@@ -116,7 +116,7 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 	}
 	for _, g := range t.Judge.rowGrants() {
 		if g.isOf(t.Bucket, t.Key) && (g.publicRead != row.publicRead || !maps.Equal(g.tags, row.tags)) {
-			if err := g.rights.decide(t.Key, func() (rowFacts, error) { return row, nil }); err != nil {
+			if err := g.permissions.decide(t.Key, func() (rowFacts, error) { return row, nil }); err != nil {
 				return err
 			}
 		}
@@ -129,7 +129,7 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 // returns nil if they allow that action on the object with the given key. If the permission depends on the
 // object's row, To records the permission in the Judge. Later lookups with the same Judge check it again for the
 // row that they return.
-func (r Rights) To(key string) error {
+func (r Permissions) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {
 		if used.bucket == "" { // look up the row only once, so that all policies see the same one

@@ -9,7 +9,7 @@ import (
 )
 
 // This file checks permissions for all keys under a prefix at once. A Judge authorizes one request.
-// Judge.RightsFor selects the policy statements for a caller, an action and a bucket, and Rights.decide then
+// Judge.PermissionsFor selects the policy statements for a caller, an action and a bucket, and Rights.decide then
 // evaluates them for one key. To check a prefix, the code adjusts the selected statements with policy.Ruling.Widen
 // or policy.Ruling.Relax, and evaluates them for one random key under the prefix. That result is used for the
 // whole prefix.
@@ -17,8 +17,8 @@ import (
 // CheckPrefix returns nil if the caller `who` has a permission on every key that starts with prefix, whatever the
 // tags and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny
 // access that is in fact allowed.
-func (j *Judge) CheckPrefix(who policy.Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
-	r, err := j.RightsFor(who, need, b)
+func (j *Judge) CheckPrefix(who policy.Subject, need policy.Need, b metadata.BucketPermissions, prefix string) error {
+	r, err := j.PermissionsFor(who, need, b)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (j *Judge) CheckPrefix(who policy.Subject, need policy.Need, b metadata.Buc
 // If the caller owns b, the bucket policy of b is ignored unless it is an S3 policy in the current format
 // (metadata.PolicyForm). The reason is that policies in other formats never keep an owner from changing a bucket
 // setting.
-func (s *Service) CheckIndirectWrites(ctx context.Context, who policy.Subject, b metadata.BucketRights, prefix string) error {
+func (s *Service) CheckIndirectWrites(ctx context.Context, who policy.Subject, b metadata.BucketPermissions, prefix string) error {
 	if who.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
 		b.Policy = nil
 	}
@@ -49,8 +49,8 @@ func (s *Service) CheckIndirectWrites(ctx context.Context, who policy.Subject, b
 // ProbePrefix returns ErrDenied if there is certainly no key under prefix on which the caller has the permission.
 // If there may be such a key, it returns nil. Use it to decide which actions a user interface offers, and never to
 // authorize a request.
-func (j *Judge) ProbePrefix(who policy.Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
-	r, err := j.RightsFor(who, need, b)
+func (j *Judge) ProbePrefix(who policy.Subject, need policy.Need, b metadata.BucketPermissions, prefix string) error {
+	r, err := j.PermissionsFor(who, need, b)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ var errRevoked = Refuse(ErrDenied, "The access key or session was revoked while 
 type passedCheck struct {
 	who    policy.Subject
 	need   policy.Need
-	bucket metadata.BucketRights
+	bucket metadata.BucketPermissions
 	key    string
 }
 
@@ -38,11 +38,11 @@ func (j *Judge) RecordChecks() { j.log = &checkLog{began: time.Now()} }
 // Reauthorize reloads the caller's credential and the bucket's settings, updating *caller and *bucket. It then
 // repeats the recorded checks whose inputs have changed. caller is nil for an anonymous request. Policy conditions
 // on the current time are evaluated with the time of the original check.
-func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *iam.Credential, bucket *metadata.BucketRights) (err error) {
-	if j.log != nil && time.Since(j.log.began) > metadata.RightsAge {
-		// The lookups below read the local copy of the registry, which may lag by up to metadata.RightsAge. This
+func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *iam.Credential, bucket *metadata.BucketPermissions) (err error) {
+	if j.log != nil && time.Since(j.log.began) > metadata.PermissionsAge {
+		// The lookups below read the local copy of the registry, which may lag by up to metadata.PermissionsAge. This
 		// linearizable read is made only to bring that copy up to date. It is skipped for requests younger than
-		// RightsAge, because only in a longer request is the extra delay negligible.
+		// PermissionsAge, because only in a longer request is the extra delay negligible.
 		if _, err := j.registry.Bucket(ctx, bucket.Name); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
 			return err
 		}
@@ -53,7 +53,7 @@ func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *iam.Crede
 		}
 	}
 	if bucket.Name != "" {
-		present, err := j.service.BucketRights(ctx, bucket.Name)
+		present, err := j.service.BucketPermissions(ctx, bucket.Name)
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *iam.Crede
 	return err
 }
 
-func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Credential, own *metadata.BucketRights) (err error) {
+func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Credential, own *metadata.BucketPermissions) (err error) {
 	now := *was
 	if caller != nil && now.who.User != "" {
 		now.who.Identity = caller.Identity
@@ -81,11 +81,11 @@ func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Creden
 	case was.bucket.Name == own.Name:
 		now.bucket = *own
 	default:
-		if now.bucket, err = j.service.BucketRights(ctx, was.bucket.Name); err != nil {
+		if now.bucket, err = j.service.BucketPermissions(ctx, was.bucket.Name); err != nil {
 			return err
 		}
 	}
-	if now.who.Identity == was.who.Identity && sameRights(&now.bucket, &was.bucket) {
+	if now.who.Identity == was.who.Identity && samePermissions(&now.bucket, &was.bucket) {
 		return nil
 	}
 	j.Effort = *policy.NewEffort()
@@ -95,7 +95,7 @@ func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *iam.Creden
 	return err
 }
 
-func sameRights(a, b *metadata.BucketRights) bool {
+func samePermissions(a, b *metadata.BucketPermissions) bool {
 	return a.Owner == b.Owner && a.Versioning == b.Versioning && a.Ownership == b.Ownership &&
 		bytes.Equal(a.Policy, b.Policy) && bytes.Equal(a.ACL, b.ACL) && bytes.Equal(a.Public, b.Public)
 }

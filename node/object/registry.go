@@ -17,8 +17,8 @@ type Registry interface {
 	CreateBucket(ctx context.Context, b metadata.Bucket) error
 	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
-	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
-	LocalBucketRights(name string) (*metadata.BucketRights, error)
+	BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error)
+	LocalBucketPermissions(name string) (*metadata.BucketPermissions, error)
 	DeleteBucket(ctx context.Context, name string) error
 	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
 	ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error

@@ -27,7 +27,7 @@ func (s *Service) CheckStrayHost(caller *iam.Credential, host, bucket string) er
 		if c != '.' || name == bucket || !iam.IsBucketName(name) {
 			continue
 		}
-		b, err := s.cfg.Registry.LocalBucketRights(name)
+		b, err := s.cfg.Registry.LocalBucketPermissions(name)
 		if unlessNoBucket(err) != nil {
 			return err
 		}

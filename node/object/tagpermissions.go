@@ -22,11 +22,11 @@ var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that th
 
 // CheckTags checks that the caller `who` may set the tags of a write that has passed all other checks. Judge.Check
 // calls it if the request's policy.Need says that the write sets tags.
-func (j *Judge) CheckTags(who policy.Subject, b metadata.BucketRights, key string) error {
+func (j *Judge) CheckTags(who policy.Subject, b metadata.BucketPermissions, key string) error {
 	// use a copy of the Judge, so that j is unaffected if this check is denied but the write is allowed anyway
 	tagging := *j
 	tagging.Effort = *policy.NewEffort()
-	r, refusal := tagging.RightsFor(who, policy.WriteTags.Need(), b)
+	r, refusal := tagging.PermissionsFor(who, policy.WriteTags.Need(), b)
 	if refusal == nil {
 		refusal = r.decide(key, func() (rowFacts, error) { return rowFacts{}, nil }) // the new object has no tags yet
 	}
@@ -45,7 +45,7 @@ func (j *Judge) CheckTags(who policy.Subject, b metadata.BucketRights, key strin
 
 // tagsDecide reports whether a policy tests a tag that the write sets. It considers the bucket policy, the
 // caller's session policy, and the identity policies and key scopes of all users.
-func (j *Judge) tagsDecide(who policy.Subject, b metadata.BucketRights, key string) (bool, error) {
+func (j *Judge) tagsDecide(who policy.Subject, b metadata.BucketPermissions, key string) (bool, error) {
 	if who.Values == nil { // the request has no tags
 		return false, nil
 	}
@@ -85,7 +85,7 @@ func (j *Judge) tagsDecide(who policy.Subject, b metadata.BucketRights, key stri
 // tagsDecide uses it to ignore key scopes that do not matter. A scope only restricts access. If its user has no
 // access to the object anyway, a tag condition in the scope has no effect, and must not restrict the uploads of
 // other users.
-func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRights, ofBucket policy.Policy, key string) bool {
+func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketPermissions, ofBucket policy.Policy, key string) bool {
 	user := holder.User.ID
 	acl, err := j.ACL(b.ACL)
 	return err != nil || user == b.Owner ||

@@ -76,7 +76,7 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 // stale. If that copy accepts writes, the write goes ahead, because the registry checks again at commit. If it
 // does not, checkWritable confirms the refusal with a linearizable read.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
-	if cached, err := s.cfg.Registry.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
+	if cached, err := s.cfg.Registry.BucketPermissions(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {
 		return err
 	}
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)

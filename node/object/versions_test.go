@@ -71,7 +71,7 @@ func TestAPublicVersionIsPublicOnlyWhileItIsCurrent(t *testing.T) {
 		}
 	}
 	target := b.target("")
-	b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.rights(), "key"))
+	b.must(target.Judge.May(policy.Subject{}, policy.GetObject, b.permissions(), "key"))
 	b.must(b.registry.DeleteObject(t.Context(), "bucket", "key"))
 	if _, err := b.service.Stat(t.Context(), target); !errors.Is(err, object.ErrDenied) || errors.As(err, new(*object.MarkerError)) {
 		t.Errorf("Stat after a delete = %v, want a denial that does not mention the marker", err)
@@ -193,8 +193,8 @@ func TestVersionRequestsDuringAnUpgrade(t *testing.T) {
 		}
 	}
 	b.must(b.service.SetVersioning(ctx, "bucket", metadata.VersioningSuspended))
-	if state, err := b.service.Versioning(ctx, "bucket"); err != nil || state != metadata.VersioningSuspended || b.rights().Versioning != metadata.Unversioned {
-		t.Errorf("Versioning = %v, %v; the bucket has %v", state, err, b.rights().Versioning)
+	if state, err := b.service.Versioning(ctx, "bucket"); err != nil || state != metadata.VersioningSuspended || b.permissions().Versioning != metadata.Unversioned {
+		t.Errorf("Versioning = %v, %v; the bucket has %v", state, err, b.permissions().Versioning)
 	}
 	_, err := b.service.PutTags(ctx, b.target(metadata.NullVersion), metadata.Tags{"a": "b"})
 	if listed := b.versions(); err != nil || len(listed) != 1 || listed[0].Tags["a"] != "b" {

@@ -21,7 +21,7 @@ var apiPackages = []string{"node/api/s3", "node/api/qingstor"}
 
 // registryReads are the only registry methods that an API package may use. Object lookups are
 // not among them, because the service authorizes the row that it returns.
-var registryReads = []string{"Bucket", "BucketRights", "Buckets", "Domains", "Objects", "Parts", "Setting", "Upload", "UploadOpen", "Uploads", "Usage"}
+var registryReads = []string{"Bucket", "BucketPermissions", "Buckets", "Domains", "Objects", "Parts", "Setting", "Upload", "UploadOpen", "Uploads", "Usage"}
 
 func TestAPIsWriteThroughTheObjectService(t *testing.T) {
 	testtier.Gate(t)

@@ -14,11 +14,11 @@ func TestRepeatedReadsDoNotTouchTheRows(t *testing.T) {
 	c, r := newCatalog(t, txn.Version7)
 	ctx := t.Context()
 	noErrors(t, c.CreateUser(ctx, access.User{ID: "usr-1"}), c.CreateKey(ctx, sampleScopedKey()), c.CreateBucket(ctx, objects.Bucket{Name: "b"}))
-	read := func() (*access.Principal, objects.BucketRights, bool) {
+	read := func() (*access.Principal, objects.BucketPermissions, bool) {
 		p, err := c.KeyPrincipal(ctx, "SCOPED", txn.ReadRecent)
 		_, err2 := c.RootPrincipal(ctx, "ROOT", txn.ReadRecent)
 		_, err3 := c.UserPrincipal(ctx, "usr-1", txn.ReadCurrent)
-		b, err4 := c.BucketRights(ctx, "b")
+		b, err4 := c.BucketPermissions(ctx, "b")
 		encrypts, err5 := c.Encrypts(ctx, "b")
 		noErrors(t, err, err2, err3, err4, err5)
 		return p, b, encrypts
@@ -34,7 +34,7 @@ func TestRepeatedReadsDoNotTouchTheRows(t *testing.T) {
 		t.Errorf("after new settings: same pointer %t, %+v, encrypts %t", p == first, b, encrypts)
 	}
 	noErrors(t, c.DeleteBucket(ctx, "b"))
-	if _, err := c.BucketRights(ctx, "b"); !errors.Is(err, txn.ErrBucketNotFound) {
+	if _, err := c.BucketPermissions(ctx, "b"); !errors.Is(err, txn.ErrBucketNotFound) {
 		t.Errorf("deleted bucket = %v", err)
 	}
 	noErrors(t, c.CreateBucket(ctx, objects.Bucket{Name: "b", Owner: "other"}))

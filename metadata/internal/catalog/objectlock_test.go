@@ -73,10 +73,10 @@ func TestLockSettingsOfABucket(t *testing.T) {
 	w.is(w.CreateBucket(ctx, objects.Bucket{Name: "new", ObjectLock: true, Versioning: objects.VersioningSuspended}), txn.ErrBucketState)
 	w.is(w.CreateBucket(ctx, objects.Bucket{Name: "new", Restoring: true}), txn.ErrInvalid)
 	w.ok(w.CreateBucketWithPolicy(ctx, objects.Bucket{Name: "new", Owner: "me", ObjectLock: true, DefaultRetention: week}, []byte("{}")))
-	rights, err := w.BucketRights(ctx, "new")
+	permissions, err := w.BucketPermissions(ctx, "new")
 	w.ok(err)
 	want.Name = "new"
-	w.equal(rights, objects.BucketRights{Bucket: want, Policy: []byte("{}")})
+	w.equal(permissions, objects.BucketPermissions{Bucket: want, Policy: []byte("{}")})
 }
 
 func TestRequestedLocksAreAppliedOrRefused(t *testing.T) {

@@ -38,7 +38,7 @@ const (
 
 // Registry is what a Log needs of the registry.
 type Registry interface {
-	LocalBucketRights(name string) (*metadata.BucketRights, error)
+	LocalBucketPermissions(name string) (*metadata.BucketPermissions, error)
 	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
 }
 
@@ -99,7 +99,7 @@ func (l *Log) Add(r *traffic.Request) {
 	if r.Bucket == "" {
 		return
 	}
-	b, err := l.registry.LocalBucketRights(r.Bucket)
+	b, err := l.registry.LocalBucketPermissions(r.Bucket)
 	if err != nil || !Active(b.Logging) {
 		return
 	}

@@ -23,7 +23,7 @@ import (
 // store has buckets that log to the bucket "logs", and keeps what is written there.
 type store struct {
 	*Log
-	buckets map[string]*metadata.BucketRights
+	buckets map[string]*metadata.BucketPermissions
 
 	mu    sync.Mutex
 	files map[string]string
@@ -34,15 +34,15 @@ type store struct {
 const setting = `{"target_bucket":"logs","target_prefix":"in/"}`
 
 func newStore(sources ...string) *store {
-	s := &store{Log: New(time.Minute, slog.New(slog.DiscardHandler)), files: map[string]string{}, buckets: map[string]*metadata.BucketRights{}}
+	s := &store{Log: New(time.Minute, slog.New(slog.DiscardHandler)), files: map[string]string{}, buckets: map[string]*metadata.BucketPermissions{}}
 	for _, name := range append(sources, "logs") {
-		s.buckets[name] = &metadata.BucketRights{Bucket: metadata.Bucket{Name: name, Owner: "usr-1"}, Logging: append([]byte{metadata.SubscriptionForm}, setting...)}
+		s.buckets[name] = &metadata.BucketPermissions{Bucket: metadata.Bucket{Name: name, Owner: "usr-1"}, Logging: append([]byte{metadata.SubscriptionForm}, setting...)}
 	}
 	s.Attach(s, s)
 	return s
 }
 
-func (s *store) LocalBucketRights(name string) (*metadata.BucketRights, error) {
+func (s *store) LocalBucketPermissions(name string) (*metadata.BucketPermissions, error) {
 	if b := s.buckets[name]; b != nil {
 		return b, nil
 	}
@@ -50,7 +50,7 @@ func (s *store) LocalBucketRights(name string) (*metadata.BucketRights, error) {
 }
 
 func (s *store) Bucket(_ context.Context, name string) (metadata.Bucket, error) {
-	b, err := s.LocalBucketRights(name)
+	b, err := s.LocalBucketPermissions(name)
 	if err != nil {
 		return metadata.Bucket{}, err
 	}

@@ -41,11 +41,11 @@ func Decode(document []byte) (t Target, err error) {
 
 // Enable stores the logging setting of a bucket. The caller must be allowed to write below the
 // prefix, so that a permission on one bucket gives no way to write to the owner's other buckets.
-func Enable(ctx context.Context, objects *object.Service, who policy.Subject, source metadata.BucketRights, t Target) error {
+func Enable(ctx context.Context, objects *object.Service, who policy.Subject, source metadata.BucketPermissions, t Target) error {
 	if len(t.Prefix) > maxPrefix || !utf8.ValidString(t.Prefix) || strings.ContainsFunc(t.Prefix, unicode.IsControl) {
 		return object.Refuse(ErrInvalidTarget, "The target prefix can have at most %d bytes of UTF-8, and no control characters", maxPrefix)
 	}
-	target, err := objects.BucketRights(ctx, t.Bucket)
+	target, err := objects.BucketPermissions(ctx, t.Bucket)
 	if err := checkTarget(source.Owner, t.Bucket, target.Bucket, err); err != nil {
 		return err
 	}

@@ -94,7 +94,7 @@ func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe f
 func (h *handler) summarize(ctx context.Context, who policy.Subject, name string) (bucketSummary, error) {
 	ctx = metadata.PinBuckets(ctx, who.At)
 	summary, authorizer := bucketSummary{Name: name}, h.Objects.NewJudge(ctx)
-	b, err := h.Objects.BucketRights(ctx, name)
+	b, err := h.Objects.BucketPermissions(ctx, name)
 	if err != nil {
 		return summary, err
 	}
@@ -131,7 +131,7 @@ func (h *handler) usage(ctx context.Context, name string) (*bucketUsage, error) 
 }
 
 // isPublic reports whether a bucket's policy or ACL gives anonymous clients access that Block Public Access does not stop.
-func isPublic(authorizer *object.Judge, b metadata.BucketRights) (bool, error) {
+func isPublic(authorizer *object.Judge, b metadata.BucketPermissions) (bool, error) {
 	block := object.ReadPublicAccess(b.Public)
 	if len(b.Policy) > 0 && !block.RestrictPolicies {
 		if p, err := authorizer.Settings.Policy(b.Policy); err != nil || p.Public() {

@@ -83,7 +83,7 @@ func (h *handler) openDelivery(ctx context.Context, who policy.Subject, b metada
 	} else if kind != admin.FeedNotification {
 		return setting, invalid("The parameter kind must be notification or replication.")
 	}
-	rights, err := h.Objects.BucketRights(ctx, b.Name)
+	rights, err := h.Objects.BucketPermissions(ctx, b.Name)
 	if err != nil {
 		return setting, err
 	}

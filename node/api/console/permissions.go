@@ -39,7 +39,7 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 	if err != nil || len(query) != 2 || len(query["bucket"]) != 1 || len(query["prefix"]) != 1 || len(folder) > maxFolderBytes {
 		return invalid("Give only the parameters bucket and prefix, once each. The prefix has at most %d bytes.", maxFolderBytes)
 	}
-	b, err := h.Objects.BucketRights(r.Context(), bucket)
+	b, err := h.Objects.BucketPermissions(r.Context(), bucket)
 	if errors.Is(err, metadata.ErrBucketNotFound) {
 		return refuse(http.StatusNotFound, "NoSuchBucket", "The bucket does not exist.")
 	} else if err != nil {

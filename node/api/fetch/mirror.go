@@ -22,7 +22,7 @@ const maxAttribute = 2048
 
 // Read is an authorized request for the bytes of an object.
 type Read struct {
-	Bucket *metadata.BucketRights // that the request is addressed to
+	Bucket *metadata.BucketPermissions // that the request is addressed to
 	Target object.Target
 	Part   int         // the position of the part that is wanted, from 1; 0 if none is
 	Header http.Header // of the request

@@ -93,7 +93,7 @@ func (f *Fetcher) admit(u *url.URL) error {
 
 // SetMirror stores the mirror setting of a bucket. The source determines the content
 // of new objects, so the caller must be allowed to write every key. f may be nil.
-func (f *Fetcher) SetMirror(ctx context.Context, objects *object.Service, who policy.Subject, b metadata.BucketRights, m Mirror) error {
+func (f *Fetcher) SetMirror(ctx context.Context, objects *object.Service, who policy.Subject, b metadata.BucketPermissions, m Mirror) error {
 	base, err := m.base()
 	if err != nil {
 		return err

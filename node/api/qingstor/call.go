@@ -28,8 +28,8 @@ type call struct {
 	addr   address
 	query  query
 	route  *route
-	caller *iam.Credential       // nil: anonymous
-	bucket metadata.BucketRights // zero for service operations and bucket creation
+	caller *iam.Credential            // nil: anonymous
+	bucket metadata.BucketPermissions // zero for service operations and bucket creation
 
 	alone      bool // ignore permissions that are granted to all users
 	authorizer *object.Judge
@@ -120,7 +120,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 	if c.addr.level == serviceLevel || c.route.action == policy.CreateBucket || c.preflight() {
 		return nil
 	}
-	c.bucket, err = c.Objects.BucketRights(ctx, c.addr.bucket)
+	c.bucket, err = c.Objects.BucketPermissions(ctx, c.addr.bucket)
 	return err
 }
 

@@ -122,7 +122,7 @@ func (c *call) checkNamedBucket(ctx context.Context, domain string) error {
 	if bound, err := c.Objects.BoundBucket(ctx, domain, nil); err != nil || bound == c.bucket.Name || domain == c.bucket.Name {
 		return err
 	}
-	named, err := c.Objects.BucketRights(ctx, domain)
+	named, err := c.Objects.BucketPermissions(ctx, domain)
 	switch {
 	case errors.Is(err, metadata.ErrBucketNotFound):
 		return nil

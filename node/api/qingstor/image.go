@@ -242,7 +242,7 @@ func (c *call) authoriseSave(ctx context.Context, to *picture.Target) error {
 // covers the image action, so the holder of a presigned URL could replace it. A presigned URL therefore has only
 // anonymous permissions on such an object, further limited by the key that signed it.
 func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do policy.Action) error {
-	rights, err := c.Objects.BucketRights(ctx, bucket)
+	permissions, err := c.Objects.BucketPermissions(ctx, bucket)
 	if err != nil {
 		return err
 	}
@@ -252,13 +252,13 @@ func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do polic
 	}
 	presigned := c.query.has("signature")
 	if !presigned || c.caller != nil && c.caller.Identity != nil {
-		if err := c.check(op, do.Need(), rights, key); err != nil || !presigned {
+		if err := c.check(op, do.Need(), permissions, key); err != nil || !presigned {
 			return err
 		}
 	}
 	anonymous := *c
 	anonymous.caller = nil
-	return anonymous.check(op, do.Need(), rights, key)
+	return anonymous.check(op, do.Need(), permissions, key)
 }
 
 // saveResult stores a result as PUT Object would, but encrypts it like a copy of the first encrypted input.

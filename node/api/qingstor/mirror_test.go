@@ -186,7 +186,7 @@ func TestMissesShareOneDownloadThatOutlastsItsClient(t *testing.T) {
 		echoPath(w, r)
 	})
 	qs := m.qs.(*handler)
-	bucket, err := qs.Objects.BucketRights(t.Context(), testBucket)
+	bucket, err := qs.Objects.BucketPermissions(t.Context(), testBucket)
 	m.registry.check(err)
 	read := func(ctx context.Context) error {
 		r := fetch.Read{Bucket: &bucket}

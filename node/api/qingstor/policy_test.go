@@ -153,9 +153,9 @@ func FuzzPolicy(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rights := metadata.BucketRights{Policy: kept}
+		permissions := metadata.BucketPermissions{Policy: kept}
 		for _, who := range []policy.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, From: netip.MustParseAddr("127.0.0.1")}} {
-			if err := objects.NewJudge(t.Context()).May(who, policy.GetObject, rights, key); err != nil && !errors.Is(err, object.ErrDenied) {
+			if err := objects.NewJudge(t.Context()).May(who, policy.GetObject, permissions, key); err != nil && !errors.Is(err, object.ErrDenied) {
 				t.Fatalf("%s: %v", kept, err)
 			}
 		}

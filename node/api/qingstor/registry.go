@@ -9,7 +9,7 @@ import (
 // Registry is what the dialect needs of the registry itself. It only reads there: writes
 // and object lookups go through the object service.
 type Registry interface {
-	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
+	BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error)
 	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
 	Usage(ctx context.Context, bucket string) (metadata.Usage, error)

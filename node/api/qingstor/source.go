@@ -50,7 +50,7 @@ func splitVersion(header string) (name string, id metadata.VersionID) {
 func (c *call) sources(header string) ([]object.Target, error) {
 	if name, id := splitVersion(header); id.Importable() && !id.Valid() {
 		if names, err := readingsOf(name, id); err == nil {
-			if b, err := c.Objects.BucketRights(c.r.Context(), names[0].Bucket); err == nil && b.Imported {
+			if b, err := c.Objects.BucketPermissions(c.r.Context(), names[0].Bucket); err == nil && b.Imported {
 				return names, nil
 			}
 		}

@@ -35,8 +35,8 @@ type call struct {
 	addr       address
 	query      query
 	route      *route
-	caller     *iam.Credential       // nil: anonymous
-	bucket     metadata.BucketRights // zero for service operations and bucket creation
+	caller     *iam.Credential            // nil: anonymous
+	bucket     metadata.BucketPermissions // zero for service operations and bucket creation
 	authorizer *object.Judge
 
 	signing   signing        // how the caller signed
@@ -171,7 +171,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 	if c.addr.level == serviceLevel || c.route.action == policy.CreateBucket || c.preflight() {
 		return nil
 	}
-	c.bucket, err = c.Objects.BucketRights(ctx, c.addr.bucket)
+	c.bucket, err = c.Objects.BucketPermissions(ctx, c.addr.bucket)
 	if errors.Is(err, metadata.ErrBucketNotFound) && c.caller == nil {
 		return object.ErrDenied
 	}

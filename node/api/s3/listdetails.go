@@ -115,7 +115,7 @@ func (c *call) readDetails(ctx context.Context, read func() ([]metadata.ListedVe
 		if err != nil {
 			return nil, err
 		}
-		page := detailPage{call: c, authorizer: c.Objects.NewJudge(ctx), current: map[policy.Need]object.Rights{}}
+		page := detailPage{call: c, authorizer: c.Objects.NewJudge(ctx), current: map[policy.Need]object.Permissions{}}
 		if err := page.collect(versions); err != nil {
 			return nil, err
 		}
@@ -133,7 +133,7 @@ func (c *call) readDetails(ctx context.Context, read func() ([]metadata.ListedVe
 type detailPage struct {
 	call       *call
 	authorizer *object.Judge
-	current    map[policy.Need]object.Rights // for requests without a version ID, which all keys share
+	current    map[policy.Need]object.Permissions // for requests without a version ID, which all keys share
 
 	details []objectDetails   // of the entries before the first of the stubs
 	size    int               // of their encoding
@@ -204,19 +204,19 @@ func (p *detailPage) check(need policy.Need, v *metadata.ListedVersion) error {
 }
 
 func (p *detailPage) checkAs(need policy.Need, o *metadata.Object) (err error) {
-	rights, ok := p.current[need]
+	permissions, ok := p.current[need]
 	if !ok {
 		who, op := p.call.subject(), p.call.newOperation()
 		op.Set(policy.KeyVersionID, string(need.Version))
 		who.Values = op
-		if rights, err = p.authorizer.RightsFor(who, need, p.call.bucket); err != nil {
+		if permissions, err = p.authorizer.PermissionsFor(who, need, p.call.bucket); err != nil {
 			return err
 		}
 		if need.Version == "" {
-			p.current[need] = rights
+			p.current[need] = permissions
 		}
 	}
-	return rights.ToListed(o)
+	return permissions.ToListed(o)
 }
 
 // listedHeaders returns the stored headers of an object in MinIO's spelling, sorted by name.

@@ -85,10 +85,10 @@ func (a listenAccess) Recheck(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var bucket metadata.BucketRights
+	var bucket metadata.BucketPermissions
 	switch _, err = a.Registry.Bucket(ctx, a.bucket.Name); { // needs a quorum, even to find nothing
 	case err == nil:
-		bucket, err = a.Objects.BucketRights(ctx, a.bucket.Name)
+		bucket, err = a.Objects.BucketPermissions(ctx, a.bucket.Name)
 	case a.addr.level == serviceLevel && errors.Is(err, metadata.ErrBucketNotFound):
 		err = nil
 	}
@@ -104,11 +104,11 @@ func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.S
 		return notify.Sight{}, err
 	}
 	if a.addr.level == serviceLevel {
-		if err := a.Objects.NewJudge(ctx).Check(a.subject(), a.need(), metadata.BucketRights{}, ""); err != nil {
+		if err := a.Objects.NewJudge(ctx).Check(a.subject(), a.need(), metadata.BucketPermissions{}, ""); err != nil {
 			return notify.Sight{}, err
 		}
 	}
-	bucket, err := a.Objects.BucketRights(ctx, e.Bucket)
+	bucket, err := a.Objects.BucketPermissions(ctx, e.Bucket)
 	if err == nil {
 		need := a.need()
 		if a.addr.level == serviceLevel {
@@ -127,7 +127,7 @@ func (a listenAccess) Sight(ctx context.Context, e metadata.FeedEntry) (notify.S
 }
 
 // mayRead reports whether the caller may read the version of an event: by its ID, or because it is current.
-func (a listenAccess) mayRead(ctx context.Context, bucket metadata.BucketRights, e metadata.FeedEntry) bool {
+func (a listenAccess) mayRead(ctx context.Context, bucket metadata.BucketPermissions, e metadata.FeedEntry) bool {
 	check := func(j *object.Judge, id metadata.VersionID) error {
 		reader, op := a.subject(), a.newOperation()
 		op.Set(policy.KeyVersionID, string(id))

@@ -12,7 +12,7 @@ import (
 type Registry interface {
 	replica.Registry // only for replica.Receiver
 
-	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
+	BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
 	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
 

@@ -45,7 +45,7 @@ func (c *call) hostNamesBucket(ctx context.Context) bool {
 	if !ok || c.caller == nil {
 		return false
 	}
-	_, err := c.Registry.BucketRights(ctx, label)
+	_, err := c.Registry.BucketPermissions(ctx, label)
 	return err == nil
 }
 

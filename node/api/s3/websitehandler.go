@@ -107,7 +107,7 @@ func (v *visit) siteBucket(ctx context.Context) (string, error) {
 }
 
 func (v *visit) findSite(ctx context.Context) (err error) {
-	if v.bucket, err = v.Objects.BucketRights(ctx, v.addr.bucket); err != nil {
+	if v.bucket, err = v.Objects.BucketPermissions(ctx, v.addr.bucket); err != nil {
 		return err
 	}
 	if v.bucket.Owner != metadata.RootUser && v.Objects.Hosts().Reserved(front.NormalHost(v.r.Host)) {

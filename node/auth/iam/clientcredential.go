@@ -38,7 +38,7 @@ type Session struct {
 // WriterTo returns the owner to record for objects and uploads that the holder of c creates in the bucket b. The
 // result "" stands for the bucket's owner. c is nil for an anonymous caller, whose objects also belong to the
 // bucket's owner.
-func (c *Credential) WriterTo(b metadata.BucketRights) string {
+func (c *Credential) WriterTo(b metadata.BucketPermissions) string {
 	if c == nil || c.Owner == b.Owner {
 		return ""
 	}

@@ -24,7 +24,7 @@ const (
 type Freshness = metadata.Freshness
 
 const (
-	// Recent rows may be as old as metadata.RightsAge, but "not found" is always current.
+	// Recent rows may be as old as metadata.PermissionsAge, but "not found" is always current.
 	Recent = metadata.ReadRecent
 	// Linearizable rows are current.
 	Linearizable = metadata.ReadCurrent
@@ -70,7 +70,7 @@ func (p Principal) Credential() Credential {
 	return Credential{ID: p.Key.ID, Secret: p.Secret, Owner: p.User.ID, Identity: p.Identity}
 }
 
-// Credential implements object.Keyring. A change takes effect within metadata.RightsAge.
+// Credential implements object.Keyring. A change takes effect within metadata.PermissionsAge.
 func (s *Service) Credential(ctx context.Context, id string) (c Credential, ok bool, err error) {
 	p, err := s.KeyPrincipal(ctx, id, Recent)
 	switch {

@@ -24,7 +24,7 @@ func allows(c iam.Credential, need policy.Need, bucket, key string) bool {
 		who.Words, key = listing(key), ""
 	}
 	authorizer := object.Judge{Effort: *policy.NewEffort()}
-	return authorizer.Check(who, need, metadata.BucketRights{Bucket: metadata.Bucket{Name: bucket, Owner: iam.Root}}, key) == nil
+	return authorizer.Check(who, need, metadata.BucketPermissions{Bucket: metadata.Bucket{Name: bucket, Owner: iam.Root}}, key) == nil
 }
 
 var (

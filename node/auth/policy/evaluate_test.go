@@ -38,7 +38,7 @@ func with(who policy.Subject, key policy.Key, value string) policy.Subject {
 	return who
 }
 
-func mustAllow(t *testing.T, b metadata.BucketRights, who policy.Subject, need policy.Need, key string, want bool) {
+func mustAllow(t *testing.T, b metadata.BucketPermissions, who policy.Subject, need policy.Need, key string, want bool) {
 	t.Helper()
 	if err := newAuthorizer().Check(who, need, b, key); (err == nil) != want || err != nil && !errors.Is(err, object.ErrDenied) {
 		t.Errorf("%q on %q under %q: %v, want allowed = %v", who.User, key, b.Policy, err, want)
@@ -295,7 +295,7 @@ func TestPublic(t *testing.T) {
 }
 
 func TestRestrictPublicBuckets(t *testing.T) {
-	restricted := func(stored []byte) metadata.BucketRights {
+	restricted := func(stored []byte) metadata.BucketPermissions {
 		b := bucketWith(stored)
 		b.Public = object.PublicAccess{RestrictPolicies: true}.Document()
 		return b

@@ -50,8 +50,8 @@ func inSession(who policy.Subject, session policy.Policy, claims map[string]stri
 	return who
 }
 
-func named(name string) metadata.BucketRights {
-	return metadata.BucketRights{Bucket: metadata.Bucket{Name: name}}
+func named(name string) metadata.BucketPermissions {
+	return metadata.BucketPermissions{Bucket: metadata.Bucket{Name: name}}
 }
 
 func TestInvalidIdentityPolicies(t *testing.T) {
@@ -140,7 +140,7 @@ func TestOneDecision(t *testing.T) {
 		listAll    = policy.ListBuckets.Need()
 	)
 	for name, c := range map[string]struct {
-		b    metadata.BucketRights
+		b    metadata.BucketPermissions
 		who  policy.Subject
 		need policy.Need
 		want bool

@@ -54,8 +54,8 @@ func (settings) Policy(stored []byte) (policy.Policy, error) { return policy.Dec
 
 func inOldFormat(document []byte) []byte { return append([]byte{metadata.LaterForm}, document...) }
 
-func bucketWith(stored []byte) metadata.BucketRights {
-	return metadata.BucketRights{Bucket: metadata.Bucket{Name: "b", Owner: "usr-owner"}, Policy: stored}
+func bucketWith(stored []byte) metadata.BucketPermissions {
+	return metadata.BucketPermissions{Bucket: metadata.Bucket{Name: "b", Owner: "usr-owner"}, Policy: stored}
 }
 
 func newAuthorizer() *object.Judge {

@@ -93,7 +93,7 @@ func (s setup) results(t *testing.T, who policy.Subject) (allowed []bool) {
 		for i, key := range probeKeys {
 			who, b := with(who, policy.KeyPrefix, key), b
 			if who.Secure = i == 0; need.Action == policy.CreateBucket {
-				b = metadata.BucketRights{Bucket: metadata.Bucket{Name: "b"}}
+				b = metadata.BucketPermissions{Bucket: metadata.Bucket{Name: "b"}}
 			}
 			err := j.Check(who, need, b, key)
 			if err != nil && !errors.Is(err, object.ErrDenied) {

@@ -101,7 +101,7 @@ func (s *Service) change(
 		changed.Done = true
 		nodes = s.askAll(ctx, Request{Revision: s.current().Revision})
 		if len(nodes.silent) > 0 {
-			_ = tick.Sleep(ctx, metadata.RightsAge) // for this long, such a node may start requests with the old values
+			_ = tick.Sleep(ctx, metadata.PermissionsAge) // for this long, such a node may start requests with the old values
 		}
 	}
 	changed.SettingList = nodes.describe(settings, d.next.Values)

@@ -65,7 +65,7 @@ func (f *Follower) Sync(ctx context.Context) error {
 	return nil
 }
 
-// CatchUp puts values into effect that are at most metadata.RightsAge old. It asks the leader only if the node's copy may
+// CatchUp puts values into effect that are at most metadata.PermissionsAge old. It asks the leader only if the node's copy may
 // be older. A request's permission check would then have to ask, and now need not.
 func (f *Follower) CatchUp(ctx context.Context) error {
 	if f.registry.IsRecent() {

@@ -117,7 +117,7 @@ func (s *survey) openMigration(ctx context.Context) (metadata.Migration, error) 
 
 // refuseSharedBucket returns an error if a bucket that a client created here could give others access to MinIO's objects.
 func (s *survey) refuseSharedBucket(ctx context.Context) error {
-	b, err := s.registry.BucketRights(ctx, s.bucket)
+	b, err := s.registry.BucketPermissions(ctx, s.bucket)
 	if err == nil && (b.Owner != iam.Root || len(b.Policy) > 0 || len(b.ACL) > 0) {
 		return fmt.Errorf("the bucket was created here, and its owner %q, policy or ACL could give others access", b.Owner)
 	}

@@ -77,7 +77,7 @@ func forUsers(b metadata.Bucket, key *metadata.KMSKey, accessKeys []scopedKey) (
 
 // isPublic reports whether anonymous clients may download or upload objects. A document that cannot be read
 // allows nothing.
-func (c Checker) isPublic(b metadata.BucketRights) bool {
+func (c Checker) isPublic(b metadata.BucketPermissions) bool {
 	block := object.ReadPublicAccess(b.Public)
 	if len(b.ACL) > 0 && !block.IgnoreACLs {
 		grants, _ := c.Settings.ACL(b.ACL)

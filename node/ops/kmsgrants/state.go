@@ -12,7 +12,7 @@ import (
 // Registry is the part of *metadata.Raft that this package reads. No method waits for a leader.
 type Registry interface {
 	LocalBucketsWith(metadata.Setting) (map[string][]byte, error)
-	LocalBucketRights(name string) (*metadata.BucketRights, error)
+	LocalBucketPermissions(name string) (*metadata.BucketPermissions, error)
 	LocalKMSKeys() ([]metadata.KMSKey, error)
 	LocalKeys() ([]metadata.AccessKey, error)
 }
@@ -22,14 +22,14 @@ var _ Registry = (*metadata.Raft)(nil)
 // State has the items that are checked, by name. They may be stored, or only planned.
 type State struct {
 	encryption map[string]sse.Mode // of the buckets with SSE-KMS
-	buckets    map[string]metadata.BucketRights
+	buckets    map[string]metadata.BucketPermissions
 	kmsKeys    map[string]metadata.KMSKey
 	accessKeys map[string]metadata.AccessKey
 }
 
 // Planned returns the State of an empty registry after some items were written.
 func Planned(items ...metadata.ProvisionItem) *State {
-	s := &State{map[string]sse.Mode{}, map[string]metadata.BucketRights{}, map[string]metadata.KMSKey{}, map[string]metadata.AccessKey{}}
+	s := &State{map[string]sse.Mode{}, map[string]metadata.BucketPermissions{}, map[string]metadata.KMSKey{}, map[string]metadata.AccessKey{}}
 	s.put(items)
 	return s
 }
@@ -64,7 +64,7 @@ func (s *State) loadBuckets(r Registry) error {
 		s.setEncryption(name, document)
 	}
 	for name := range s.encryption {
-		switch b, err := r.LocalBucketRights(name); {
+		switch b, err := r.LocalBucketPermissions(name); {
 		case err == nil:
 			s.buckets[name] = *b
 		case !errors.Is(err, metadata.ErrBucketNotFound):
@@ -97,7 +97,7 @@ func (s *State) put(items []metadata.ProvisionItem) {
 		case *metadata.AccessKey:
 			s.accessKeys[it.ID] = *it
 		case *metadata.BucketSettings:
-			s.buckets[it.Name] = metadata.BucketRights{Bucket: it.Bucket, Policy: it.Policy, Public: it.PublicAccess, ACL: s.buckets[it.Name].ACL}
+			s.buckets[it.Name] = metadata.BucketPermissions{Bucket: it.Bucket, Policy: it.Policy, Public: it.PublicAccess, ACL: s.buckets[it.Name].ACL}
 		case *metadata.BucketDocument:
 			if it.Setting == metadata.SettingEncryption {
 				s.setEncryption(it.Bucket, it.Document)

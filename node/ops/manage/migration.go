@@ -134,7 +134,7 @@ func (o *Operator) ownedBucket(ctx context.Context, name, owner string) (metadat
 	if _, err := o.Registry.Bucket(ctx, name); err != nil { // makes the next read current
 		return metadata.Bucket{}, err
 	}
-	b, err := o.Registry.BucketRights(ctx, name) // pins it
+	b, err := o.Registry.BucketPermissions(ctx, name) // pins it
 	if err == nil && b.Owner != owner {
 		err = fmt.Errorf("%w: bucket %q belongs to %q, who could read the data; choose another bucket, or confirm with --owner %[3]s", admin.ErrRefused, name, b.Owner)
 	}

@@ -181,7 +181,7 @@ func TestOmittedFieldsAreLeftAlone(t *testing.T) {
 	f.start(first)
 	f.apply("{buckets: {media: {public_read: false, cors_origins: [], acls: false}}, users: {alice: {groups: []}}, keys: {web: {user: root, expires: never, secret_env: OLD}}}",
 		"user alice changed groups; bucket media changed public_read,cors_origins,acls; key web changed expires")
-	if b, err := f.registry.BucketRights(t.Context(), "media"); err != nil || b.Policy != nil || b.CORS != nil || b.Ownership.EnablesACLs() {
+	if b, err := f.registry.BucketPermissions(t.Context(), "media"); err != nil || b.Policy != nil || b.CORS != nil || b.Ownership.EnablesACLs() {
 		t.Errorf("the bucket still has settings: %+v, %v", b, err)
 	}
 }

@@ -137,7 +137,7 @@ func (s *Sender) sourceBucket(ctx context.Context, c metadata.Consumer) (metadat
 
 // feedBucket returns a bucket if it still has the feed.
 func feedBucket(ctx context.Context, objects *object.Service, name string, id metadata.FeedID) (metadata.Bucket, error) {
-	b, err := objects.BucketRights(ctx, name)
+	b, err := objects.BucketPermissions(ctx, name)
 	if err == nil && b.Feed != id {
 		err = fmt.Errorf("the replication rule of bucket %q has changed", name)
 	}

@@ -158,7 +158,7 @@ func (l link) checkOlder(ctx context.Context, have *remoteObject, o *metadata.Ob
 // is not replicated, so it is no fault if only the destination has such a key.
 func (l link) expiry(ctx context.Context) (func(key string) bool, error) {
 	var rules []object.LifecycleRule
-	b, err := l.Objects.BucketRights(ctx, l.consumer.Bucket)
+	b, err := l.Objects.BucketPermissions(ctx, l.consumer.Bucket)
 	if gone := errors.Is(err, metadata.ErrBucketNotFound) || !l.consumer.Deleted.IsZero(); gone {
 		return func(string) bool { return true }, nil // nobody is left to report to
 	}

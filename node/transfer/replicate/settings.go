@@ -36,7 +36,7 @@ type Settings struct {
 type Caller struct {
 	Subject policy.Subject
 	Judge   *object.Judge
-	Bucket  metadata.BucketRights
+	Bucket  metadata.BucketPermissions
 }
 
 // Put validates and stores a bucket's setting, and starts replication.

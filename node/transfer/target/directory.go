@@ -97,7 +97,7 @@ func (d *Directory) Granted(ctx context.Context, name, owner string) (metadata.T
 	return t, err
 }
 
-// recentlyGranted is Granted for deliveries: it may miss a change of the last metadata.RightsAge.
+// recentlyGranted is Granted for deliveries: it may miss a change of the last metadata.PermissionsAge.
 func (d *Directory) recentlyGranted(ctx context.Context, name, owner string) (metadata.Target, error) {
 	if t, err := d.Registry.RecentTarget(ctx, name); err == nil && t.Grants(owner) {
 		return t, nil

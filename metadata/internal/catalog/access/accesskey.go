@@ -275,7 +275,7 @@ func (r *Catalog) LocalKeys() (keys []AccessKey, err error) {
 	return keys, err
 }
 
-// Key returns an access key. The key may be stale by up to txn.RightsAge, but ErrKeyNotFound is always confirmed
+// Key returns an access key. The key may be stale by up to txn.PermissionsAge, but ErrKeyNotFound is always confirmed
 // by a linearizable read.
 func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
 	find := func(rows pebble.Reader) error {

@@ -22,7 +22,7 @@ type Mentions struct {
 var mentions = txn.CachedQuery[*Mentions]{Table: txn.AccessTable, Load: loadMentions}
 
 // Mentions searches all named policies and key scopes for word, ignoring case. word must be in lower case. The
-// result may be stale by up to txn.RightsAge. It is cached until a user, key or policy changes, and must not be
+// result may be stale by up to txn.PermissionsAge. It is cached until a user, key or policy changes, and must not be
 // modified.
 func (r *Catalog) Mentions(ctx context.Context, word string) (*Mentions, error) {
 	return mentions.Run(ctx, r.db, &r.mentions, word, txn.ReadRecent)

@@ -177,7 +177,7 @@ func (r *Catalog) Target(ctx context.Context, name string) (Target, error) {
 	return findItem[Target](ctx, r, name)
 }
 
-// RecentTarget is like Target, but the target that it returns may be stale by up to txn.RightsAge. It is cheap
+// RecentTarget is like Target, but the target that it returns may be stale by up to txn.PermissionsAge. It is cheap
 // enough to call for each notification or replicated object.
 func (r *Catalog) RecentTarget(ctx context.Context, name string) (t Target, err error) {
 	err = r.db.Recent(ctx, txn.ErrTargetNotFound, func(rows pebble.Reader) error {

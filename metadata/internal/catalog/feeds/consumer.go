@@ -125,7 +125,7 @@ func (r *Catalog) Consumers() ([]objects.Consumer, error) {
 // BucketConsumers returns the consumers of a bucket in this node's copy of the registry, which may lag. For a
 // bucket without consumers, it costs only one cache lookup.
 func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {
-	b, err := r.objects.LocalBucketRights(bucket)
+	b, err := r.objects.LocalBucketPermissions(bucket)
 	if errors.Is(err, txn.ErrBucketNotFound) || err == nil && b.Feed == 0 {
 		return nil, nil
 	}

@@ -14,11 +14,11 @@ type Catalog struct {
 	db  *txn.Client
 	hub Hub
 
-	rights     txn.Cache[*BucketRights]
-	encryption txn.Cache[sse.Mode]
-	limited    txn.Cache[bool]
-	offsets    txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
-	indexing   sync.Mutex             // held while offsets are computed, so that readers who arrive together share the work
+	permissions txn.Cache[*BucketPermissions]
+	encryption  txn.Cache[sse.Mode]
+	limited     txn.Cache[bool]
+	offsets     txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
+	indexing    sync.Mutex             // held while offsets are computed, so that readers who arrive together share the work
 }
 
 // New returns a Catalog that reaches the registry through db.

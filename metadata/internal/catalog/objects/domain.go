@@ -128,7 +128,7 @@ func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain,
 }
 
 // DomainBucket returns the bucket that a domain is bound to, or "" if there is none. The result may be out of date
-// by up to one second (metadata.RightsAge).
+// by up to one second (metadata.PermissionsAge).
 func (r *Catalog) DomainBucket(ctx context.Context, name string) (bucket string, err error) {
 	d, err := r.RecentDomain(ctx, name)
 	return d.Bucket, err

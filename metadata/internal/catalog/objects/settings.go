@@ -97,7 +97,7 @@ func (r *Catalog) Encrypts(ctx context.Context, bucket string) (encrypts bool, e
 }
 
 // DefaultEncryption returns the encryption of new objects in a bucket that request none. It returns the zero value
-// if the bucket does not exist. The result may be out of date by up to one second (metadata.RightsAge).
+// if the bucket does not exist. The result may be out of date by up to one second (metadata.PermissionsAge).
 func (r *Catalog) DefaultEncryption(ctx context.Context, bucket string) (sse.Mode, error) {
 	return defaultEncryption.Run(ctx, r.db, &r.encryption, bucket, txn.ReadRecent)
 }
@@ -150,9 +150,9 @@ func collectSetting(rows pebble.Reader, s Setting, documents map[string][]byte) 
 	})
 }
 
-// BucketRights is a bucket with the settings that are needed to authorize and serve a request. A setting that is
+// BucketPermissions is a bucket with the settings that are needed to authorize and serve a request. A setting that is
 // not set is nil.
-type BucketRights struct {
+type BucketPermissions struct {
 	Bucket
 	ACL, Policy []byte
 	// Public is the Block Public Access setting. It is loaded only if the bucket has an ACL or a policy, or if
@@ -166,38 +166,38 @@ type BucketRights struct {
 	Website   []byte // the configuration for serving the bucket as a static website
 }
 
-// BucketRights returns a bucket and its settings. They may be out of date by up to one second
-// (metadata.RightsAge), but ErrBucketNotFound is confirmed with a linearizable read. The byte slices in the result
+// BucketPermissions returns a bucket and its settings. They may be out of date by up to one second
+// (metadata.PermissionsAge), but ErrBucketNotFound is confirmed with a linearizable read. The byte slices in the result
 // are shared with other callers and must not be modified.
 //
-// BucketRights also pins the bucket, which means that it records the bucket's owner and creation time in ctx. If
+// BucketPermissions also pins the bucket, which means that it records the bucket's owner and creation time in ctx. If
 // the bucket is then deleted and another is created with its name, later calls with ctx fail; see txn.PinBuckets.
-func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
+func (r *Catalog) BucketPermissions(ctx context.Context, name string) (BucketPermissions, error) {
 	generation := r.db.Replica.Generations().Of(txn.BucketTable)
-	b, err := BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadRecent)
+	b, err := BucketPermissionsQuery.Run(ctx, r.db, &r.permissions, name, txn.ReadRecent)
 	// Pin fails if ctx has already pinned a different bucket with this name. This node's copy may just be stale,
 	// so try again with a linearizable read.
 	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil {
-		if b, err = BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadCurrent); err == nil {
+		if b, err = BucketPermissionsQuery.Run(ctx, r.db, &r.permissions, name, txn.ReadCurrent); err == nil {
 			err = txn.Pin(ctx, b.identity(), generation)
 		}
 	}
 	if err != nil {
-		return BucketRights{}, err
+		return BucketPermissions{}, err
 	}
 	return *b, nil
 }
 
-// LocalBucketRights is like BucketRights, but reads this node's copy however old it is, and does not pin the
+// LocalBucketPermissions is like BucketPermissions, but reads this node's copy however old it is, and does not pin the
 // bucket. It never waits.
-func (r *Catalog) LocalBucketRights(name string) (*BucketRights, error) {
-	return BucketRightsQuery.Local(r.db, &r.rights, name)
+func (r *Catalog) LocalBucketPermissions(name string) (*BucketPermissions, error) {
+	return BucketPermissionsQuery.Local(r.db, &r.permissions, name)
 }
 
-var BucketRightsQuery = txn.CachedQuery[*BucketRights]{Table: txn.BucketTable, Absent: txn.ErrBucketNotFound, Load: loadBucketRights}
+var BucketPermissionsQuery = txn.CachedQuery[*BucketPermissions]{Table: txn.BucketTable, Absent: txn.ErrBucketNotFound, Load: loadBucketPermissions}
 
-func loadBucketRights(rows pebble.Reader, name string) (*BucketRights, int, error) {
-	b := &BucketRights{}
+func loadBucketPermissions(rows pebble.Reader, name string) (*BucketPermissions, int, error) {
+	b := &BucketPermissions{}
 	if err := txn.Find(rows, txn.BucketKey(name), b.Bucket.Code, txn.ErrBucketNotFound); err != nil {
 		return nil, 0, err
 	}

@@ -329,7 +329,7 @@ func (r *Catalog) checkOpen(o *Object) error {
 	if !r.db.Replica.Knows(txn.Version7) {
 		return nil
 	}
-	b, err := BucketRightsQuery.Local(r.db, &r.rights, o.Bucket)
+	b, err := BucketPermissionsQuery.Local(r.db, &r.permissions, o.Bucket)
 	switch {
 	case errors.Is(err, txn.ErrBucketNotFound): // the bucket was emptied and deleted after o was read
 		return nil

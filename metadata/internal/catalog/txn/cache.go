@@ -81,7 +81,7 @@ func (m *Machine) RaiseGenerations(g *Generations) {
 type Freshness uint8
 
 const (
-	// ReadRecent may return results that are out of date by up to one second (metadata.RightsAge). A result of
+	// ReadRecent may return results that are out of date by up to one second (metadata.PermissionsAge). A result of
 	// "not found" is always confirmed with a linearizable read.
 	ReadRecent Freshness = iota
 	// ReadCurrent is linearizable.

@@ -37,7 +37,7 @@ type Replica interface {
 	AwaitCopy(ctx context.Context, index uint64) error
 	// Sync waits until the local rows include every command that was acknowledged before the call.
 	Sync(context.Context) error
-	// Recent reports whether the local rows are at most one second (metadata.RightsAge) out of date. That is the
+	// Recent reports whether the local rows are at most one second (metadata.PermissionsAge) out of date. That is the
 	// case if a successful Sync began within the last second.
 	Recent() bool
 	// InService returns an error if the local rows must not be read, for example because they are damaged.
@@ -141,7 +141,7 @@ func (r *Client) ReadLocal(read func(pebble.Reader) error) error {
 	return View(r.Replica, read)
 }
 
-// Recent is like Read, but the snapshot may be out of date by up to one second (metadata.RightsAge). If the local
+// Recent is like Read, but the snapshot may be out of date by up to one second (metadata.PermissionsAge). If the local
 // rows may be older than that, Recent does a linearizable read instead, so it fails on a node that is cut off from
 // the cluster.
 //

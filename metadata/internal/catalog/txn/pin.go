@@ -74,7 +74,7 @@ type PinsKey struct{}
 // PinBuckets returns a context in which a request can pin buckets. began is the time at which the request arrived;
 // a pin also accepts a bucket of the same owner that was created before then.
 //
-// A bucket is pinned when it is first looked up for authorization (Catalog.BucketRights) or created
+// A bucket is pinned when it is first looked up for authorization (Catalog.BucketPermissions) or created
 // (Catalog.CreateBucket) with the context. Later commands and queries with the context return ErrBucketReplaced if
 // the name then belongs to another bucket.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {

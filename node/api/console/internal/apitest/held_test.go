@@ -67,7 +67,7 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 		u := f.newKey(admin.KeyRequest{User: "usr-root"})
 		b := f.newTwin(u, "held")
 		f.want(204, f.signed(u, call{method: "DELETE", bucket: "held", query: "policy="}))
-		time.Sleep(metadata.RightsAge)
+		time.Sleep(metadata.PermissionsAge)
 		operations, routes := f.holdOperations(u, b), map[string]*testhold.Request{}
 		for _, pattern := range listed(t, "routes.txt") {
 			if !slices.Contains(withoutSession, pattern) && pattern != "/api/s3" && !strings.Contains(pattern, "/oidc/") {
@@ -75,7 +75,7 @@ func TestHeldRequestsEndWithTheirKey(t *testing.T) {
 			}
 		}
 		f.Must(other.admin.SetKey(t.Context(), u.AccessKeyID, true))
-		time.Sleep(metadata.RightsAge)
+		time.Sleep(metadata.PermissionsAge)
 		for op, h := range operations {
 			if status := h.Finish(); status != http.StatusForbidden {
 				t.Errorf("%s: status %d", op, status)
@@ -102,7 +102,7 @@ func TestHeldRequestsDoNotReachANewBucket(t *testing.T) {
 		f.want(204, other.signed(first, call{method: "DELETE", bucket: "held"}))
 		other.put(second, "held", "", "")
 		other.put(second, "held", "secret", "data")
-		time.Sleep(metadata.RightsAge)
+		time.Sleep(metadata.PermissionsAge)
 		for op, h := range held {
 			if status := h.Finish(); status != http.StatusConflict {
 				t.Errorf("%s: status %d", op, status)

@@ -121,7 +121,7 @@ func (l permissionLab) throughLastNode() *permissionLab {
 // finishAll expects each request to get one of the statuses, and to change nothing.
 func finishAll(t *testing.T, all []*heldRequest, statuses ...int) {
 	t.Helper()
-	time.Sleep(metadata.RightsAge)
+	time.Sleep(metadata.PermissionsAge)
 	for _, h := range all {
 		h.state = h.lab.state()
 	}

@@ -26,7 +26,7 @@ func (s *server) answers(what string, r request, status int) {
 }
 
 // applySetting stores a setting of mybucket and reads it back. Without that read, the node may authorize requests
-// with the old setting for up to metadata.RightsAge.
+// with the old setting for up to metadata.PermissionsAge.
 func (s *server) applySetting(name string, status int, body string) {
 	s.T.Helper()
 	s.must(setting(name, body), status)

@@ -41,7 +41,7 @@ func (c *call) reauthorize(ctx context.Context) error {
 }
 
 // check implements api.Checker.
-func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
+func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketPermissions, key string) error {
 	who := c.subject()
 	who.Values = values
 	return c.authorizer.Check(who, need, b, key)
@@ -56,7 +56,7 @@ func (c *call) subject() policy.Subject {
 
 // authoriseSource checks that the caller may read the source, and delete it if it is moved.
 func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenied ...policy.S3Action) error {
-	bucket, err := c.Objects.BucketRights(ctx, name.Bucket)
+	bucket, err := c.Objects.BucketPermissions(ctx, name.Bucket)
 	if err != nil {
 		return err
 	}
@@ -73,18 +73,18 @@ func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenie
 // ID share one evaluation of the policy's conditions.
 func (c *call) deleteRights() func(object.Target) error {
 	var last *metadata.VersionID
-	var rights object.Rights
+	var permissions object.Permissions
 	return func(t object.Target) (err error) {
 		if last == nil || t.VersionID != *last {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(t.VersionID))
 			who.Values, last = op, nil
-			if rights, err = c.authorizer.RightsFor(who, policy.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
+			if permissions, err = c.authorizer.PermissionsFor(who, policy.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
 				return err
 			}
 			last = &t.VersionID
 		}
-		return rights.To(t.Key)
+		return permissions.To(t.Key)
 	}
 }
 

@@ -50,7 +50,7 @@ func (c *call) afterDocument(ctx context.Context) error {
 }
 
 // check implements api.Checker.
-func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
+func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketPermissions, key string) error {
 	who := c.subject()
 	who.Values = values
 	return c.authorizer.Check(who, need, b, key)
@@ -121,7 +121,7 @@ func (c *call) needToWrite() policy.Need {
 
 // authoriseSource checks that the caller may read the source of a copy, and returns its bucket.
 func (c *call) authoriseSource(ctx context.Context, name object.Target, notDenied ...policy.S3Action) (metadata.Bucket, error) {
-	bucket, err := c.Objects.BucketRights(ctx, name.Bucket)
+	bucket, err := c.Objects.BucketPermissions(ctx, name.Bucket)
 	if err != nil {
 		return bucket.Bucket, err
 	}
@@ -173,19 +173,19 @@ func (c *call) authoriseTagsOf(o metadata.Object) error {
 // same version ID and ETag share one evaluation of the policy's conditions.
 func (c *call) deleteRights(need policy.Need) func(deleteItem) error {
 	var last *deleteItem
-	var rights object.Rights
+	var permissions object.Permissions
 	return func(item deleteItem) (err error) {
 		if last == nil || item.VersionID != last.VersionID || item.ETag != last.ETag {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(item.VersionID))
 			op.Set(policy.KeyIfMatch, object.Unquote(item.ETag))
 			who.Values, last = op, nil
-			if rights, err = c.authorizer.RightsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
+			if permissions, err = c.authorizer.PermissionsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
 				return err
 			}
 			last = &item
 		}
-		return rights.To(item.Key)
+		return permissions.To(item.Key)
 	}
 }
 
