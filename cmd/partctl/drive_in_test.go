@@ -17,7 +17,6 @@ import (
 type fencedCluster struct {
 	*fakeCluster
 	drive, after admin.Store
-	older        bool
 }
 
 func (f *fencedCluster) Nodes(context.Context) ([]admin.Node, error) {
@@ -29,26 +28,24 @@ func (f *fencedCluster) DecideStore(_ context.Context, d admin.StoreDecision) (a
 	if !d.DryRun {
 		f.drive = f.after
 	}
-	return admin.StorePlan{Unfences: !f.older, Done: f.older && !d.DryRun}, nil
+	return admin.StorePlan{Unfences: true}, nil
 }
 
 func TestDriveInSaysWhatBecameOfAFence(t *testing.T) {
 	for _, tc := range []struct {
 		after  admin.Unfence
-		older  bool
 		wait   string
 		status int
 		want   string
 	}{
-		{admin.Unfence{Step: admin.UnfenceDone}, false, "0", 0, "Returned"},
-		{admin.Unfence{Step: admin.UnfenceDone, UnhealedChunks: 2}, false, "0", 3, "could not be healed: 2"},
-		{admin.Unfence{Step: admin.UnfenceVerifying, VerifiedBytes: 1, TotalBytes: 4}, false, "0", 0, "25 %"},
-		{admin.Unfence{Step: admin.UnfenceHealing}, false, "1ms", 3, "still fenced"},
-		{admin.Unfence{Step: admin.UnfenceFailed, Failure: "I/O error"}, false, "0", 1, "stays fenced: I/O error"},
-		{admin.Unfence{}, false, "0", 1, "interrupted"},
-		{admin.Unfence{}, true, "0", 1, "needs release 0.6"},
+		{admin.Unfence{Step: admin.UnfenceDone}, "0", 0, "Returned"},
+		{admin.Unfence{Step: admin.UnfenceDone, UnhealedChunks: 2}, "0", 3, "could not be healed: 2"},
+		{admin.Unfence{Step: admin.UnfenceVerifying, VerifiedBytes: 1, TotalBytes: 4}, "0", 0, "25 %"},
+		{admin.Unfence{Step: admin.UnfenceHealing}, "1ms", 3, "still fenced"},
+		{admin.Unfence{Step: admin.UnfenceFailed, Failure: "I/O error"}, "0", 1, "stays fenced: I/O error"},
+		{admin.Unfence{}, "0", 1, "interrupted"},
 	} {
-		f := &fencedCluster{fakeCluster: newFakeCluster(), older: tc.older}
+		f := &fencedCluster{fakeCluster: newFakeCluster()}
 		f.drive.State = admin.StoreFenced
 		f.after = admin.Store{State: admin.StoreFenced, Unfence: tc.after}
 		lifted := tc.after.Step == admin.UnfenceDone

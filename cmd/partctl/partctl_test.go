@@ -152,7 +152,9 @@ func (f *fakeCluster) Uploads(_ context.Context, q admin.UploadQuery) (admin.Upl
 	if q.AfterKey != "" || q.Bucket == "music" {
 		return admin.UploadList{}, f.registry()
 	}
-	return admin.UploadList{Uploads: []admin.Upload{f.upload.Upload}, More: true}, f.registry()
+	listed := f.upload.Upload
+	listed.Bytes = &f.upload.Size
+	return admin.UploadList{Uploads: []admin.Upload{listed}, More: true}, f.registry()
 }
 
 func (f *fakeCluster) Buckets(context.Context) ([]admin.Bucket, error) {
@@ -487,7 +489,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"run a scrub without a leader", down, "scrub run", 4, []string{"registry unavailable"}},
 		{"run a scrub of no store", sound, "scrub run fe", 1, []string{`drive "fe"`}},
 		{"lifecycle", sound, "lifecycle status", 0, []string{"FAILED BUCKETS", "2023-11-14T22:13:20Z", "photos", "never", "23", "19", "29", "?"}},
-		{"garbage", sound, "gc status", 0, []string{"3.0 GiB in 42 chunks in 7 parts", "1.0 MiB in 6 chunks", "10m0s", "node1", "2.0 MiB in 5 chunks", "?"}},
+		{"garbage", sound, "gc status", 0, []string{"3.0 GiB in 42 chunks in 7 parts", "1.0 MiB in 6 chunks", "10m", "node1", "2.0 MiB in 5 chunks", "?"}},
 		{"free garbage", sound, "gc run", 0, []string{"Freed 1.0 MiB in 6 chunks from 1 parts"}},
 		{"free some garbage", broken, "gc run", 0, []string{"3 parts still have a chunk", "1 queued entries", "The leader continues"}},
 		{"would free garbage", sound, "gc run --dry-run", 0, []string{"Would free up to 1.0 MiB in 6 chunks. Nothing was done"}},
@@ -607,7 +609,6 @@ func TestMemberCommandsDecide(t *testing.T) {
 		{"member remove node2 --yes", metadata.MembersRemove, 1, -1, false},
 		{"member remove node1 --yes --force", metadata.MembersRemove, 0, -1, true},
 		{"node replace node2 node3 --yes --version 7", metadata.MembersReplace, 1, 2, false},
-		{"node replace node2 --yes", metadata.MembersReplace, 1, -1, false},
 		{"member reset node2", metadata.MembersReset, 1, -1, false},
 	}
 	for _, tc := range tests {

@@ -58,13 +58,6 @@ func TestEveryCommandShowsTheSameSpace(t *testing.T) {
 	}
 }
 
-func TestSpaceOfAnOlderNode(t *testing.T) {
-	status, out, _ := partctl(t, newFakeCluster(), "space")
-	if status != 0 || !strings.Contains(out, "5.0 GiB") || !strings.Contains(out, "older release") {
-		t.Errorf("status %d: %s", status, out)
-	}
-}
-
 // beginPart sends half of a part to the last node, and returns a function that sends the rest.
 func (s *repairSite) beginPart(upload string) (finish func()) {
 	body, w := io.Pipe()

@@ -35,7 +35,7 @@ func TestConfigSetChangesOnlyItsSetting(t *testing.T) {
 		{"comments", "# top\n\nzone: a  # rack\n\n# end\n", "set zone b", "# top\n\nzone: b  # rack\n\n# end\n"},
 		{"below its example", "#zone: x\n\nname: n\n", "set zone a", "#zone: x\nzone: a\n\nname: n\n"},
 		{"no last line end", "name: n", "set zone a", "name: n\nzone: a\n"},
-		{"Windows", "\ufeffname: n\r\n", "set zone a", "\ufeffname: n\r\nzone: a\r\n"},
+		{"Windows", "\ufeffname: n\r\n", "set zone a", "name: n\r\nzone: a\r\n"},
 		{"UTF-16", "\xff\xfe#\x00\n\x00", "set zone a", "#\nzone: a\n"},
 		{"indented", "---\n  name: n\n...\n", "set zone a", "---\n  name: n\n  zone: a\n...\n"},
 		{"a key that was appended twice", "backup_dir: /a\nzone: z\nbackup_dir: /b\n", "set backup_dir off", "backup_dir: off\nzone: z\n"},

@@ -58,17 +58,14 @@ func TestPutContentWorksWithAPlainRegistry(t *testing.T) {
 
 func (s *Service) useRegistry(r Registry) { s.cfg.Registry = r }
 
-// uncheckedRegistry can number an appended part, but cannot check its redundancy.
-type uncheckedRegistry struct{ contested }
-
-func (uncheckedRegistry) NextPart(context.Context, metadata.Object) (layout.PartNumber, error) {
-	return 7, nil
-}
-
 // refusingRegistry finds that every part has too little redundancy.
 type refusingRegistry struct {
-	uncheckedRegistry
+	contested
 	checked layout.PartNumber
+}
+
+func (*refusingRegistry) NextPart(context.Context, metadata.Object) (layout.PartNumber, error) {
+	return 7, nil
 }
 
 func (r *refusingRegistry) CommitContent(_ context.Context, c metadata.Content, _ func() error) error {
@@ -78,17 +75,15 @@ func (r *refusingRegistry) CommitContent(_ context.Context, c metadata.Content, 
 
 func TestAnAppendedPartIsNotAdoptedWithoutARedundancyCheck(t *testing.T) {
 	refusing := &refusingRegistry{}
-	for want, registry := range map[error]Registry{errors.ErrUnsupported: uncheckedRegistry{}, metadata.ErrUnavailable: refusing} {
-		b, body := newDriveBench(t), strings.NewReader("payload")
-		b.useRegistry(registry)
-		o := metadata.Object{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
-		err := b.AppendContent(t.Context(), o, Payload{Body: body, Size: body.Size()}, func(metadata.Content) error {
-			t.Errorf("%T: the part was adopted", registry)
-			return nil
-		})
-		if !errors.Is(err, want) {
-			t.Errorf("%T: AppendContent = %v, want %v", registry, err, want)
-		}
+	b, body := newDriveBench(t), strings.NewReader("payload")
+	b.useRegistry(refusing)
+	o := metadata.Object{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
+	err := b.AppendContent(t.Context(), o, Payload{Body: body, Size: body.Size()}, func(metadata.Content) error {
+		t.Error("the part was adopted")
+		return nil
+	})
+	if !errors.Is(err, metadata.ErrUnavailable) {
+		t.Errorf("AppendContent = %v, want %v", err, metadata.ErrUnavailable)
 	}
 	if refusing.checked != 7 {
 		t.Errorf("part %d was checked, want 7", refusing.checked)

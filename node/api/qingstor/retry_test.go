@@ -13,6 +13,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/api/bucketlog"
 	"github.com/partstore/partstore/node/api/fetch"
+	"github.com/partstore/partstore/node/auth/iam"
 	"github.com/partstore/partstore/node/auth/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/object/erasure"
@@ -38,6 +39,7 @@ var (
 		metadata.ErrLockNotEnabled, errMetadataTooLarge, errMethodNotAllowed, errInvalidRequest, errInvalidJSON, errInvalidObjectName,
 		errSignatureNotMatched, errRequestExpired, errNotImplemented,
 		// A person must change credentials, permissions, settings or the stored data first.
+		iam.ErrImplicitKey,
 		object.ErrDenied, object.ErrPrecondition, object.ErrNoSealingKey, kms.ErrDenied, metadata.ErrKMSKeyNotFound,
 		metadata.ErrKMSKeyDisabled, metadata.ErrObjectLocked, metadata.ErrReplicaBucket, metadata.ErrQuotaExceeded, metadata.ErrFull,
 		layout.ErrDrivesFull, errInvalidAccessKeyID,

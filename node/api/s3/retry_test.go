@@ -20,6 +20,7 @@ import (
 	"github.com/partstore/partstore/node/api/bucketlog"
 	"github.com/partstore/partstore/node/api/fetch"
 	"github.com/partstore/partstore/node/api/s3/chunked"
+	"github.com/partstore/partstore/node/auth/iam"
 	"github.com/partstore/partstore/node/auth/kms"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/object/erasure"
@@ -49,6 +50,7 @@ var (
 		signature.InvalidArgument, signature.InvalidRequest, signature.InvalidToken, signature.NotImplemented,
 		signature.RequestTimeTooSkewed, signature.SignatureDoesNotMatch,
 		// A person must change credentials, permissions, settings or the stored data first.
+		iam.ErrImplicitKey,
 		object.ErrDenied, object.ErrPrecondition, object.ErrNoSealingKey, kms.ErrDenied, metadata.ErrKMSKeyNotFound,
 		metadata.ErrKMSKeyDisabled, metadata.ErrObjectLocked, metadata.ErrReplicaBucket, metadata.ErrQuotaExceeded, metadata.ErrFull,
 		layout.ErrDrivesFull, signature.AccessDenied, signature.ExpiredToken, signature.InvalidAccessKeyID,

@@ -47,6 +47,10 @@ func (empty) Object(context.Context, string, string) (metadata.Object, error) {
 	return metadata.Object{}, metadata.ErrObjectNotFound
 }
 
+func (empty) ObjectVersion(context.Context, string, string, metadata.VersionID) (metadata.Object, error) {
+	return metadata.Object{}, metadata.ErrObjectNotFound
+}
+
 // settings reads S3 policies, and nothing else.
 type settings struct{ object.Settings }
 

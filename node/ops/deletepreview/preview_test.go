@@ -61,13 +61,13 @@ func previewer(silent ...admin.Silent) Previewer {
 func TestPreviews(t *testing.T) {
 	tested := map[string]bool{}
 	for _, tc := range []struct{ key, from, to, want string }{
-		{"max_upload_age", "never", "3d", `2 uploads with 0.2 KiB: "b/k"; "b/k\n"`},
+		{"max_upload_age", "never", "3d", `2 uploads with 200 B: "b/k"; "b/k\n"`},
 		{"max_upload_age", "30d", "7d", "None exceeds it now (2 open)"},
 		{"max_upload_age", "1d", "2d", ""},
 		{"max_upload_age", "1d", "never", ""},
 		{"max_upload_idle", "never", "3d", "None exceeds"},
 		{"max_upload_idle", "never", "1d", "2 uploads"},
-		{"gc_grace", "1h", "10m", "0.3 KiB"},
+		{"gc_grace", "1h", "10m", "300 B"},
 		{"gc_grace", "10m", "1h", ""},
 		{"feed_bucket_limit", "1GiB", "512KiB", `about 900 of 1600 notifications for target "hook"`},
 		{"feed_bucket_limit", "1GiB", "1MiB", ""},

@@ -12,7 +12,7 @@ func TestInactiveSettingsAreReported(t *testing.T) {
 	s := admin.Status{InactiveSettings: admin.InactiveSettings{Count: 3, First: []admin.InactiveSetting{{"photos", "mirror"}}}}
 	Assess(&s)
 	i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonSettingsInactive })
-	if i < 0 || !strings.HasSuffix(s.Reasons[i].Message, `mirror of "photos" and 2 other settings`) {
+	if i < 0 || !strings.HasSuffix(s.Reasons[i].Message, `mirror of "photos" and 2 more`) {
 		t.Errorf("findings: %+v", s.Reasons)
 	}
 }

@@ -29,6 +29,7 @@ func TestTheAgeOfTheLastBackup(t *testing.T) {
 func TestAnUnfinishedRestoreIsNeitherFormingNorReadable(t *testing.T) {
 	for _, groups := range []int{0, 8} {
 		s := admin.Status{Leader: &admin.NodeRef{}, Survives: "node", Groups: admin.GroupCounts{Total: groups, Whole: groups}, AwaitingData: &admin.AwaitingData{Parts: 2}}
+		s.Tolerance = &admin.Tolerance{}
 		s.Upkeep.RestoreHolds = admin.Lapses{{}}
 		Assess(&s)
 		if s.Health != admin.HealthUnavailable || s.Reasons[0].Code != admin.ReasonRestoreUnfinished || hasReason(&s, admin.ReasonNoGroups) {

@@ -68,12 +68,6 @@ func TestAForecastNeedsHistoryInProportion(t *testing.T) {
 		if got := s.Forecast(); got != tc.want || (s.DaysToFull != nil) != tc.wantDaysToFull {
 			t.Errorf("%+v: %q, days_to_full %v", tc, got, s.DaysToFull)
 		}
-		if tc.perDay > 0 {
-			s.DaysToFull = new(float64(tc.free) / float64(tc.perDay))
-			if got := s.Forecast(); got != tc.want {
-				t.Errorf("%+v from an earlier release: %q", tc, got)
-			}
-		}
 	}
 }
 

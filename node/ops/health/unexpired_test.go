@@ -12,7 +12,7 @@ func TestUnexpiredVersionsAreReported(t *testing.T) {
 	s := admin.Status{UnexpiredVersions: admin.UnexpiredVersions{Count: 3, First: []admin.UnexpiredBucket{{"photos", 20, 1}}}}
 	Assess(&s)
 	i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonVersionsUnexpired })
-	const want = `"photos" (20 noncurrent versions, 1 delete marker) and 2 other buckets`
+	const want = `"photos" (20 noncurrent versions, 1 delete marker) and 2 more`
 	if i < 0 || s.Reasons[i].Severity != admin.SeverityInfo || !strings.HasSuffix(s.Reasons[i].Message, want) {
 		t.Errorf("findings: %+v", s.Reasons)
 	}

@@ -390,8 +390,8 @@ func TestAStartingNodeSaysSo(t *testing.T) {
 	listener := httptest.NewServer(testadmin.Handler(f, server.Config{Metrics: metrics, Starting: func() error { return waits }}))
 	defer listener.Close()
 	client, ctx := dial(t, listener.URL, ""), t.Context()
-	_, status := client.Status(ctx)
-	for what, err := range map[string]error{"Status": status, "RunScrub": client.RunScrub(ctx, layout.DriveID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
+	_, members := client.Members(ctx)
+	for what, err := range map[string]error{"Members": members, "RunScrub": client.RunScrub(ctx, layout.DriveID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
 		if !errors.Is(err, admin.ErrUnavailable) || !strings.Contains(err.Error(), "no cluster yet") || f.asked != nil {
 			t.Errorf("%s = %v, and asked for %v", what, err, f.asked)
 		}

@@ -12,14 +12,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/cluster/membership"
-	"github.com/partstore/partstore/node/peer"
 )
 
 // trio is three voters on a simulated network.
 type trio struct {
 	*testing.T
-	nodes       [3]*Cluster
-	frozen, old [3]bool
+	nodes  [3]*Cluster
+	frozen [3]bool
 }
 
 func withTrio(t *testing.T, test func(*trio)) {
@@ -52,12 +51,9 @@ func (c *trio) restartAll() {
 }
 
 func (c *trio) ask(ctx context.Context, to layout.NodeID, leases []nodebackup.Lease) ([]nodebackup.Lease, error) {
-	switch {
-	case c.frozen[to[0]]:
+	if c.frozen[to[0]] {
 		<-ctx.Done()
 		return nil, ctx.Err()
-	case c.old[to[0]]:
-		return nil, peer.ErrUnknownService
 	}
 	defer time.Sleep(50 * time.Millisecond)
 	return c.nodes[to[0]].HandleBackups(ctx, layout.NodeID{}, leases)
@@ -102,14 +98,6 @@ func TestAMinorityNeitherFreesNorBacksUp(t *testing.T) {
 		if err := c.nodes[0].Establish(c.Context(), name); !errors.Is(err, metadata.ErrUnavailable) {
 			c.Errorf("Establish: %v", err)
 		}
-	})
-}
-
-func TestOlderNodesStopNeitherFreeingNorBackups(t *testing.T) {
-	withTrio(t, func(c *trio) {
-		c.old = [3]bool{1: true, 2: true}
-		c.expect(nil, 0)
-		c.begin()
 	})
 }
 

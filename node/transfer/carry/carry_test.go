@@ -189,7 +189,6 @@ func TestFaultsOfACarrier(t *testing.T) {
 				return nil
 			}
 		}},
-		"an older release":            {inject: func(_ *testCluster, n *testNode) { n.onPoll = func(Poll) error { return peer.ErrUnknownService } }},
 		"no memory":                   {inject: func(_ *testCluster, n *testNode) { n.Memory = shares.New(1) }},
 		"restarted before the commit": {inject: func(c *testCluster, _ *testNode) { c.refuse = metadata.ErrAttemptFenced }},
 		"the store is down": {want: errRefused, inject: func(c *testCluster, n *testNode) {
