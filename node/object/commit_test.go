@@ -16,8 +16,12 @@ import (
 
 // scriptedRegistry responds to every command that records a part with the result of a function.
 type scriptedRegistry struct {
-	uncheckedRegistry
+	contested
 	respond func(layout.UploadID, metadata.Part) error
+}
+
+func (scriptedRegistry) NextPart(context.Context, metadata.Object) (layout.PartNumber, error) {
+	return 7, nil
 }
 
 func (r scriptedRegistry) CommitPart(_ context.Context, ref metadata.UploadRef, p metadata.Part) error {

@@ -16,11 +16,10 @@ import (
 )
 
 var (
-	debian       = flag.String("debian", "", "a Debian tree with systemd; it is not changed")
-	newPackage   = flag.String("new", "", "the package to test")
-	nextPackage  = flag.String("next", "", "the package to test, with a higher version, for the soak")
-	lastPackage  = flag.String("last", "", "the package of the last release")
-	olderPackage = flag.String("older", "", "the package of 0.6, for the soak")
+	debian      = flag.String("debian", "", "a Debian tree with systemd; it is not changed")
+	newPackage  = flag.String("new", "", "the package to test")
+	nextPackage = flag.String("next", "", "the package to test, with a higher version, for the soak")
+	lastPackage = flag.String("last", "", "the package of the last release")
 )
 
 func TestMain(m *testing.M) {

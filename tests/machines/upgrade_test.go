@@ -4,24 +4,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testprocess"
 	"github.com/partstore/partstore/internal/test/testproxy"
 	"github.com/partstore/partstore/internal/test/testtier"
-	"github.com/partstore/partstore/internal/test/testwait"
 )
 
 const (
 	upgradeGuide = "guides/upgrade.md#do-a-rolling-upgrade"
 	showProcess  = "systemctl show --value --property MainPID partstore"
 )
-
-var manualStep = regexp.MustCompile(`partctl node ok-to-stop node(\d) && .*`)
 
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	testtier.Slow(t)
@@ -31,30 +25,6 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 	c.procedure("upgrade", func() {
 		c.installEverywhere(*newPackage)
 		t.Log(c.machines[0].follow(upgradeGuide, 2, 3, 4))
-	}, c.machines...)
-}
-
-// Nodes of 0.6 cannot restart themselves.
-func TestUpgradeWithRestartsByHand(t *testing.T) {
-	testtier.Soak(t)
-	t.Parallel()
-	c := install(t, *olderPackage).bootstrap()
-	first := c.machines[0]
-
-	c.procedure("upgrade", func() {
-		c.installEverywhere(*newPackage)
-		restart := strings.TrimSpace(manual.Read(t, upgradeGuide, 2).Blocks[0].Text)
-		first.run(restart + " >restart.log 2>&1 </dev/null &")
-		for i := range c.machines {
-			var steps [][]string
-			testwait.Until(t, "the next manual step is printed", func() bool {
-				steps = manualStep.FindAllStringSubmatch(first.run("cat restart.log || true"), -1)
-				return len(steps) > i
-			})
-			c.machines[steps[i][1][0]-'1'].until(steps[i][0])
-		}
-		first.until("grep 'partctl upgrade --release' restart.log")
-		first.follow(upgradeGuide, 3, 4)
 	}, c.machines...)
 }
 

@@ -98,8 +98,8 @@ func growAndBackUp(t *testing.T, backups string, newest int) {
 	}
 }
 
-// The current partctl backs up a node of a release, in a format that the release extends. Once the directory has a
-// backup of a cluster, the release leaves it alone.
+// The current partctl extends the backup directory of a release. Once the directory has a backup of a cluster,
+// the release leaves it alone.
 func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
@@ -114,8 +114,7 @@ func TestReleasesShareABackupDirectoryUntilItHasACluster(t *testing.T) {
 			c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 			objects := &shelf{cluster: c, ledger: &ledger{Objects: map[string]object{}}}
 			objects.fill()
-			c.obey(today.partctl, "backup create "+backups)
-			c.obey(p.partctl, "backup verify "+backups, "backup create "+backups)
+			c.obey(p.partctl, "backup create "+backups, "backup create "+backups)
 
 			growAndBackUp(t, backups, 2)
 			for _, marker := range []string{"intact", "damaged"} {

@@ -79,6 +79,15 @@ func runnableReleases(t *testing.T) []released.Release {
 	return slices.DeleteFunc(releases(t), func(r released.Release) bool { return !runsBinaries(r) })
 }
 
+// oldestPeer is the cluster version of the oldest release that today's nodes run beside.
+const oldestPeer = metadata.Version11
+
+// peerReleases returns the runnable releases from which a rolling upgrade is possible.
+func peerReleases(t *testing.T) []released.Release {
+	t.Helper()
+	return slices.DeleteFunc(runnableReleases(t), func(r released.Release) bool { return r.Version < int(oldestPeer) })
+}
+
 // programsOf builds those of a release.
 func programsOf(t *testing.T, r released.Release) (p programs) {
 	t.Helper()
@@ -108,6 +117,10 @@ func TestReleasesBuild(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	t.Run("release 0.6", func(t *testing.T) {
+		testtier.Slow(t)
+		programsOf(t, releases(t)[metadata.Version10-1])
+	})
 	t.Run("older releases", func(t *testing.T) {
 		testtier.Soak(t)
 		for _, version := range namedByTests {
@@ -131,6 +144,21 @@ func start(t *testing.T, cfg testprocess.Config) *cluster {
 	t.Helper()
 	cfg.Env = slices.Concat([]string{"PARTSTORE_SEALING_KEYS=" + sealingKeys}, cfg.Env)
 	return &cluster{Cluster: testprocess.Start(t, cfg)}
+}
+
+// restartAll stops all nodes, and then starts them with a program.
+func (c *cluster) restartAll(p programs) {
+	c.T.Helper()
+	for i := 1; i <= c.Count(); i++ {
+		if c.Running(i) {
+			c.Must(c.Stop(i))
+		}
+	}
+	for i := 1; i <= c.Count(); i++ {
+		c.Use(i, p.partd)
+		c.Must(c.Start(i))
+	}
+	c.AwaitReady()
 }
 
 // healthy waits until the manual allows the next node to be stopped.

@@ -14,16 +14,11 @@ func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
 	testtier.Soak(t)
 	t.Parallel()
 	own := map[int][]string{2: {"PARTSTORE_S3_REGION=own"}}
+	old := programsOf(t, releases(t)[metadata.Version10-1])
 	c := start(t, testprocess.Config{
-		Partd: programsOf(t, releases(t)[metadata.Version10-1]).partd, Dir: t.TempDir(), Nodes: 2,
+		Partd: old.partd, Dir: t.TempDir(), Nodes: 2,
 		Own: func(node int) []string { return own[node] },
 	})
-	upgrade := func(node int) {
-		c.Must(c.Stop(node))
-		c.Use(node, today.partd)
-		c.Must(c.Start(node))
-		c.AwaitReady()
-	}
 	expect := func(command string, status int, text string) (printed string) {
 		t.Helper()
 		c.Await(command, func() error {
@@ -36,12 +31,10 @@ func TestClusterSettingsDuringAnUpgrade(t *testing.T) {
 		return printed
 	}
 
-	upgrade(1)
+	c.rises(old.knows)
+	c.obey(old.partctl, "upgrade --hold")
+	c.restartAll(today)
 	expect("health", 0, `differently: s3_region is "us-east-1" on node1, but "own" on node2`+"\n")
-	expect("config list", 0, "node2: own (node)")
-	expect("config set max_buckets 5", 1, "finished upgrade")
-	expect("upgrade --hold", 0, "")
-	upgrade(2)
 	expect("config set max_buckets 5", 1, "finished upgrade")
 	expect("upgrade --release", 0, "")
 

@@ -35,7 +35,7 @@ type told struct {
 
 // lists are commands that only ask.
 var lists = []string{
-	"user list", "key list", "repair status", "store list", // these say the same after an upgrade
+	"user list", "key list", "repair status", "drive list", // these say the same after an upgrade
 	"status", "node list", "member list", "upload list", "events", "gc status", "scrub status", "lifecycle status", "registry capacity",
 	"object inspect " + bucket + " dir/large", "node ok-to-stop node3",
 }
@@ -54,6 +54,30 @@ func TestDirectoriesOfReleasesOpenWhole(t *testing.T) {
 				makeDirectories(t, programsOf(t, r), archiveOf(r))
 			}
 			openDirectories(t, r)
+		})
+	}
+}
+
+// A dead member keeps a cluster at its old version. The other nodes start, and serve everything.
+func TestDirectoriesOfReleasesOpenWholeWithADeadMember(t *testing.T) {
+	testtier.Gate(t)
+	t.Parallel()
+	for _, r := range releases(t) {
+		t.Run(r.String(), func(t *testing.T) {
+			t.Parallel()
+			dir, want := unpacked(t, r)
+			cfg := sixNodes(metadata.Version(r.Version), today.partd, dir)
+			cfg.Nodes = 5
+			s := &shelf{cluster: start(t, cfg), ledger: want.ledger}
+			s.checkEach()
+			for _, u := range want.Open {
+				s.complete(u)
+			}
+			s.put("new", text("new", 200_000), nil)
+			s.checkEach()
+			if is, err := s.version(1); err != nil || int(is.Version) != r.Version {
+				t.Errorf("the cluster version is %d, %v; want %d", is.Version, err, r.Version)
+			}
 		})
 	}
 }
@@ -77,6 +101,10 @@ func unpacked(t *testing.T, r released.Release) (dir string, was told) {
 	was.ledger = &ledger{}
 	if err := json.Unmarshal(b, &was); err != nil {
 		t.Fatal(err)
+	}
+	if list, found := was.Partctl["store list"]; found { // the command's name when the archive was made
+		was.Partctl["drive list"] = list
+		delete(was.Partctl, "store list")
 	}
 	grows := was.Schemes != nil && was.Alone != nil
 	if len(was.Objects) == 0 || len(was.Open) == 0 || len(was.Partctl) != len(lists) || len(was.Metrics) == 0 ||
@@ -118,7 +146,7 @@ func openDirectories(t *testing.T, r released.Release) {
 		}
 		return nil
 	})
-	if runsBinaries(r) {
+	if runsBinaries(r) && r.Version >= int(oldestPeer) {
 		c.obeysOldPartctl(r, want.Partctl)
 	}
 	s.versionsOldObjects()

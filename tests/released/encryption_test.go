@@ -18,8 +18,8 @@ import (
 func TestANodeThatJoinsOldNodesEncryptsLikeThem(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
-	for _, r := range runnableReleases(t) {
-		if r.Version >= int(metadata.Version10) && r.Version <= int(metadata.Version11) {
+	for _, r := range peerReleases(t) {
+		if r.Version == int(metadata.Version11) {
 			t.Run(r.String(), func(t *testing.T) { joinEncryptingNodes(t, programsOf(t, r)) })
 		}
 	}

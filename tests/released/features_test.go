@@ -6,11 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/test/testwait"
-	"github.com/partstore/partstore/metadata"
 )
-
-// reportsDisksSince is the cluster version of the first release that reports the disk of each drive.
-const reportsDisksSince = metadata.Version9
 
 // tryFeatures has operators use what the cluster can do, by today's partctl, through the
 // node that was upgraded last and through another one. No node may end of it, or
@@ -48,15 +44,10 @@ func (u *upgrade) tryFeatures(node int) {
 	}
 	if u.tries%8 == 4 && u.Count() == 6 { // slots leave a node, and come back to it
 		drained := 1 + (node+2)%u.Count()
-		// All nodes share a disk here, but one that reports no disk counts as having its own. Its drain is
-		// refused, because that would seem to lower the fault tolerance.
-		for u.old.knows < reportsDisksSince && u.waiting[drained] {
-			drained = drained%u.Count() + 1
-		}
 		u.operate(node, "node", "drain", fmt.Sprintf("node%d", drained), "--wait", testwait.Timeout.String())
 		u.takeBack(today.partctl, drained)
 	}
-	if u.tries%4 == 2 && u.Count() == 6 && u.old.knows >= growsSince { // nodes of both releases re-encode parts
+	if u.tries%4 == 2 && u.Count() == 6 { // nodes of both releases re-encode parts
 		u.operate(node, "scheme", "set", []string{"2+2", "3+2"}[u.tries/4%2], "--force")
 	}
 	u.AwaitReady()

@@ -27,15 +27,10 @@ func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
 	u.keepRetrying = true
 	const objects = 2500 // five steps
 	u.fillEmpty(objects)
+	u.obey(old.partctl, "upgrade --hold")
+	u.restartAll(today)
 	u.under(rnd, func() {
-		for node := 1; node <= u.Count(); node++ {
-			u.give(rnd, node, today.partd)
-			delete(u.waiting, node)
-			if node == 1 {
-				u.operate(1, "upgrade", "--hold")
-				u.notYet(1, "registry", "reindex")
-			}
-		}
+		u.notYet(1, "registry", "reindex")
 		u.operate(1, "upgrade", "--release")
 		// On a busy machine a build can end before its leader is killed. Then another one is tried.
 		for kills, builds := 0, 0; kills < 2 || builds < 2; builds++ {

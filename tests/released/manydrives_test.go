@@ -48,15 +48,16 @@ func (c *cluster) putSmall(key string, want layout.Scheme) {
 	})
 }
 
-// Beside nodes of version 6, an upgraded node uses 12 of its drives and stores 64 KiB as copies.
+// At cluster version 6, an upgraded node uses 12 of its drives and stores 64 KiB as copies.
 // At version 7 it erasure codes them, and after a restart it uses all drives.
 func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
 	testtier.Soak(t)
 	t.Parallel()
 	const drives = 14
 	var dirs []string
+	old := programsOf(t, releases(t)[metadata.Version6-1])
 	c := start(t, testprocess.Config{
-		Partd: programsOf(t, releases(t)[metadata.Version6-1]).partd, Dir: t.TempDir(), Nodes: 3, Env: []string{"PARTSTORE_SCHEME=2+1"},
+		Partd: old.partd, Dir: t.TempDir(), Nodes: 3, Env: []string{"PARTSTORE_SCHEME=2+1"},
 		Own: func(i int) []string {
 			if i != 1 || dirs == nil {
 				return nil
@@ -65,17 +66,13 @@ func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
 		},
 	})
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
-	restart := func(node int) {
-		c.Must(c.Stop(node))
-		c.Use(node, today.partd)
-		c.Must(c.Start(node))
-		c.AwaitReady()
-	}
+	c.rises(old.knows)
+	c.obey(old.partctl, "upgrade --hold")
 	for i := 1; i < drives; i++ {
 		dirs = append(dirs, fmt.Sprint(c.DataDir(1), "-drive", i))
 		c.Must(os.Mkdir(dirs[i-1], 0o700))
 	}
-	restart(1)
+	c.restartAll(today)
 	c.awaitDrives(1, 12, drives-12)
 	c.awaitDrives(2, 12, drives-12)
 	c.putSmall("copies", layout.Scheme{Data: 1, Parity: 1})
@@ -85,11 +82,10 @@ func TestManyDrivesAndCodedSmallPartsWaitForTheUpgrade(t *testing.T) {
 		t.Errorf("adding a drive before the upgrade is finished: %v", err)
 	}
 
-	restart(2)
-	restart(3)
+	c.obey(today.partctl, "upgrade --release")
 	c.rises(metadata.Known)
 	c.awaitDrives(2, 12, drives-12)
 	c.putSmall("coded", layout.Scheme{Data: 2, Parity: 1})
-	restart(1)
+	c.restartAll(today)
 	c.awaitDrives(2, drives, 0)
 }

@@ -20,7 +20,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	starts, lives := 0, 0
 	for ; lives == 0 || more(); lives++ {
-		known := runnableReleases(t)
+		known := peerReleases(t)
 		choices := len(known)
 		if lives == 0 && known[choices-1].Version == int(today.knows) {
 			choices-- // the cluster version must rise in at least one round

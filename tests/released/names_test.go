@@ -183,7 +183,12 @@ func readNames(t *testing.T) (n names) {
 	return n
 }
 
-// What the last release is called with is still understood: every command and flag, every
+// removed lists the commands and flags of the last release that the changelog replaces.
+var removed = []string{
+	"partctl member promote", "partctl member demote", "partctl member replace", "partctl member leave",
+}
+
+// Apart from those, what the last release is called with is still understood: every command and flag, every
 // setting, in the environment, and every operation of a client.
 func TestNamesOfTheLastReleaseStay(t *testing.T) {
 	testtier.Gate(t)
@@ -211,16 +216,21 @@ func TestNamesOfTheLastReleaseStay(t *testing.T) {
 			t.Errorf("%s is gone", o)
 		}
 	}
+	var gone []string
 	for command, flags := range was.Commands {
 		now, known := understood(t, command)
 		if !known {
-			t.Errorf("%s is gone", command)
+			gone = append(gone, command)
+			continue
 		}
 		for _, flag := range flags {
 			if !slices.Contains(now, flag) {
-				t.Errorf("%s %s is gone", command, flag)
+				gone = append(gone, command+" "+flag)
 			}
 		}
+	}
+	if slices.Sort(gone); !slices.Equal(gone, slices.Sorted(slices.Values(removed))) {
+		t.Errorf("gone are %q, want only %q", gone, removed)
 	}
 	for _, login := range vaultLogins {
 		acceptSettings(t, was.Settings, login)

@@ -12,8 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A node of release 0.4 loses its data directory. Today's release rejoins with its disk, although
-// only one other node has been upgraded.
+// A node of release 0.4 loses its data directory. Today's release rejoins with its disk.
 func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
 	testtier.Soak(t)
 	t.Parallel()
@@ -33,19 +32,12 @@ func TestANodeRejoinsWithTheDiskOfRelease04(t *testing.T) {
 	c.Must(c.Client(1).CreateBucket(t.Context(), bucket))
 	body := text("kept", 1<<20)
 	c.Must(c.Client(1).PutObject(t.Context(), bucket, "kept", bytes.NewReader(body), int64(len(body))))
-	c.Must(c.Stop(2))
-	c.Use(2, today.partd)
-	c.Must(c.Start(2))
-	c.AwaitReady()
-	c.healthy(2)
 	was, err := c.Status(3)
 	c.Must(err)
 
 	c.Must(c.Kill(3))
 	c.Must(os.RemoveAll(c.DataDir(3)))
-	c.Use(3, today.partd)
-	c.Must(c.Start(3))
-	c.AwaitReady()
+	c.restartAll(today)
 	c.healthy(3)
 	if now, err := c.Status(3); err != nil || now.Node != was.Node || now.Stores.Up != 3 {
 		t.Fatalf("node %+v came back as %+v, %v", was.Node, now, err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -293,17 +292,12 @@ func (u *upgrade) under(rnd *rand.Rand, f func()) {
 func TestRollingUpgradeFailsNobody(t *testing.T) {
 	testtier.Gate(t)
 	t.Parallel()
-	t.Run("earlier releases", besideEarlierReleases)
 	for _, r := range releases(t) {
-		if r.Version >= int(fullUpgradeSince) {
+		if r.Version >= int(oldestPeer) {
 			upgradeFrom(t, r)
 		}
 	}
 }
-
-// fullUpgradeSince is the cluster version of the oldest release that gets its own rolling upgrades,
-// with downgrades and snapshots in both directions.
-const fullUpgradeSince = metadata.Version6
 
 func upgradeFrom(t *testing.T, r released.Release) {
 	t.Run(r.String()+", leader first, one taken back", func(t *testing.T) {
@@ -350,41 +344,6 @@ func upgradeFrom(t *testing.T, r released.Release) {
 			}
 			u.lastAndBack(rnd, node)
 		})
-	})
-}
-
-// A node of today's program works beside nodes of every earlier release, in a cluster of
-// that release's version, and beside two releases at once: the other two nodes of three go
-// through them all. They stop two versions below the current one, so the version also rises by more
-// than one.
-func besideEarlierReleases(t *testing.T) {
-	testtier.Soak(t)
-	var earlier []programs
-	for _, r := range releases(t) {
-		if r.Version < int(today.knows)-1 {
-			earlier = append(earlier, programsOf(t, r))
-		}
-	}
-	t.Parallel() // after the builds, which would starve the other clusters
-	u, rnd := startUpgrade(t, earlier[0], 3), testrand.New(t)
-	u.under(rnd, func() {
-		upgraded := u.follower(rnd)
-		u.step(rnd, upgraded)
-		for _, next := range earlier[1:] {
-			for _, node := range slices.Sorted(maps.Keys(u.waiting)) {
-				u.give(rnd, node, next.partd)
-			}
-			u.rises(next.knows)
-			u.calm.Lock()
-			u.old = next
-			u.calm.Unlock()
-			u.tryFeatures(upgraded)
-			u.keepsVersion(upgraded)
-			u.checkAll(rnd)
-		}
-		for len(u.waiting) > 0 {
-			u.step(rnd, u.follower(rnd))
-		}
 	})
 }
 

@@ -3,7 +3,6 @@ package restart
 import (
 	"errors"
 	"os/exec"
-	"regexp"
 	"testing"
 
 	"github.com/partstore/partstore/internal/test/released"
@@ -35,7 +34,7 @@ func TestUpgradeToANewerBuild(t *testing.T) {
 	c.want(0, "", "wait --for upgraded")
 }
 
-func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
+func TestNodesDoNotRestartIntoRelease06(t *testing.T) {
 	testtier.Soak(t)
 	t.Parallel()
 	release, err := released.LastBefore(int(metadata.Version11))
@@ -45,27 +44,7 @@ func TestUpgradeOfNodesThatCannotRestartThemselves(t *testing.T) {
 		t.Skip("SKIPPED:", err)
 	}
 	must(t, err)
-	c := start(t, testprocess.Config{Nodes: 3, Partd: old})
-	c.install(c.bin + "/partd")
-	step := regexp.MustCompile(`ok-to-stop node(\d) && systemctl restart partstore`)
-	follow := func(p *testprocess.Process, index int) {
-		p.Eventually("the manual step", func() bool { return len(step.FindAllString(p.Output(), -1)) > index })
-		node := int(step.FindAllStringSubmatch(p.Output(), -1)[index][1][0] - '0')
-		must(t, c.Stop(node))
-		must(t, c.Start(node))
-	}
-	p := c.partctl(1, "cluster restart --timeout 5s")
-	wantExit(t, p, 3, "you to restart node")
-	c.wantPrepared(1)
-	follow(p, 0)
-	c.want(0, "", "wait")
-	p = c.partctl(1, "cluster restart")
-	follow(p, 0)
-	follow(p, 1)
-	wantExit(t, p, 0, "partctl upgrade --release")
-	c.wantPrepared(2)
-	c.want(0, `"version": 10`, "upgrade status -o json")
-
+	c := start(t, testprocess.Config{Nodes: 3})
 	c.install(old)
 	c.want(1, "is a release before 0.7", "cluster restart")
 	c.wantStops(0)
