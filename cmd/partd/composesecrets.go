@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node/datadir"
 )
@@ -20,7 +21,7 @@ import (
 // newComposeSecrets returns the command behind the service "secrets" of docker-compose.yml.
 // scripts/make-env writes the same files on the host.
 func newComposeSecrets(environ []string) *cobra.Command {
-	var check bool
+	var showVersion, check bool
 	cmd := &cobra.Command{
 		Use:   "compose-secrets DIRECTORY CHECKOUT",
 		Short: "Generate the missing secrets of the Compose cluster",
@@ -37,6 +38,9 @@ the command keeps running until it is stopped.`,
 			if len(args) != 2 {
 				return fmt.Errorf("%w: %s", errUsage, cmd.UseLine())
 			}
+			if showVersion {
+				fmt.Fprintln(cmd.OutOrStdout(), version.Line("partd"))
+			}
 			dir, checkout := args[0], args[1]
 			if check {
 				_, err := os.Stat(filepath.Join(dir, composeSecretsDir, "admin_tokens")) // written last
@@ -48,6 +52,7 @@ the command keeps running until it is stopped.`,
 			return writeComposeSecrets(dir, checkout, environ)
 		},
 	}
+	cmd.Flags().BoolVar(&showVersion, "version", false, "also print the version") // the Compose file of 0.7 passes it
 	cmd.Flags().BoolVar(&check, "check", false, "only check that the secrets have been written")
 	return cmd
 }

@@ -23,7 +23,7 @@ func failOn(t *testing.T, err error) {
 func composeSecrets(t *testing.T, checkout string, environ ...string) map[string]string {
 	t.Helper()
 	failOn(t, os.MkdirAll(checkout+"/.secrets", 0o755)) // as Docker does
-	if status, _, stderr := partd(t, environ, "compose-secrets", checkout+"/.secrets", checkout); status != exitDone {
+	if status, _, stderr := partd(t, environ, "compose-secrets", checkout+"/.secrets", checkout, "--version"); status != exitDone {
 		t.Fatalf("exit status %d: %s", status, stderr)
 	}
 	return readComposeSecrets(t, checkout)
