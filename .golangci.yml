@@ -37,7 +37,7 @@ linters:
         - (*os.File).Close
         - (net.Conn).Close
         - (net.Listener).Close
-    lll: # scripts/lint runs it alone, on the lines that changed since release 0.6
+    lll: # scripts/lint runs it alone, on the lines that changed since its base commit
       line-length: 140
       tab-width: 1
     nolintlint:
