@@ -89,7 +89,7 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	const byHand = "guides/upgrade.md#restart-each-node-yourself"
 	all := machines(t, 3)
 	first := all[0]
-	first.startLastRelease()
+	first.startReleaseBefore(metadata.Known)
 	first.follow("guides/install.md#start-the-service")
 	first.storeReport()
 	first.follow(byHand, 1, 3)
@@ -103,7 +103,7 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	first.follow(backups + "#release-the-hold")
 	first.wantReport()
 	first.run("systemctl stop partstore")
-	first.startLastRelease() // the restore has not closed the way to a downgrade
+	first.startReleaseBefore(metadata.Known) // the restore has not closed the way to a downgrade
 	first.wantReport()
 	first.follow(byHand, 3)
 	first.follow(upgrade, 3, 4)
@@ -118,11 +118,25 @@ func TestUpgradeBackUpRestoreAndGrow(t *testing.T) {
 	first.until("aws --endpoint-url http://10.0.0.3:9000 s3 cp s3://reports/2026/report.txt - | cmp - <(seq 100000)")
 }
 
-// startLastRelease starts the service with the partd of the last release that has an older cluster
+func TestUpgradeFromRelease06(t *testing.T) {
+	testtier.Slow(t)
+	t.Parallel()
+	need(t, "aws")
+	m := machines(t, 1)[0]
+	m.startReleaseBefore(metadata.Version11)
+	m.follow("guides/install.md#start-the-service")
+	m.storeReport()
+	m.follow("guides/upgrade.md#upgrade-from-06-or-earlier")
+	m.run("partctl wait --for healthy")
+	m.follow("guides/upgrade.md#do-a-rolling-upgrade", 3, 4)
+	m.wantReport()
+}
+
+// startReleaseBefore starts the service with the partd of the last release that has an older cluster
 // version, until its next restart.
-func (m *machine) startLastRelease() {
+func (m *machine) startReleaseBefore(version metadata.Version) {
 	m.t.Helper()
-	last, err := released.LastBefore(int(metadata.Known))
+	last, err := released.LastBefore(int(version))
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -186,6 +186,8 @@ func readNames(t *testing.T) (n names) {
 // removed lists the commands and flags of the last release that the changelog replaces.
 var removed = []string{
 	"partctl member promote", "partctl member demote", "partctl member replace", "partctl member leave",
+	"partctl raft", "partctl raft transfer", "partctl sim --stores", "partctl top --dialect", "partctl trace --dialect",
+	"partd repair --new-store", "partload --dialect", "partload clean --dialect", "partload verify --dialect",
 }
 
 // Apart from those, what the last release is called with is still understood: every command and flag, every

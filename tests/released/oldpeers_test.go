@@ -91,7 +91,7 @@ func TestAHeldClusterOpensWhole(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			old := programsOf(t, r)
 			u, rnd := startUpgrade(t, old, 3), testrand.New(t)
-			u.keepRetrying = true
+			u.keepRetrying, u.obstacle = true, "held"
 			u.upload(rnd, "before")
 			u.obey(old.partctl, "upgrade --hold")
 

@@ -38,6 +38,8 @@ type upgrade struct {
 	far     bool // the next node is away until only a snapshot brings it up
 	old     programs
 	waiting map[int]bool // the nodes that run them
+
+	obstacle string // part of the reason why the version does not rise, unless that is a node
 }
 
 // try runs an operation as a client would. After a failure it retries on the next node: once, or more often if

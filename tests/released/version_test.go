@@ -1,6 +1,7 @@
 package released
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -34,7 +35,7 @@ func (u *upgrade) keepsVersion(node int) {
 		}
 		expected := is.Waits == ""
 		if u.raisesVersion() {
-			expected = strings.Contains(is.Waits, "node")
+			expected = strings.Contains(is.Waits, cmp.Or(u.obstacle, "node"))
 		}
 		if err == nil && !expected {
 			err = fmt.Errorf("waits for %q", is.Waits)
