@@ -24,6 +24,7 @@ type UserList struct {
 	Users []User `json:"users"`
 }
 
+// The routes of users and access keys.
 var (
 	ListUsers      = shows[None, UserList]("GET /v1/users").inConsole(policy.ManageAccess)
 	CreateUser     = changes[UserQuery, User]("POST /v1/users", metadata.EventUser, "create user", "name").withHint("for a restricted user, use POST /v1/users/create")
@@ -36,11 +37,13 @@ var (
 	ResealDataKeys = changes[string, ResealedData]("POST /v1/datakeys/reseal", NoEvent, "reseal data keys").parameter("after")
 )
 
+// UserQuery describes a new user.
 type UserQuery struct {
 	ID   string `query:"id"`
 	Name string `query:"name"`
 }
 
+// DisableQuery disables or enables a user or a key.
 type DisableQuery struct {
 	ID       string `query:"id,required"`
 	Disabled bool   `query:"disabled,required"`

@@ -43,6 +43,7 @@ type BucketList struct {
 	Buckets []Bucket `json:"buckets"`
 }
 
+// ListBuckets lists the buckets with their usage.
 var ListBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster)
 
 // Buckets lists all buckets by name.

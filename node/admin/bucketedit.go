@@ -18,6 +18,7 @@ type NewBucket struct {
 // CodeBucketExists is the Error.Code of creating a bucket whose name is taken.
 const CodeBucketExists = "bucket_exists"
 
+// The routes that create and delete buckets.
 var (
 	CreateBucket = changes[BucketQuery, None]("POST /v1/buckets", metadata.EventSettings, "create bucket", "name", "user", "download").
 			withHint("use POST /v1/buckets/create for versioning and object_lock")
@@ -25,6 +26,7 @@ var (
 	DeleteBucket = changes[string, None]("DELETE /v1/bucket", metadata.EventSettings, "delete bucket", "id").parameter("id,required")
 )
 
+// BucketQuery describes a new bucket.
 type BucketQuery struct {
 	Name     string `query:"name"`
 	Owner    string `query:"user"`

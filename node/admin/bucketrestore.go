@@ -20,6 +20,7 @@ type RestoreRequest struct {
 // MaxRestorePrefix limits RestoreRequest.Prefix, in bytes. No object key is longer.
 const MaxRestorePrefix = 1024
 
+// Check returns ErrInvalid if the request is incomplete or inconsistent.
 func (q RestoreRequest) Check() error {
 	switch {
 	case q.Bucket == "":
@@ -84,6 +85,7 @@ type RestorePlan struct {
 	Next string       `json:"next,omitempty"` // the cursor of the next page; "" on the last
 }
 
+// The routes of point-in-time restores.
 var (
 	ShowRestore  = shows[string, BucketRestore]("GET /v1/bucket/restore").parameter("bucket").inConsole(policy.ManageAccess)
 	PlanRestore  = reveals[RestorePlanQuery, RestorePlan]("GET /v1/bucket/restore/plan").inConsole(policy.ManageAccess)
@@ -91,6 +93,7 @@ var (
 	AbortRestore = changes[string, BucketRestore]("POST /v1/bucket/restore/abort", metadata.EventBucketRestore, "abort restore", "bucket").parameter("bucket").inConsole(policy.ManageAccess)
 )
 
+// RestorePlanQuery asks for the preview of a restore.
 type RestorePlanQuery struct {
 	Bucket  string    `query:"bucket,required"`
 	To      time.Time `query:"to,required"`

@@ -58,6 +58,7 @@ type VersioningChange struct {
 	DefaultRetention *Retention `json:"default_retention,omitempty"`
 }
 
+// The routes of versioning and object locks.
 var (
 	ShowVersioning = shows[string, BucketVersioning]("GET /v1/bucket/versioning").parameter("bucket")
 	SetVersioning  = changes[VersioningChange, None]("POST /v1/bucket/versioning", metadata.EventSettings, "set bucket versioning")

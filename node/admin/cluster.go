@@ -14,6 +14,7 @@ type Founding struct {
 	Before string `json:"before,omitempty"`
 }
 
+// Bootstrap forms a cluster of the nodes that wait for one. Its request says whether this is a dry run.
 var Bootstrap = changes[bool, Founding]("POST /v1/cluster", NoEvent, "bootstrap cluster", DryRunParam).parameter("dry_run,required").beforeStart()
 
 // FoundCluster bootstraps a cluster from the node and all nodes that it sees. A dry run only lists them.

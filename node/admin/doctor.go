@@ -34,6 +34,7 @@ type Diagnosis struct {
 	Checks []Check `json:"checks"`
 }
 
+// RunDoctor has every node check its setup.
 var RunDoctor = shows[None, Diagnosis]("GET /v1/doctor").beforeStart()
 
 // Doctor has every node examine itself.

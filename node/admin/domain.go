@@ -22,6 +22,7 @@ type DomainList struct {
 	Domains []Domain `json:"domains"`
 }
 
+// The routes of custom domains.
 var (
 	ListDomains  = shows[None, DomainList]("GET /v1/domains")
 	UnbindDomain = changes[string, None]("DELETE /v1/domain", metadata.EventSettings, "unbind domain", "id").parameter("id,required")

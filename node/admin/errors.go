@@ -93,6 +93,7 @@ var errorTable = []struct {
 	{context.Canceled, http.StatusServiceUnavailable, "unavailable", ErrUnavailable},
 }
 
+// StatusOf returns the HTTP status and the code with which the API reports an error.
 func StatusOf(err error) (status int, code string) {
 	for _, row := range errorTable {
 		if errors.Is(err, row.err) {

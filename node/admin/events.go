@@ -36,6 +36,7 @@ const (
 	MaxEventLimit     = metadata.MaxEvents
 )
 
+// ListEvents returns the cluster's latest events, up to a limit.
 var ListEvents = shows[int, EventList]("GET /v1/events").parameter("limit,orempty").withLimit("limit", DefaultEventLimit, 1, MaxEventLimit).inConsole(policy.ViewCluster)
 
 // Events asks for the last events.

@@ -54,6 +54,7 @@ const (
 	VerdictNoMatch Verdict = "no_match"
 )
 
+// ExplainPolicy says whether a request would be allowed, and why.
 var ExplainPolicy = reveals[Question, Explanation]("POST /v1/policy/explain").inConsole(policy.ManageAccess) // bucket policies and object tags
 
 // Explain evaluates a request without running it.
@@ -61,6 +62,7 @@ func (c *Client) Explain(ctx context.Context, q Question) (Explanation, error) {
 	return ExplainPolicy.Call(ctx, c, q)
 }
 
+// Check returns ErrInvalid if the request is incomplete or inconsistent.
 func (q Question) Check() error {
 	callers := 0
 	for _, given := range []bool{q.Key != "", q.User != "", q.Anonymous} {

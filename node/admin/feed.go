@@ -77,6 +77,7 @@ const (
 	MaxFeedFailures     = 10_000
 )
 
+// The routes of change feeds.
 var (
 	ShowFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster)
 	ListFeedFailures = reveals[FeedFailuresQuery, FeedFailures]("GET /v1/feed/failures").withLimit("limit", DefaultFeedFailures, 1, MaxFeedFailures)
@@ -84,6 +85,7 @@ var (
 	AcknowledgeLost  = changes[string, struct{}]("POST /v1/feed/acknowledge", metadata.EventSettings, "acknowledge lost notifications", "bucket").parameter("bucket")
 )
 
+// FeedFailuresQuery selects the failed deliveries to list.
 type FeedFailuresQuery struct {
 	Bucket string `query:"bucket,required"`
 	Limit  int    `query:"limit"`

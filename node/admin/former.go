@@ -5,6 +5,7 @@ import "slices"
 // IsFormer reports whether n is the former identity of a node that has joined again under the same name.
 func (n Node) IsFormer() bool { return !n.Successor.IsZero() }
 
+// SplitFormer lists former identities apart from the other nodes.
 func SplitFormer(nodes []Node) NodeList {
 	l := NodeList{Nodes: make([]Node, 0, len(nodes))}
 	for _, n := range nodes {

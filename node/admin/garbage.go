@@ -51,6 +51,7 @@ type GarbageSwept struct {
 	Unfinished bool `json:"unfinished"`
 }
 
+// The routes of garbage collection.
 var (
 	ShowGarbage  = shows[None, GarbageStatus]("GET /v1/gc")
 	SweepGarbage = changes[None, GarbageSwept]("POST /v1/gc/run", NoEvent, "collect garbage")

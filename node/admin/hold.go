@@ -10,6 +10,7 @@ import (
 // MaxGarbagePause limits one pause of garbage collection.
 const MaxGarbagePause = 30 * 24 * time.Hour
 
+// The routes that hold and release chunks.
 var (
 	ReleaseRegistry = changes[None, None]("POST /v1/registry/release", metadata.EventSettings, "release the hold after a restore")
 	PauseGarbage    = changes[time.Duration, None]("POST /v1/gc/pause", metadata.EventSettings, "pause garbage collection", "for").parameter("for,required")

@@ -41,6 +41,7 @@ type KeyRequest struct {
 	Secret string `json:"secret,omitempty"`
 }
 
+// The routes that create and change single users and keys.
 var (
 	AddKey         = changes[KeyRequest, NewKey]("POST /v1/keys/create", metadata.EventKey, "create key").inConsole(manageKeys)
 	AddUser        = changes[UserRequest, User]("POST /v1/users/create", metadata.EventUser, "create user").inConsole(policy.ManageAccess)

@@ -12,6 +12,7 @@ type IndexBuild struct {
 	Rows uint64 `json:"rows"` // objects, versions, parts and garbage entries indexed so far
 }
 
+// Reindex starts to rebuild the registry's index.
 var Reindex = changes[None, None]("POST /v1/registry/reindex", metadata.EventSettings, "rebuild the registry index")
 
 // Reindex starts rebuilding the registry's index.

@@ -20,6 +20,7 @@ type Invitation struct {
 	Settings *SharedSettings `json:"settings,omitempty"`
 }
 
+// Invite creates a join token that is valid for the given time.
 var Invite = changes[time.Duration, Invitation]("POST /v1/invitations", metadata.EventMember, "invite nodes", "lifetime").parameter("lifetime")
 
 // Invite creates a join token with the given lifetime.

@@ -32,12 +32,14 @@ type Member struct {
 	Successor layout.NodeID `json:"successor,omitzero"`
 }
 
+// The routes of the registry's members.
 var (
 	ListMembers        = shows[None, MemberList]("GET /v1/members")
 	ChangeMembers      = changes[MembersQuery, None]("POST /v1/members", NoEvent, "change members", "verb", "node", "by", "force")
 	TransferLeadership = changes[layout.NodeID, Leadership]("POST /v1/leader", NoEvent, "transfer leadership", "node").parameter("node,omitzero")
 )
 
+// MembersQuery is a change of the membership.
 type MembersQuery struct {
 	Verb    string        `query:"verb,required"`
 	Node    layout.NodeID `query:"node,required"`

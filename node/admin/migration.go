@@ -105,6 +105,7 @@ type SourceCheck struct {
 	Next          string          `json:"next,omitempty"` // the cursor of the next page; "" on the last
 }
 
+// The routes of migrations.
 var (
 	ListMigrations  = shows[None, []Migration]("GET /v1/migrations").inConsole(policy.ViewCluster)
 	ShowMigration   = reveals[MigrationQuery, Migration]("GET /v1/migration").withLimit("failures", DefaultMigrationFailures, 0, MaxMigrationFailures)
@@ -116,11 +117,13 @@ var (
 	CancelMigration = changes[string, Migration]("POST /v1/migration/cancel", metadata.EventMigration, "cancel migration", "bucket").parameter("bucket")
 )
 
+// MigrationQuery selects a migration, and how many of its failures to list.
 type MigrationQuery struct {
 	Bucket   string `query:"bucket"`
 	Failures int    `query:"failures"`
 }
 
+// SourceQuery selects a page of the check of a migration's source.
 type SourceQuery struct {
 	Bucket string `query:"bucket"`
 	After  string `query:"after"`

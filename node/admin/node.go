@@ -198,6 +198,7 @@ type NodeList struct {
 	Former []Node `json:"former_identities,omitempty"`
 }
 
+// ListNodes lists the nodes and their drives.
 var ListNodes = shows[*string, NodeList]("GET /v1/nodes").parameter("all").inConsole(policy.ViewCluster)
 
 // Nodes lists the nodes and their drives, except those that were replaced.

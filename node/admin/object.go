@@ -67,15 +67,17 @@ type ChunkReport struct {
 	Detail string         `json:"detail,omitempty"` // the error behind a state other than ok
 }
 
+// InspectObject checks the chunks of an object.
 var InspectObject = reveals[ObjectQuery, ObjectReport]("GET /v1/object")
 
+// ObjectQuery names a version of an object.
 type ObjectQuery struct {
 	Bucket    string `query:"bucket,required"`
 	Key       string `query:"key,required"`
 	VersionID string `query:"version_id"`
 }
 
-// InspectVersion is InspectObject for one version of an object; "" is the current one.
+// InspectVersion checks the chunks of one version of an object; "" is the current one.
 func (c *Client) InspectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (ObjectReport, error) {
 	return InspectObject.Call(ctx, c, ObjectQuery{bucket, key, string(id)})
 }

@@ -62,6 +62,7 @@ type NodeBrief struct {
 	Leads   bool   `json:"leads,omitempty"`
 }
 
+// ShowOverview summarizes the cluster.
 var ShowOverview = shows[None, Overview]("GET /v1/overview").inConsole(policy.ViewCluster)
 
 // Overview asks for the cluster at a glance.

@@ -53,6 +53,7 @@ type PolicyList struct {
 	Policies []Policy `json:"policies"`
 }
 
+// The routes of named policies.
 var (
 	ListPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess)
 	ShowPolicy   = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess)
@@ -72,6 +73,7 @@ func (c *Client) Policy(ctx context.Context, name string) (Policy, error) {
 	return ShowPolicy.Call(ctx, c, name)
 }
 
+// PolicyRequest is a policy to store under a name.
 type PolicyRequest struct {
 	Name     string   `json:"name"`
 	Document Document `json:"document"`

@@ -49,6 +49,7 @@ func (p Provisioned) Names(result string) (names []string) {
 	return names
 }
 
+// Provision applies a provisioning document.
 var Provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document")
 
 // Provision applies a provisioning document.

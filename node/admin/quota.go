@@ -93,6 +93,7 @@ func (c QuotaChange) Apply(q Quota) Quota {
 	return q
 }
 
+// The routes of quotas.
 var (
 	ListQuotas  = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess)
 	SetQuota    = changes[QuotaChange, QuotaStatus]("POST /v1/quota", metadata.EventSettings, "set quota", "bucket", "user", "bytes", "objects").inConsole(policy.ManageAccess)

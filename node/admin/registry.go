@@ -26,6 +26,7 @@ type RegistryCapacity struct {
 	AppliedIndex  uint64  `json:"applied_index"`
 }
 
+// The routes of the registry.
 var (
 	ShowCapacity   = shows[None, RegistryCapacity]("GET /v1/registry/capacity")
 	BackUpRegistry = DownloadEndpoint[None](reveals[None, None]("GET /v1/registry/backup"))

@@ -18,11 +18,13 @@ type RepairPolicy struct {
 	Nodes               int    `json:"healing_nodes"`          // nodes with slots, which share the total limits equally
 }
 
+// The routes of the repair policy.
 var (
 	ShowRepair   = shows[None, RepairPolicy]("GET /v1/repair")
 	ChangeRepair = changes[RepairQuery, None]("POST /v1/repair", metadata.EventSettings, "change healing", "verb", "bytes_per_second", "chunks")
 )
 
+// RepairQuery is a change of the repair policy.
 type RepairQuery struct {
 	Verb           string  `query:"verb,required"`
 	BytesPerSecond *uint64 `query:"bytes_per_second"`

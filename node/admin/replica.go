@@ -17,6 +17,7 @@ type ReplicaModeRequest struct {
 	Reuse bool `json:"reuse,omitempty"` // it need not be empty
 }
 
+// The routes that begin and end the role of a replica.
 var (
 	MakeReplica    = changes[ReplicaModeRequest, None]("POST /v1/bucket/replica", metadata.EventSettings, "make bucket a replica")
 	PromoteReplica = changes[ReplicaRequest, None]("POST /v1/bucket/promote", metadata.EventSettings, "promote replica")

@@ -54,6 +54,7 @@ type ReplicaStatus struct {
 	SourceDefaults *SourceDefaults `json:"source_defaults,omitempty"`
 }
 
+// The routes that resume and inspect replication.
 var (
 	PreviewResume = reveals[ReviewRequest, ReviewPage]("POST /v1/feed/resume/preview")
 	Prune         = changes[ReviewRequest, ReviewPage]("POST /v1/feed/prune", metadata.EventSettings, "prune the destination")

@@ -64,6 +64,7 @@ type SchemeChange struct {
 	NoMargin bool `query:"no_margin"`
 }
 
+// SchemeQuery is a change of the scheme.
 type SchemeQuery struct {
 	SchemeChange
 	// AllowDataLoss is another name for NoMargin. The client sends NoMargin, which older nodes know too.
@@ -89,6 +90,7 @@ type SchemePlan struct {
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
+// The routes of the erasure coding scheme.
 var (
 	ShowScheme   = shows[None, Scheme]("GET /v1/scheme")
 	ChangeScheme = changes[SchemeQuery, SchemePlan]("POST /v1/scheme", metadata.EventLayout, "set scheme", "to", "force", "no_margin", "allow_data_loss", DryRunParam)

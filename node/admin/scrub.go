@@ -19,6 +19,7 @@ type Scrub struct {
 	PeriodSeconds float64 `json:"period_seconds,omitempty"`
 }
 
+// RunScrub starts the scrub of a drive.
 var RunScrub = changes[layout.DriveID, None]("POST /v1/scrub/run", NoEvent, "scrub", "store").parameter("store,required")
 
 // RunScrub starts a scrub of a drive now.

@@ -66,6 +66,7 @@ func SharingOf(nodes []Node) *Sharing {
 	return &sharing
 }
 
+// HostInUse returns a node's host, or "" if the node is retired or a former identity.
 func HostInUse(n Node) string { return when(!n.Retired() && !n.IsFormer(), n.Host) }
 
 // WithSameKey returns the sets of two or more items that have the same key, other than "".

@@ -267,6 +267,7 @@ type GroupCounts struct {
 	Refusing bool `json:"refusing"`
 }
 
+// ShowStatus returns the state of the cluster.
 var ShowStatus = shows[None, Status]("GET /v1/status").beforeStart()
 
 // Status returns the state of the cluster.

@@ -23,6 +23,7 @@ type StopVerdict struct {
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
+// CheckStop says whether the named nodes can be stopped.
 var CheckStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")
 
 // JudgeStop evaluates what would happen if the nodes were stopped together.

@@ -169,6 +169,7 @@ type StorePlan struct {
 	SharedHardware bool `json:"shared_hardware,omitempty"`
 }
 
+// SetDriveState changes the state of drives, or previews the change.
 var SetDriveState = changes[StoreDecision, StorePlan]("POST /v1/store", metadata.EventLayout, "set drive state", "store", "duty", "no_room", DryRunParam)
 
 // DecideStore changes the state of a drive. A dry run only returns the plan.

@@ -18,6 +18,7 @@ type NodeSupport struct {
 	Log        []json.RawMessage `json:"log" nullable:"true"` // its last records
 }
 
+// CollectSupport returns a node's part of a support bundle.
 var CollectSupport = reveals[layout.NodeID, NodeSupport]("GET /v1/support").parameter("node,omitzero").beforeStart()
 
 // Support returns a node's part of a support bundle. A zero ID selects the responding node.

@@ -80,6 +80,7 @@ type TargetTest struct {
 	Seconds float64 `json:"seconds"`
 }
 
+// The routes of targets.
 var (
 	ListTargets  = shows[None, TargetList]("GET /v1/targets")
 	AddTarget    = changes[TargetRequest, Target]("POST /v1/targets", metadata.EventSettings, "add target")
@@ -88,6 +89,7 @@ var (
 	RemoveTarget = changes[RemovalQuery, Target]("DELETE /v1/target", metadata.EventSettings, "remove target", "name", "force")
 )
 
+// RemovalQuery names a target to remove.
 type RemovalQuery struct {
 	Name  string `query:"name,required"`
 	Force bool   `query:"force,omitzero,orempty"`

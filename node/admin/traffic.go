@@ -21,17 +21,20 @@ type Trace struct {
 	Missing  []Silent          `json:"missing"`
 }
 
+// The routes that observe client requests.
 var (
 	TraceRequests = reveals[TraceQuery, Trace]("GET /v1/trace").withFilter()
 	ShowTop       = shows[TopQuery, Top]("GET /v1/top").withFilter()
 )
 
+// TraceQuery selects the requests to trace.
 type TraceQuery struct {
 	Watch  string `query:"watch"`
 	Last   bool   `query:"last,orempty"`
 	Filter url.Values
 }
 
+// TopQuery selects the requests to rank.
 type TopQuery struct {
 	By     string        `query:"by"`
 	For    time.Duration `query:"for"`

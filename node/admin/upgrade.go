@@ -79,6 +79,7 @@ func (u *Upgrade) Assess() {
 	u.Waits = strings.Join(reasons, "; ")
 }
 
+// The routes of the cluster version.
 var (
 	ShowUpgrade = shows[None, Upgrade]("GET /v1/upgrade")
 	HoldUpgrade = changes[bool, None]("POST /v1/upgrade", metadata.EventSettings, "set upgrade", "hold").parameter("hold,required")

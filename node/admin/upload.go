@@ -58,6 +58,7 @@ type Part struct {
 	Attempt  layout.AttemptID  `json:"attempt"`
 }
 
+// The routes of multipart uploads.
 var (
 	ListUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
 	ShowUpload  = shows[UploadRef, UploadDetail]("GET /v1/upload")
@@ -88,6 +89,7 @@ type UploadIdleness struct {
 	Idle bool `json:"idle"` // also false if an online node did not respond
 }
 
+// UploadRef names a multipart upload.
 type UploadRef struct {
 	Bucket string          `query:"bucket,required"`
 	Key    string          `query:"key,required"`

@@ -19,6 +19,7 @@ type UserGroupList struct {
 	Groups []UserGroup `json:"groups"`
 }
 
+// The routes of user groups.
 var (
 	ListUserGroups      = shows[None, UserGroupList]("GET /v1/user-groups").inConsole(policy.ManageAccess)
 	CreateUserGroup     = changes[GroupRequest, None]("POST /v1/user-groups", metadata.EventUser, "create group").inConsole(policy.ManageAccess)
@@ -32,6 +33,7 @@ func (c *Client) UserGroups(ctx context.Context) (UserGroupList, error) {
 	return ListUserGroups.Call(ctx, c, None{})
 }
 
+// GroupRequest describes a new user group.
 type GroupRequest struct {
 	Name     string   `json:"name"`
 	Policies []string `json:"policies,omitempty"`

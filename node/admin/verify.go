@@ -108,6 +108,7 @@ type VerifyObserver struct {
 	Progress func(VerifyProgress)
 }
 
+// ListVerifications returns the results of a bucket's verifications.
 var ListVerifications = shows[string, []Verification]("GET /v1/bucket/verify").parameter("bucket,required")
 
 // Verifications returns the last result for each target of a bucket, the most recent first.

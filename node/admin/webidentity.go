@@ -77,6 +77,7 @@ type PutResult struct {
 	SessionsRevoked bool   `json:"sessions_revoked"`
 }
 
+// The routes of identity providers and roles.
 var (
 	ListProviders  = shows[None, ProviderList]("GET /v1/providers")
 	ShowProvider   = shows[string, Provider]("GET /v1/provider").parameter("name")

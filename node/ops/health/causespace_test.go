@@ -23,7 +23,7 @@ func TestHealthNamesTheLargestUseOfSpace(t *testing.T) {
 		for _, full := range []bool{true, false} {
 			s, u := newScene(), tc.usage
 			u.DriveBytes = u.Total() - u.SharedBytes + u.FreeingBytes
-			u.MostNoncurrent = admin.BucketBytes{"dumps", u.NoncurrentBytes}
+			u.MostNoncurrent = admin.BucketBytes{Bucket: "dumps", Bytes: u.NoncurrentBytes}
 			s.Usage, s.Freeing.Bytes = &u, u.FreeingBytes
 			s.drive.Full, s.drive.CapacityBytes, s.drive.FreeBytes = full, 100, 5
 			s.assess()

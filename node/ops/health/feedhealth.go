@@ -15,7 +15,7 @@ func addIf(l *admin.FeedConsumers, is bool, c admin.FeedConsumer) {
 		return
 	}
 	if l.Count++; len(l.First) < namedConsumers {
-		l.First = append(l.First, admin.ConsumerRef{c.Bucket, c.Target})
+		l.First = append(l.First, admin.ConsumerRef{Bucket: c.Bucket, Target: c.Target})
 	}
 }
 

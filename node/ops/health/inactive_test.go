@@ -9,7 +9,8 @@ import (
 )
 
 func TestInactiveSettingsAreReported(t *testing.T) {
-	s := admin.Status{InactiveSettings: admin.InactiveSettings{Count: 3, First: []admin.InactiveSetting{{"photos", "mirror"}}}}
+	first := []admin.InactiveSetting{{Bucket: "photos", Setting: "mirror"}}
+	s := admin.Status{InactiveSettings: admin.InactiveSettings{Count: 3, First: first}}
 	Assess(&s)
 	i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonSettingsInactive })
 	if i < 0 || !strings.HasSuffix(s.Reasons[i].Message, `mirror of "photos" and 2 more`) {

@@ -13,6 +13,7 @@ import (
 // overviewEvents is how many events an Overview has.
 const overviewEvents = 8
 
+// Overview summarizes the cluster from what its nodes report.
 func Overview(l admin.Look, events []admin.Event, now time.Time) admin.Overview {
 	Assess(&l.Status)
 	SetStartTimes(&l.Status, events)

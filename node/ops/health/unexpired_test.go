@@ -9,7 +9,8 @@ import (
 )
 
 func TestUnexpiredVersionsAreReported(t *testing.T) {
-	s := admin.Status{UnexpiredVersions: admin.UnexpiredVersions{Count: 3, First: []admin.UnexpiredBucket{{"photos", 20, 1}}}}
+	first := []admin.UnexpiredBucket{{Bucket: "photos", NoncurrentObjects: 20, DeleteMarkers: 1}}
+	s := admin.Status{UnexpiredVersions: admin.UnexpiredVersions{Count: 3, First: first}}
 	Assess(&s)
 	i := slices.IndexFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == admin.ReasonVersionsUnexpired })
 	const want = `"photos" (20 noncurrent versions, 1 delete marker) and 2 more`

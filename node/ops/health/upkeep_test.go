@@ -38,7 +38,7 @@ func TestWhenACertificateIsAFinding(t *testing.T) {
 }
 
 func TestALapseOfManyNodesIsOneLine(t *testing.T) {
-	many := slices.Repeat(admin.Lapses{{admin.NodeRef{Name: "n"}, "x"}}, 1000)
+	many := slices.Repeat(admin.Lapses{{NodeRef: admin.NodeRef{Name: "n"}, Detail: "x"}}, 1000)
 	if got, want := lapsesMessage(many, "late"), "late: n (x), n (x), n (x) and 997 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

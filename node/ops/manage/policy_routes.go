@@ -62,16 +62,16 @@ func (o *Operator) servePutPolicy(ctx context.Context, p admin.PolicyRequest) (a
 }
 
 func (o *Operator) serveAttachPolicy(ctx context.Context, a admin.Attachment) error {
-	auditAttachment(a, ctx)
+	auditAttachment(ctx, a)
 	return o.AttachPolicy(ctx, a)
 }
 
 func (o *Operator) serveDetachPolicy(ctx context.Context, a admin.Attachment) error {
-	auditAttachment(a, ctx)
+	auditAttachment(ctx, a)
 	return o.DetachPolicy(ctx, a)
 }
 
-func auditAttachment(a admin.Attachment, ctx context.Context) {
+func auditAttachment(ctx context.Context, a admin.Attachment) {
 	admin.AuditDetail(ctx, "policy", a.Policy)
 	admin.AuditDetail(ctx, "user", a.User)
 	admin.AuditDetail(ctx, "group", a.Group)
@@ -100,16 +100,16 @@ func (o *Operator) serveCreateUserGroup(ctx context.Context, g admin.GroupReques
 }
 
 func (o *Operator) serveAddToUserGroup(ctx context.Context, m admin.Membership) error {
-	auditMembership(m, ctx)
+	auditMembership(ctx, m)
 	return o.AddToUserGroup(ctx, m)
 }
 
 func (o *Operator) serveRemoveFromUserGroup(ctx context.Context, m admin.Membership) error {
-	auditMembership(m, ctx)
+	auditMembership(ctx, m)
 	return o.RemoveFromUserGroup(ctx, m)
 }
 
-func auditMembership(m admin.Membership, ctx context.Context) {
+func auditMembership(ctx context.Context, m admin.Membership) {
 	admin.AuditDetail(ctx, "group", m.Group)
 	admin.AuditDetail(ctx, "user", m.User)
 }

@@ -91,7 +91,8 @@ func (h *handler) identify(r *http.Request) (admin.Actor, error) {
 	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	access := h.cfg.Access.current()
 	own, _ := access.own()
-	for _, t := range append([]admin.Token{{"admin_token", admin.RightAdmin, cmp.Or(access.Token, own)}}, h.listed.now()...) {
+	main := admin.Token{Name: "admin_token", Right: admin.RightAdmin, Secret: cmp.Or(access.Token, own)}
+	for _, t := range append([]admin.Token{main}, h.listed.now()...) {
 		if isToken(given, t.Secret) {
 			actor.Token, actor.Right = t.Name, t.Right
 			return actor, nil
