@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
@@ -34,17 +35,30 @@ func (a *Agent) RefuseOldPeers(ctx context.Context) error {
 	if a.MinVersion() >= oldestPeer { // it was raised because all members supported that version
 		return nil
 	}
-	asked := map[string]bool{}
+	if len(a.cfg.Seeds)+len(a.visiblePeers()) == 0 {
+		return nil
+	}
+	return refuseOldPeers(ctx, a.visiblePeers, a.askRelease)
+}
+
+// refuseOldPeers asks each visible address once, until every node has responded or the search is over.
+func refuseOldPeers(ctx context.Context, visible func() []datadir.Peer, ask func(context.Context, string) *releaseReport) error {
+	asked, responded := map[string]bool{}, map[layout.NodeID]bool{}
 	for began := time.Now(); ; {
-		peers := slices.DeleteFunc(a.visiblePeers(), func(p datadir.Peer) bool { return asked[p.Addr] })
-		responded := false
-		for i, r := range fanout.Map(peers, func(p datadir.Peer) *releaseReport { return a.askRelease(ctx, p.Addr) }) {
-			if r != nil && r.Knows < oldestPeer {
+		all := visible()
+		peers := slices.DeleteFunc(slices.Clone(all), func(p datadir.Peer) bool { return asked[p.Addr] })
+		for i, r := range fanout.Map(peers, func(p datadir.Peer) *releaseReport { return ask(ctx, p.Addr) }) {
+			asked[peers[i].Addr] = true
+			if r == nil {
+				continue
+			}
+			if r.Knows < oldestPeer {
 				return oldPeerError(peers[i].Name, r.Version)
 			}
-			asked[peers[i].Addr], responded = true, responded || r != nil
+			responded[peers[i].Node] = true
 		}
-		if responded || len(asked)+len(a.cfg.Seeds) == 0 || time.Since(began) >= peerSearch {
+		missing := len(all) == 0 || slices.ContainsFunc(all, func(p datadir.Peer) bool { return !responded[p.Node] })
+		if !missing || time.Since(began) >= peerSearch {
 			return nil
 		}
 		if err := tick.Sleep(ctx, formationRound); err != nil {
@@ -58,7 +72,7 @@ func (a *Agent) visiblePeers() []datadir.Peer {
 	peers := slices.Clone(a.cfg.Dir.KnownPeers())
 	for _, m := range a.cfg.Calls.Gossip.Members() {
 		if m.ID != a.cfg.Dir.self && m.Cluster == a.cfg.Dir.Cluster() {
-			peers = append(peers, datadir.Peer{Name: m.Name, Addr: m.PeerAddr()})
+			peers = append(peers, datadir.Peer{Node: m.ID, Name: m.Name, Addr: m.PeerAddr()})
 		}
 	}
 	return peers
