@@ -17,6 +17,7 @@ type RestartState struct {
 	NodeRef
 	Incarnation layout.Incarnation `json:"incarnation"` // each start of any node takes a higher one
 	HasTurn     bool               `json:"has_turn"`    // RestartNode has put it in maintenance, and FinishRestart has not ended that
+	Manual      bool               `json:"manual"`      // always false: every node can restart itself
 	NotReady    string             `json:"not_ready"`   // why it does not serve clients, or is about to stop
 }
 
