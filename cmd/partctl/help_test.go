@@ -80,6 +80,7 @@ func TestGuessesGetASuggestion(t *testing.T) {
 		"user add ann":              `"partctl user create"?`,
 		"user add ann --policy all": `"partctl user create"?`,
 		"admin user add ann":        `"partctl user create"?`,
+		"member demote node1":       `mean "partctl node demote"?`,
 		"admin info":                `"partctl health"?`,
 		"users ls":                  `"partctl user list"?`,
 		"bucket rm photos":          `"partctl bucket delete"?`,

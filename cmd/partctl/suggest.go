@@ -86,10 +86,10 @@ func guess(group *cobra.Command, words []string) (found []*cobra.Command, note s
 	if sub := sameMeaning(group, word); sub != nil {
 		return []*cobra.Command{descend(sub, words[1:])}, ""
 	}
-	for _, sub := range group.Commands() { // partctl drain, for partctl node drain
-		if below := named(sub, word); below != nil {
-			found = append(found, below)
-		}
+	found = inSubgroups(group, word) // partctl drain, for partctl node drain
+	abbreviates := func(sub *cobra.Command) bool { return strings.HasPrefix(sub.Name(), word) }
+	if len(found) == 0 && group.HasParent() && !slices.ContainsFunc(group.Commands(), abbreviates) {
+		found = inSubgroups(group.Parent(), word) // partctl member demote is no typo of partctl member remove
 	}
 	if len(found) == 0 {
 		for _, sub := range misspelled(group, word) {
@@ -97,6 +97,16 @@ func guess(group *cobra.Command, words []string) (found []*cobra.Command, note s
 		}
 	}
 	return found, ""
+}
+
+// inSubgroups returns the commands with a name in the groups directly below group.
+func inSubgroups(group *cobra.Command, name string) (found []*cobra.Command) {
+	for _, sub := range group.Commands() {
+		if below := named(sub, name); below != nil {
+			found = append(found, below)
+		}
+	}
+	return found
 }
 
 // descend follows words down from cmd for as long as they stand for its commands.
