@@ -489,7 +489,9 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"run a scrub without a leader", down, "scrub run", 4, []string{"registry unavailable"}},
 		{"run a scrub of no store", sound, "scrub run fe", 1, []string{`drive "fe"`}},
 		{"lifecycle", sound, "lifecycle status", 0, []string{"FAILED BUCKETS", "2023-11-14T22:13:20Z", "photos", "never", "23", "19", "29", "?"}},
-		{"garbage", sound, "gc status", 0, []string{"3.0 GiB in 42 chunks in 7 parts", "1.0 MiB in 6 chunks", "10m", "node1", "2.0 MiB in 5 chunks", "?"}},
+		{"garbage", sound, "gc status", 0, []string{
+			"3.0 GiB in 42 chunks in 7 parts", "1.0 MiB in 6 chunks", "10m", "node1", "2.0 MiB in 5 chunks", "?",
+		}},
 		{"free garbage", sound, "gc run", 0, []string{"Freed 1.0 MiB in 6 chunks from 1 parts"}},
 		{"free some garbage", broken, "gc run", 0, []string{"3 parts still have a chunk", "1 queued entries", "The leader continues"}},
 		{"would free garbage", sound, "gc run --dry-run", 0, []string{"Would free up to 1.0 MiB in 6 chunks. Nothing was done"}},

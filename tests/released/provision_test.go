@@ -36,7 +36,9 @@ func TestProvisioningWaitsForTheUpgrade(t *testing.T) {
 
 	c.rises(old.knows)
 	c.obey(old.partctl, "upgrade --hold")
-	env = []string{"APP_SECRET=" + secret, "PARTSTORE_PROVISION={buckets: {reports: }, keys: {app: {bucket: reports, secret_env: APP_SECRET}}}"}
+	env = []string{
+		"APP_SECRET=" + secret, "PARTSTORE_PROVISION={buckets: {reports: }, keys: {app: {bucket: reports, secret_env: APP_SECRET}}}",
+	}
 	c.restartAll(today)
 	if got := finding(); !strings.Contains(got, "needs a finished upgrade") {
 		t.Errorf("the finding is %q", got)

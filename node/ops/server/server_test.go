@@ -391,7 +391,9 @@ func TestAStartingNodeSaysSo(t *testing.T) {
 	defer listener.Close()
 	client, ctx := dial(t, listener.URL, ""), t.Context()
 	_, members := client.Members(ctx)
-	for what, err := range map[string]error{"Members": members, "RunScrub": client.RunScrub(ctx, layout.DriveID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard)} {
+	for what, err := range map[string]error{
+		"Members": members, "RunScrub": client.RunScrub(ctx, layout.DriveID{1}), "RegistryBackup": client.RegistryBackup(ctx, io.Discard),
+	} {
 		if !errors.Is(err, admin.ErrUnavailable) || !strings.Contains(err.Error(), "no cluster yet") || f.asked != nil {
 			t.Errorf("%s = %v, and asked for %v", what, err, f.asked)
 		}
