@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/metadata"
 )
 
 // domains is a registry that records which domains are looked up.
@@ -14,9 +15,13 @@ type domains struct {
 	asked    []string
 }
 
-func (d *domains) DomainBucket(_ context.Context, name string) (string, error) {
+func (d *domains) RecentDomain(_ context.Context, name string) (metadata.Domain, error) {
 	d.asked = append(d.asked, name)
-	return "bucket", nil
+	return metadata.Domain{Name: name, Bucket: "bucket"}, nil
+}
+
+func (*domains) LocalBucketPermissions(string) (*metadata.BucketPermissions, error) {
+	return nil, metadata.ErrBucketNotFound
 }
 
 // Only hosts that can be bound to a bucket are looked up in the registry, so most requests cause no lookup.

@@ -48,7 +48,8 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 		ErrUserNotFound ErrUserExists ErrUserInUse ErrKeyNotFound ErrKeyExists ErrKeyChanged
 		ErrAccessChanged ErrPolicyNotFound ErrPolicyExists ErrPolicyInUse ErrUserGroupNotFound ErrUserGroupExists ErrUserGroupInUse
 		ErrProviderNotFound ErrProviderExists ErrProviderInUse ErrIssuerTaken ErrRoleWithKeys ErrRestrictedFixed
-		ErrDomainTaken ErrTooManyDomains ErrDutyChanged ErrSlotChanged ErrClassChanged ErrMembersChanged ErrMembersUnsafe ErrRemoved ErrInvalid
+		ErrDomainTaken ErrTooManyDomains ErrDriveStateChanged
+		ErrSlotChanged ErrClassChanged ErrMembersChanged ErrMembersUnsafe ErrRemoved ErrInvalid
 		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot
 		ErrNotReplica ErrOtherSource ErrReplicaDiverged ErrReplicated ErrHistoryDiverged
 		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists ErrKMSKeyExists

@@ -51,6 +51,10 @@ func (empty) ObjectVersion(context.Context, string, string, metadata.VersionID) 
 	return metadata.Object{}, metadata.ErrObjectNotFound
 }
 
+func (empty) Mentions(context.Context, string) (*metadata.Mentions, error) {
+	return &metadata.Mentions{}, nil
+}
+
 // settings reads S3 policies, and nothing else.
 type settings struct{ object.Settings }
 
