@@ -8,7 +8,7 @@ tests:
       - series: 'partstore_finding{code="registry_damaged",severity="critical",job="partstore",instance="node1"}'
         values: '1x2'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 2m
         exp_samples: [{value: 1}]
   - name: registry_damaged, critical, was there once
@@ -17,7 +17,7 @@ tests:
       - series: 'partstore_finding{code="registry_damaged",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x2'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 2m
         exp_samples: [{value: 0}]
   - name: no_leader, critical, lasts
@@ -26,7 +26,7 @@ tests:
       - series: 'partstore_finding{code="no_leader",severity="critical",job="partstore",instance="node1"}'
         values: '1x2'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNoLeader",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNoLeader",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 2m
         exp_samples: [{value: 1}]
   - name: no_leader, critical, was there once
@@ -35,7 +35,7 @@ tests:
       - series: 'partstore_finding{code="no_leader",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x2'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNoLeader",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNoLeader",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 2m
         exp_samples: [{value: 0}]
   - name: no_groups, warning, lasts
@@ -44,7 +44,7 @@ tests:
       - series: 'partstore_finding{code="no_groups",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNoGroups",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNoGroups",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: no_groups, warning, was there once
@@ -53,7 +53,7 @@ tests:
       - series: 'partstore_finding{code="no_groups",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNoGroups",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNoGroups",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: group_unreadable, critical, lasts
@@ -62,7 +62,7 @@ tests:
       - series: 'partstore_finding{code="group_unreadable",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupUnreadable",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupUnreadable",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: group_unreadable, critical, was there once
@@ -71,7 +71,7 @@ tests:
       - series: 'partstore_finding{code="group_unreadable",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupUnreadable",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupUnreadable",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_split, critical, lasts
@@ -80,7 +80,7 @@ tests:
       - series: 'partstore_finding{code="registry_split",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistrySplit",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistrySplit",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: registry_split, critical, was there once
@@ -89,7 +89,7 @@ tests:
       - series: 'partstore_finding{code="registry_split",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistrySplit",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistrySplit",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: drives_full, critical, lasts
@@ -98,7 +98,7 @@ tests:
       - series: 'partstore_finding{code="drives_full",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFull",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: drives_full, critical, was there once
@@ -107,7 +107,7 @@ tests:
       - series: 'partstore_finding{code="drives_full",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFull",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: store_fenced, critical, lasts
@@ -116,7 +116,7 @@ tests:
       - series: 'partstore_finding{code="store_fenced",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreFenced",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreFenced",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: store_fenced, critical, was there once
@@ -125,7 +125,7 @@ tests:
       - series: 'partstore_finding{code="store_fenced",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreFenced",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreFenced",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_alone, critical, lasts
@@ -134,7 +134,7 @@ tests:
       - series: 'partstore_finding{code="registry_alone",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryAlone",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryAlone",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: registry_alone, critical, was there once
@@ -143,7 +143,7 @@ tests:
       - series: 'partstore_finding{code="registry_alone",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryAlone",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryAlone",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: uploads_refused, critical, lasts
@@ -152,7 +152,7 @@ tests:
       - series: 'partstore_finding{code="uploads_refused",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: uploads_refused, critical, was there once
@@ -161,7 +161,7 @@ tests:
       - series: 'partstore_finding{code="uploads_refused",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreUploadsRefused",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_room, critical, lasts
@@ -170,7 +170,7 @@ tests:
       - series: 'partstore_finding{code="registry_room",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryRoom",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryRoom",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: registry_room, critical, was there once
@@ -179,7 +179,7 @@ tests:
       - series: 'partstore_finding{code="registry_room",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryRoom",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryRoom",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: node_cut_off, critical, lasts
@@ -188,7 +188,7 @@ tests:
       - series: 'partstore_finding{code="node_cut_off",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: node_cut_off, critical, was there once
@@ -197,7 +197,7 @@ tests:
       - series: 'partstore_finding{code="node_cut_off",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: encryption_key_missing, critical, lasts
@@ -206,7 +206,7 @@ tests:
       - series: 'partstore_finding{code="encryption_key_missing",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: encryption_key_missing, critical, was there once
@@ -215,7 +215,7 @@ tests:
       - series: 'partstore_finding{code="encryption_key_missing",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreEncryptionKeyMissing",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: kms_unavailable, critical, lasts
@@ -224,7 +224,7 @@ tests:
       - series: 'partstore_finding{code="kms_unavailable",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: kms_unavailable, critical, was there once
@@ -233,7 +233,7 @@ tests:
       - series: 'partstore_finding{code="kms_unavailable",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreKmsUnavailable",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: bucket_restore_stalled, critical, lasts
@@ -242,7 +242,7 @@ tests:
       - series: 'partstore_finding{code="bucket_restore_stalled",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBucketRestoreStalled",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBucketRestoreStalled",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: bucket_restore_stalled, critical, was there once
@@ -251,7 +251,7 @@ tests:
       - series: 'partstore_finding{code="bucket_restore_stalled",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBucketRestoreStalled",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBucketRestoreStalled",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: feed_blocked, critical, lasts
@@ -260,7 +260,7 @@ tests:
       - series: 'partstore_finding{code="feed_blocked",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: feed_blocked, critical, was there once
@@ -269,7 +269,7 @@ tests:
       - series: 'partstore_finding{code="feed_blocked",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedBlocked",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: objects_lost, critical, lasts
@@ -278,7 +278,7 @@ tests:
       - series: 'partstore_finding{code="objects_lost",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: objects_lost, critical, was there once
@@ -287,7 +287,7 @@ tests:
       - series: 'partstore_finding{code="objects_lost",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreObjectsLost",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_differs, critical, lasts
@@ -296,7 +296,7 @@ tests:
       - series: 'partstore_finding{code="registry_differs",severity="critical",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: registry_differs, critical, was there once
@@ -305,7 +305,7 @@ tests:
       - series: 'partstore_finding{code="registry_differs",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDiffers",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: registry_inconsistent, critical, lasts
@@ -314,7 +314,7 @@ tests:
       - series: 'partstore_finding{code="registry_inconsistent",severity="critical",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: registry_inconsistent, critical, was there once
@@ -323,7 +323,7 @@ tests:
       - series: 'partstore_finding{code="registry_inconsistent",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryInconsistent",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: replica_diverged, critical, lasts
@@ -332,7 +332,7 @@ tests:
       - series: 'partstore_finding{code="replica_diverged",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: replica_diverged, critical, was there once
@@ -341,7 +341,7 @@ tests:
       - series: 'partstore_finding{code="replica_diverged",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreReplicaDiverged",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: feed_lost, critical, lasts
@@ -350,7 +350,7 @@ tests:
       - series: 'partstore_finding{code="feed_lost",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: feed_lost, critical, was there once
@@ -359,7 +359,7 @@ tests:
       - series: 'partstore_finding{code="feed_lost",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLost",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: certificate_expires, critical, lasts
@@ -368,7 +368,7 @@ tests:
       - series: 'partstore_finding{code="certificate_expires",severity="critical",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: certificate_expires, critical, was there once
@@ -377,7 +377,7 @@ tests:
       - series: 'partstore_finding{code="certificate_expires",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_damaged, warning, lasts
@@ -386,7 +386,7 @@ tests:
       - series: 'partstore_finding{code="registry_damaged",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDamaged",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: registry_damaged, warning, was there once
@@ -395,7 +395,7 @@ tests:
       - series: 'partstore_finding{code="registry_damaged",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDamaged",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDamaged",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: node_cut_off, warning, lasts
@@ -404,7 +404,7 @@ tests:
       - series: 'partstore_finding{code="node_cut_off",severity="warning",job="partstore",instance="node1"}'
         values: '1x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 1}]
   - name: node_cut_off, warning, was there once
@@ -413,7 +413,7 @@ tests:
       - series: 'partstore_finding{code="node_cut_off",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x4'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeCutOff",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 4m
         exp_samples: [{value: 0}]
   - name: registry_disk, warning, lasts
@@ -422,7 +422,7 @@ tests:
       - series: 'partstore_finding{code="registry_disk",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDisk",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDisk",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: registry_disk, warning, was there once
@@ -431,7 +431,7 @@ tests:
       - series: 'partstore_finding{code="registry_disk",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryDisk",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryDisk",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: node_outdated, warning, lasts
@@ -440,7 +440,7 @@ tests:
       - series: 'partstore_finding{code="node_outdated",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeOutdated",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeOutdated",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: node_outdated, warning, was there once
@@ -449,7 +449,7 @@ tests:
       - series: 'partstore_finding{code="node_outdated",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeOutdated",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeOutdated",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: registry_room, warning, lasts
@@ -458,7 +458,7 @@ tests:
       - series: 'partstore_finding{code="registry_room",severity="warning",job="partstore",instance="node1"}'
         values: '1x11'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryRoom",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryRoom",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
         exp_samples: [{value: 1}]
   - name: registry_room, warning, was there once
@@ -467,7 +467,7 @@ tests:
       - series: 'partstore_finding{code="registry_room",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x11'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryRoom",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryRoom",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
         exp_samples: [{value: 0}]
   - name: registry_vote, warning, lasts
@@ -476,7 +476,7 @@ tests:
       - series: 'partstore_finding{code="registry_vote",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryVote",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryVote",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: registry_vote, warning, was there once
@@ -485,7 +485,7 @@ tests:
       - series: 'partstore_finding{code="registry_vote",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRegistryVote",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRegistryVote",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: drive_hung, warning, lasts
@@ -494,7 +494,7 @@ tests:
       - series: 'partstore_finding{code="drive_hung",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: drive_hung, warning, was there once
@@ -503,7 +503,7 @@ tests:
       - series: 'partstore_finding{code="drive_hung",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveHung",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: group_without_margin, critical, lasts
@@ -512,7 +512,7 @@ tests:
       - series: 'partstore_finding{code="group_without_margin",severity="critical",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupWithoutMargin",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupWithoutMargin",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: group_without_margin, critical, was there once
@@ -521,7 +521,7 @@ tests:
       - series: 'partstore_finding{code="group_without_margin",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupWithoutMargin",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupWithoutMargin",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: group_degraded, warning, lasts
@@ -530,7 +530,7 @@ tests:
       - series: 'partstore_finding{code="group_degraded",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupDegraded",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupDegraded",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: group_degraded, warning, was there once
@@ -539,7 +539,7 @@ tests:
       - series: 'partstore_finding{code="group_degraded",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupDegraded",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupDegraded",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: slots_waiting, warning, lasts
@@ -548,7 +548,7 @@ tests:
       - series: 'partstore_finding{code="slots_waiting",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSlotsWaiting",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSlotsWaiting",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: slots_waiting, warning, was there once
@@ -557,7 +557,7 @@ tests:
       - series: 'partstore_finding{code="slots_waiting",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSlotsWaiting",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSlotsWaiting",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: slots_moving, warning, lasts
@@ -566,7 +566,7 @@ tests:
       - series: 'partstore_finding{code="slots_moving",severity="warning",job="partstore",instance="node1"}'
         values: '1x721'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSlotsMoving",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSlotsMoving",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 721m
         exp_samples: [{value: 1}]
   - name: slots_moving, warning, was there once
@@ -575,7 +575,7 @@ tests:
       - series: 'partstore_finding{code="slots_moving",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x721'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSlotsMoving",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSlotsMoving",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 721m
         exp_samples: [{value: 0}]
   - name: group_narrowed, warning, lasts
@@ -584,7 +584,7 @@ tests:
       - series: 'partstore_finding{code="group_narrowed",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupNarrowed",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupNarrowed",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: group_narrowed, warning, was there once
@@ -593,7 +593,7 @@ tests:
       - series: 'partstore_finding{code="group_narrowed",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreGroupNarrowed",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreGroupNarrowed",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: node_down, warning, lasts
@@ -602,7 +602,7 @@ tests:
       - series: 'partstore_finding{code="node_down",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeDown",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeDown",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: node_down, warning, was there once
@@ -611,7 +611,7 @@ tests:
       - series: 'partstore_finding{code="node_down",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeDown",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeDown",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: store_down, warning, lasts
@@ -620,7 +620,7 @@ tests:
       - series: 'partstore_finding{code="store_down",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreDown",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreDown",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: store_down, warning, was there once
@@ -629,7 +629,7 @@ tests:
       - series: 'partstore_finding{code="store_down",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreDown",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreDown",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: store_fenced, warning, lasts
@@ -638,7 +638,7 @@ tests:
       - series: 'partstore_finding{code="store_fenced",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreFenced",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreFenced",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: store_fenced, warning, was there once
@@ -647,7 +647,7 @@ tests:
       - series: 'partstore_finding{code="store_fenced",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreStoreFenced",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreStoreFenced",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: clock_wrong, warning, lasts
@@ -656,7 +656,7 @@ tests:
       - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: clock_wrong, warning, was there once
@@ -665,7 +665,7 @@ tests:
       - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: drives_full, warning, lasts
@@ -674,7 +674,7 @@ tests:
       - series: 'partstore_finding{code="drives_full",severity="warning",job="partstore",instance="node1"}'
         values: '1x11'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
         exp_samples: [{value: 1}]
   - name: drives_full, warning, was there once
@@ -683,7 +683,7 @@ tests:
       - series: 'partstore_finding{code="drives_full",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x11'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFull",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 11m
         exp_samples: [{value: 0}]
   - name: drive_incomplete, warning, lasts
@@ -692,7 +692,7 @@ tests:
       - series: 'partstore_finding{code="drive_incomplete",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: drive_incomplete, warning, was there once
@@ -701,7 +701,7 @@ tests:
       - series: 'partstore_finding{code="drive_incomplete",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveIncomplete",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: drive_unchecked, warning, lasts
@@ -710,7 +710,7 @@ tests:
       - series: 'partstore_finding{code="drive_unchecked",severity="warning",job="partstore",instance="node1"}'
         values: '1x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 1}]
   - name: drive_unchecked, warning, was there once
@@ -719,7 +719,7 @@ tests:
       - series: 'partstore_finding{code="drive_unchecked",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x31'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDriveUnchecked",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 31m
         exp_samples: [{value: 0}]
   - name: backup_exposed, critical, lasts
@@ -728,7 +728,7 @@ tests:
       - series: 'partstore_finding{code="backup_exposed",severity="critical",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: backup_exposed, critical, was there once
@@ -737,7 +737,7 @@ tests:
       - series: 'partstore_finding{code="backup_exposed",severity="critical",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupExposed",severity="critical",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: feed_paused, warning, lasts
@@ -746,7 +746,7 @@ tests:
       - series: 'partstore_finding{code="feed_paused",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: feed_paused, warning, was there once
@@ -755,7 +755,7 @@ tests:
       - series: 'partstore_finding{code="feed_paused",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedPaused",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: feed_filling, warning, lasts
@@ -764,7 +764,7 @@ tests:
       - series: 'partstore_finding{code="feed_filling",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: feed_filling, warning, was there once
@@ -773,7 +773,7 @@ tests:
       - series: 'partstore_finding{code="feed_filling",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedFilling",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: feed_lag, warning, lasts
@@ -782,7 +782,7 @@ tests:
       - series: 'partstore_finding{code="feed_lag",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: feed_lag, warning, was there once
@@ -791,7 +791,7 @@ tests:
       - series: 'partstore_finding{code="feed_lag",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreFeedLag",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: migration_failing, warning, lasts
@@ -800,7 +800,7 @@ tests:
       - series: 'partstore_finding{code="migration_failing",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: migration_failing, warning, was there once
@@ -809,7 +809,7 @@ tests:
       - series: 'partstore_finding{code="migration_failing",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreMigrationFailing",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: clock_wrong, warning, lasts
@@ -818,7 +818,7 @@ tests:
       - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: clock_wrong, warning, was there once
@@ -827,7 +827,7 @@ tests:
       - series: 'partstore_finding{code="clock_wrong",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreClockWrong",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: deletion_blocked, warning, lasts
@@ -836,7 +836,7 @@ tests:
       - series: 'partstore_finding{code="deletion_blocked",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: deletion_blocked, warning, was there once
@@ -845,7 +845,7 @@ tests:
       - series: 'partstore_finding{code="deletion_blocked",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDeletionBlocked",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: restore_hold, warning, lasts
@@ -854,7 +854,7 @@ tests:
       - series: 'partstore_finding{code="restore_hold",severity="warning",job="partstore",instance="node1"}'
         values: '1x721'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 721m
         exp_samples: [{value: 1}]
   - name: restore_hold, warning, was there once
@@ -863,7 +863,7 @@ tests:
       - series: 'partstore_finding{code="restore_hold",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x721'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreRestoreHold",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 721m
         exp_samples: [{value: 0}]
   - name: node_slow, warning, lasts
@@ -872,7 +872,7 @@ tests:
       - series: 'partstore_finding{code="node_slow",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeSlow",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeSlow",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: node_slow, warning, was there once
@@ -881,7 +881,7 @@ tests:
       - series: 'partstore_finding{code="node_slow",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreNodeSlow",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreNodeSlow",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: certificate_expires, warning, lasts
@@ -890,7 +890,7 @@ tests:
       - series: 'partstore_finding{code="certificate_expires",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: certificate_expires, warning, was there once
@@ -899,7 +899,7 @@ tests:
       - series: 'partstore_finding{code="certificate_expires",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: certificate_unusable, warning, lasts
@@ -908,7 +908,7 @@ tests:
       - series: 'partstore_finding{code="certificate_unusable",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: certificate_unusable, warning, was there once
@@ -917,7 +917,7 @@ tests:
       - series: 'partstore_finding{code="certificate_unusable",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreCertificateUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: admin_token_unusable, warning, lasts
@@ -926,7 +926,7 @@ tests:
       - series: 'partstore_finding{code="admin_token_unusable",severity="warning",job="partstore",instance="node1"}'
         values: '1x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 1}]
   - name: admin_token_unusable, warning, was there once
@@ -935,7 +935,7 @@ tests:
       - series: 'partstore_finding{code="admin_token_unusable",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x16'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreAdminTokenUnusable",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 16m
         exp_samples: [{value: 0}]
   - name: access_key_expires, warning, lasts
@@ -944,7 +944,7 @@ tests:
       - series: 'partstore_finding{code="access_key_expires",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreAccessKeyExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreAccessKeyExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: access_key_expires, warning, was there once
@@ -953,7 +953,7 @@ tests:
       - series: 'partstore_finding{code="access_key_expires",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreAccessKeyExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreAccessKeyExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: vault_token_expires, warning, lasts
@@ -962,7 +962,7 @@ tests:
       - series: 'partstore_finding{code="vault_token_expires",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: vault_token_expires, warning, was there once
@@ -971,7 +971,7 @@ tests:
       - series: 'partstore_finding{code="vault_token_expires",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreVaultTokenExpires",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: backup_failed, warning, lasts
@@ -980,7 +980,7 @@ tests:
       - series: 'partstore_finding{code="backup_failed",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: backup_failed, warning, was there once
@@ -989,7 +989,7 @@ tests:
       - series: 'partstore_finding{code="backup_failed",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupFailed",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: backup_overdue, warning, lasts
@@ -998,7 +998,7 @@ tests:
       - series: 'partstore_finding{code="backup_overdue",severity="warning",job="partstore",instance="node1"}'
         values: '1x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 1}]
   - name: backup_overdue, warning, was there once
@@ -1007,7 +1007,7 @@ tests:
       - series: 'partstore_finding{code="backup_overdue",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x6'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
   - name: backup_old, warning, lasts
@@ -1016,7 +1016,7 @@ tests:
       - series: 'partstore_finding{code="backup_old",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupOld",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOld",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: backup_old, warning, was there once
@@ -1025,7 +1025,7 @@ tests:
       - series: 'partstore_finding{code="backup_old",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreBackupOld",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreBackupOld",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: task_overdue, warning, lasts
@@ -1034,7 +1034,7 @@ tests:
       - series: 'partstore_finding{code="task_overdue",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: task_overdue, warning, was there once
@@ -1043,7 +1043,7 @@ tests:
       - series: 'partstore_finding{code="task_overdue",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreTaskOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: settings_differ, warning, lasts
@@ -1052,7 +1052,7 @@ tests:
       - series: 'partstore_finding{code="settings_differ",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: settings_differ, warning, was there once
@@ -1061,7 +1061,7 @@ tests:
       - series: 'partstore_finding{code="settings_differ",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreSettingsDiffer",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: provisioning_differs, warning, lasts
@@ -1070,7 +1070,7 @@ tests:
       - series: 'partstore_finding{code="provisioning_differs",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreProvisioningDiffers",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreProvisioningDiffers",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: provisioning_differs, warning, was there once
@@ -1079,7 +1079,7 @@ tests:
       - series: 'partstore_finding{code="provisioning_differs",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreProvisioningDiffers",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreProvisioningDiffers",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
   - name: drives_filling, warning, lasts
@@ -1088,7 +1088,7 @@ tests:
       - series: 'partstore_finding{code="drives_filling",severity="warning",job="partstore",instance="node1"}'
         values: '1x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFilling",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFilling",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 1}]
   - name: drives_filling, warning, was there once
@@ -1097,6 +1097,6 @@ tests:
       - series: 'partstore_finding{code="drives_filling",severity="warning",job="partstore",instance="node1"}'
         values: '_ 1 stale _x61'
     promql_expr_test:
-      - expr: 'words.Count(ALERTS{alertname="PartstoreDrivesFilling",severity="warning",alertstate="firing"}) or vector(0)'
+      - expr: 'count(ALERTS{alertname="PartstoreDrivesFilling",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 61m
         exp_samples: [{value: 0}]
