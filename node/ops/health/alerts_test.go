@@ -77,7 +77,8 @@ func alertCases() string {
 		} {
 			fmt.Fprintf(&b, "  - name: %s, %s, %s\n    interval: 1m\n    input_series:\n", f.code, f.severity, c.name)
 			fmt.Fprintf(&b, "      - series: 'partstore_finding{code=%q,severity=%q,job=\"partstore\",instance=\"node1\"}'\n        values: '%s'\n", f.code, f.severity, c.values)
-			fmt.Fprintf(&b, "    promql_expr_test:\n      - expr: 'count(ALERTS{alertname=%q,severity=%q,alertstate=\"firing\"}) or vector(0)'\n", f.alert(), f.severity)
+			fmt.Fprintf(&b, "    promql_expr_test:\n"+
+				"      - expr: 'count(ALERTS{alertname=%q,severity=%q,alertstate=\"firing\"}) or vector(0)'\n", f.alert(), f.severity)
 			fmt.Fprintf(&b, "        eval_time: %s\n        exp_samples: [{value: %d}]\n", minutes(f.alertAfter+time.Minute), c.fires)
 		}
 	}
