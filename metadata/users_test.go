@@ -32,9 +32,10 @@ func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 		t.Helper()
 		permissions, err1 := node.BucketPermissions(ctx, "b")
 		k, err2 := node.Key(ctx, "K")
-		bucket, err3 := node.DomainBucket(ctx, "a.example")
-		if err := errors.Join(err1, err2, err3); err != nil || string(permissions.ACL) != "all" || string(k.Sealed) != "sealed" || bucket != "" {
-			t.Fatalf("%s: %+v, %+v, %q, %v", when, permissions, k, bucket, err)
+		domain, err3 := node.RecentDomain(ctx, "a.example")
+		if err := errors.Join(err1, err2, err3); err != nil ||
+			string(permissions.ACL) != "all" || string(k.Sealed) != "sealed" || domain.Bucket != "" {
+			t.Fatalf("%s: %+v, %+v, %+v, %v", when, permissions, k, domain, err)
 		}
 		return permissions, k
 	}

@@ -73,7 +73,7 @@ func TestTheOwnerOfANameReplacesABindingThatHasNoEffect(t *testing.T) {
 		t.Errorf("another user binds the name: %v", err)
 	}
 	err := s.BindDomain(ctx, metadata.Domain{Name: host, Bucket: host})
-	if bound, _ := registry.DomainBucket(ctx, host); err != nil || bound != host {
-		t.Errorf("its owner binds the name: %v, and it is bound to %q", err, bound)
+	if bound, _ := registry.RecentDomain(ctx, host); err != nil || bound.Bucket != host {
+		t.Errorf("its owner binds the name: %v, and it is bound to %q", err, bound.Bucket)
 	}
 }

@@ -127,15 +127,8 @@ func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain,
 	return domains, err
 }
 
-// DomainBucket returns the bucket that a domain is bound to, or "" if there is none. The result may be out of date
+// RecentDomain returns the binding of a domain, or the zero value if there is none. The result may be out of date
 // by up to one second (metadata.PermissionsAge).
-func (r *Catalog) DomainBucket(ctx context.Context, name string) (bucket string, err error) {
-	d, err := r.RecentDomain(ctx, name)
-	return d.Bucket, err
-}
-
-// RecentDomain is like DomainBucket, but returns the whole binding. It returns the zero value if the domain is not
-// bound.
 func (r *Catalog) RecentDomain(ctx context.Context, name string) (d Domain, err error) {
 	if r.db.Replica.Recent() {
 		err = r.db.Replica.InService()
