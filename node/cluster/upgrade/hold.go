@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -65,9 +64,6 @@ func canDowngrade(u admin.Upgrade) error {
 // the errors of the others.
 func (ra *Raiser) setHold(ctx context.Context, members []admin.UpgradeMember, hold bool) (done []admin.UpgradeMember, err error) {
 	for _, m := range members {
-		if m.Knows == metadata.Version1 {
-			continue // releases that support only cluster version 1 do not implement the upgrade hold
-		}
 		if setErr := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); setErr != nil {
 			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, setErr))
 			continue
