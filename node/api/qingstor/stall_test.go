@@ -72,12 +72,28 @@ func TestAStalledBodyGetsRequestTimeout(t *testing.T) {
 // serveImpatiently returns the address of a server with a short stall timeout.
 func serveImpatiently(t *testing.T, h http.Handler) string {
 	server := httptest.NewUnstartedServer(h)
-	server.Listener = front.NewListener(server.Listener, 10*time.Millisecond, front.NewPlaces(), nil)
+	server.Listener = front.NewListener(patientWrites{server.Listener}, 10*time.Millisecond, front.NewPlaces(), nil)
 	server.Config.ConnContext = front.ConnContext
 	server.Start()
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }
+
+// patientWrites accepts connections without a write deadline. On a busy machine, the short stall timeout can pass before
+// the response's first write is even tried.
+type patientWrites struct{ net.Listener }
+
+func (l patientWrites) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return patientConn{conn.(*net.TCPConn)}, nil
+}
+
+type patientConn struct{ *net.TCPConn }
+
+func (patientConn) SetWriteDeadline(time.Time) error { return nil }
 
 // wireText is request.text for either API.
 func (r apiRequest) wireText() string {
