@@ -40,7 +40,7 @@ func (n *BackupNodes) addRow(key, value []byte) error {
 		return appendDecoded(&n.DriveStates, value, (*DriveState).Code)
 	case key[0] == txn.RowDesiredRole && len(key) == 1+len(layout.NodeID{}):
 		var role topology.DesiredRole
-		if err := codec.Decode(value, role.Code); err != nil || role != topology.DesiredGone {
+		if err := codec.Decode(value, topology.CodeRole(&role)); err != nil || role != topology.DesiredGone {
 			return err
 		}
 		n.Removed = append(n.Removed, layout.NodeID(key[1:]))

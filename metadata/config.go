@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/codec"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
@@ -203,7 +204,7 @@ type Config struct {
 	openMirrorLog func(path string, create bool) (journal.File, error)
 
 	// onStep is called before each step of a membership change. Tests use it to stop the leader at that step.
-	onStep func(memberChange, layout.NodeID)
+	onStep func(safety.StepKind, layout.NodeID)
 }
 
 // Format creates an empty registry in cfg.Dir, which is durable on return. It does nothing if a registry already

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -89,20 +90,20 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 		return false
 	}
 	servers = slices.DeleteFunc(servers, func(s serverState) bool {
-		return counts[s.server.ID] <= own || !s.votes || !s.caughtUp || s.transferBlocked || s.freeSpace == spaceNone
+		return counts[s.server.ID] <= own || !s.Voter || !s.CaughtUp || s.CannotLead || s.freeSpace == spaceNone
 	})
 	if len(servers) == 0 {
 		return false
 	}
 	to := slices.MaxFunc(servers, func(a, b serverState) int { return counts[a.server.ID] - counts[b.server.ID] })
-	err = r.takeStep(changeHandOver, to)
+	err = r.takeStep(safety.StepHandOver, to)
 	r.log.Warn("transferring leadership to a voter that more nodes can reach; check the firewall rules for the peer port",
-		"peer", to.node, "own_connections", own, "its_connections", counts[to.server.ID], "err", err)
+		"peer", to.ID, "own_connections", own, "its_connections", counts[to.server.ID], "err", err)
 	return true
 }
 
 // withoutWorseConnected returns a copy of servers in which voters with fewer connections than this leader are
-// excluded from leadership transfers (transferBlocked is set). If such a voter became the leader, its own
+// excluded from leadership transfers (CannotLead is set). If such a voter became the leader, its own
 // watchConnectivity would transfer leadership away again.
 func (r *Raft) withoutWorseConnected(servers []serverState) []serverState {
 	if !r.Knows(Version7) {
@@ -113,14 +114,14 @@ func (r *Raft) withoutWorseConnected(servers []serverState) []serverState {
 	var asking sync.WaitGroup
 	asking.Go(func() { own = len(all) - len(r.disconnected(r.ctx, all, true)) })
 	for i, s := range servers {
-		if s.votes && s.caughtUp && s.node != r.cfg.Node {
+		if s.Voter && s.CaughtUp && s.ID != r.cfg.Node {
 			asking.Go(func() { counts[i] = r.askConnections(codec.ServerOf(s.server.ID), all) })
 		}
 	}
 	asking.Wait()
 	servers = slices.Clone(servers)
 	for i := range servers {
-		servers[i].transferBlocked = servers[i].transferBlocked || counts[i] < own
+		servers[i].CannotLead = servers[i].CannotLead || counts[i] < own
 	}
 	return servers
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata/internal/disk"
 	"github.com/partstore/partstore/metadata/internal/journal"
@@ -334,23 +335,13 @@ func (r *Raft) watchSpace() {
 	}
 }
 
-// updateFull decides on the leader whether the registry may grow. It may grow while a majority of voters have
-// enough space. Unresponsive voters are assumed to have enough.
-func (r *Raft) updateFull(servers []serverState) {
-	voters, low := 0, 0
-	for _, s := range servers {
-		if s.votes {
-			voters++
-			if s.responsive && s.freeSpace != spaceEnough {
-				low++
-			}
-		}
-	}
-	full := low > 0 && voters-low <= voters/2
+// updateFull decides on the leader whether the registry may grow.
+func (r *Raft) updateFull(q safety.Quorum) {
+	full := !q.MayGrow()
 	switch was := r.lead.full.Swap(full); {
 	case full && !was:
-		r.log.Error("refusing uploads because too many voters are low on space for the registry", "voters", voters, "low", low)
+		r.log.Error("refusing uploads because too many voters are low on space for the registry", "voters", q.Size())
 	case was && !full:
-		r.log.Info("accepting uploads again; enough voters have space for the registry", "voters", voters, "low", low)
+		r.log.Info("accepting uploads again; enough voters have space for the registry", "voters", q.Size())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 )
 
 // This file transfers leadership, at an operator's request or automatically. Leadership moves away from a node
@@ -42,7 +43,7 @@ const (
 
 // handOverIfBetter transfers leadership if this node is slow or low on space and a better voter has caught up.
 func (r *Raft) handOverIfBetter(servers []serverState) {
-	self := slices.IndexFunc(servers, func(s serverState) bool { return s.node == r.cfg.Node })
+	self := slices.IndexFunc(servers, func(s serverState) bool { return s.ID == r.cfg.Node })
 	if self < 0 {
 		return
 	}
@@ -55,11 +56,11 @@ func (r *Raft) handOverIfBetter(servers []serverState) {
 	if to < 0 {
 		return
 	}
-	if err := r.takeStep(changeHandOver, servers[to]); err != nil {
-		r.log.Warn("cannot transfer leadership to a better voter", "peer", servers[to].node, "because", why, "err", err)
+	if err := r.takeStep(safety.StepHandOver, servers[to]); err != nil {
+		r.log.Warn("cannot transfer leadership to a better voter", "peer", servers[to].ID, "because", why, "err", err)
 		return
 	}
-	r.log.Warn("transferred leadership because this node's drive is slow or almost full", "peer", servers[to].node, "because", why)
+	r.log.Warn("transferred leadership because this node's drive is slow or almost full", "peer", servers[to].ID, "because", why)
 	r.cfg.SteppedDown(why)
 	r.lead.better = betterLeader{}
 }
@@ -118,7 +119,7 @@ func (b *betterLeader) checksNeeded(candidate serverState) int {
 func bestCandidate(servers []serverState, self int) (to int) {
 	to = -1
 	for i, s := range servers {
-		if i == self || !s.votes || !s.caughtUp || s.transferBlocked || s.freeSpace != spaceEnough {
+		if i == self || !s.Voter || !s.CaughtUp || s.CannotLead || s.freeSpace != spaceEnough {
 			continue
 		}
 		if to < 0 || s.servesBetterThan(servers[to]) {
@@ -131,7 +132,7 @@ func bestCandidate(servers []serverState, self int) (to int) {
 func (s serverState) servesBetterThan(other serverState) bool {
 	switch {
 	case s.latency == other.latency:
-		return s.applied > other.applied
+		return s.Applied > other.Applied
 	case s.latency == 0, other.latency == 0:
 		return other.latency == 0
 	}
@@ -156,7 +157,7 @@ func (r *Raft) HandOverTo(ctx context.Context, node layout.NodeID) error {
 	if err != nil {
 		return err
 	}
-	self := slices.IndexFunc(servers, func(s serverState) bool { return s.node == r.cfg.Node })
+	self := slices.IndexFunc(servers, func(s serverState) bool { return s.ID == r.cfg.Node })
 	if r.raft.State() != raft.Leader || self < 0 {
 		return fmt.Errorf("%w: %w", ErrUnavailable, errNotLeader)
 	}
@@ -182,12 +183,12 @@ func chooseTransferTarget(servers []serverState, self int, node layout.NodeID) (
 		}
 		return to, obstacle
 	}
-	switch to = slices.IndexFunc(servers, func(s serverState) bool { return s.node == node }); {
-	case to < 0 || !servers[to].votes:
+	switch to = slices.IndexFunc(servers, func(s serverState) bool { return s.ID == node }); {
+	case to < 0 || !servers[to].Voter:
 		obstacle = "it is not a voter"
-	case !servers[to].responsive:
+	case !servers[to].Online:
 		obstacle = "it does not respond"
-	case !servers[to].caughtUp || servers[to].transferBlocked:
+	case !servers[to].CaughtUp || servers[to].CannotLead:
 		obstacle = "it has not caught up"
 	case servers[to].freeSpace != spaceEnough && to != self:
 		obstacle = "it has too little free space for the registry"

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -51,7 +52,7 @@ func TestAppendLatencyIgnoresOutliers(t *testing.T) {
 func TestBetterLeader(t *testing.T) {
 	const ms = time.Millisecond
 	voter := func(applied uint64, latency time.Duration) serverState {
-		return serverState{votes: true, responsive: true, caughtUp: true, applied: applied, latency: latency}
+		return serverState{Voter: true, Online: true, CaughtUp: true, Applied: applied, latency: latency}
 	}
 	change := func(s serverState, f func(*serverState)) serverState { f(&s); return s }
 	slow := voter(9, 400*ms)
@@ -69,9 +70,9 @@ func TestBetterLeader(t *testing.T) {
 		{"the latency of the others is not known", []serverState{slow, voter(9, 0), voter(9, 0)}, -1},
 		{"of one other it is known", []serverState{slow, voter(9, 0), voter(8, 20*ms)}, 2},
 		{"our own is not known", []serverState{voter(9, 0), voter(9, 1*ms)}, -1},
-		{"the fast one has not caught up", []serverState{slow, change(voter(5, ms), func(s *serverState) { s.caughtUp = false })}, -1},
-		{"the fast one did not take leadership", []serverState{slow, change(voter(9, ms), func(s *serverState) { s.transferBlocked = true })}, -1},
-		{"the fast one has no vote", []serverState{slow, change(voter(9, ms), func(s *serverState) { s.votes = false })}, -1},
+		{"the fast one has not caught up", []serverState{slow, change(voter(5, ms), func(s *serverState) { s.CaughtUp = false })}, -1},
+		{"the fast one did not take leadership", []serverState{slow, change(voter(9, ms), func(s *serverState) { s.CannotLead = true })}, -1},
+		{"the fast one has no vote", []serverState{slow, change(voter(9, ms), func(s *serverState) { s.Voter = false })}, -1},
 		{"the fast one has little space", []serverState{slow, change(voter(9, ms), func(s *serverState) { s.freeSpace = spaceLow })}, -1},
 		{"the maximum latency", []serverState{slow, voter(9, 1<<63-1)}, -1},
 		{"little space", []serverState{lowOnSpace, voter(8, 0), voter(9, 0)}, 2},
@@ -97,16 +98,16 @@ func TestSlownessMustLast(t *testing.T) {
 	var b betterLeader
 	for round := range 10 {
 		for range slowChecks - 1 {
-			if to, _ := b.choose([]serverState{{latency: time.Second}, {votes: true, caughtUp: true, latency: 1}}, 0); to >= 0 {
+			if to, _ := b.choose([]serverState{{latency: time.Second}, {Voter: true, CaughtUp: true, latency: 1}}, 0); to >= 0 {
 				t.Fatalf("round %d: hands over too soon", round)
 			}
 		}
-		b.choose([]serverState{{latency: time.Millisecond}, {votes: true, caughtUp: true, latency: 1}}, 0)
+		b.choose([]serverState{{latency: time.Millisecond}, {Voter: true, CaughtUp: true, latency: 1}}, 0)
 	}
 }
 
 func TestOnlyNewAppendsShowThatSlownessLasts(t *testing.T) {
-	servers := []serverState{{latency: time.Second}, {votes: true, caughtUp: true, latency: 1}}
+	servers := []serverState{{latency: time.Second}, {Voter: true, CaughtUp: true, latency: 1}}
 	for name, tc := range map[string]struct {
 		appendsPerCheck int
 		stalls, busy    bool // it is busy in every other check
@@ -160,8 +161,8 @@ func newSlowCluster(t *testing.T, change ...func(*Config)) (c *cluster, disks ma
 			l, err := journal.OpenFile(path, create)
 			return slowLog{l, d}, err
 		}
-		cfg.onStep = func(change memberChange, node layout.NodeID) {
-			if change == changeHandOver {
+		cfg.onStep = func(change safety.StepKind, node layout.NodeID) {
+			if change == safety.StepHandOver {
 				mu.Lock()
 				defer mu.Unlock()
 				counts[node]++
@@ -266,8 +267,8 @@ func TestAHandOverThatHangsStopsNoWrites(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		i := slices.IndexFunc(servers, func(s serverState) bool { return s.node == hung.id })
-		if servers[i].transferBlocked {
+		i := slices.IndexFunc(servers, func(s serverState) bool { return s.ID == hung.id })
+		if servers[i].CannotLead {
 			return errNoTransferTarget
 		}
 		return lead.transfer(t.Context(), servers[i])

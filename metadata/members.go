@@ -8,33 +8,26 @@ import (
 	"math"
 	"slices"
 
-	"github.com/partstore/partstore/metadata/internal/catalog/topology"
-
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // MembersVerb is the kind of membership change that an operator requests.
-type MembersVerb uint8
+type MembersVerb = safety.Verb
 
-// The values of MembersVerb. They are part of the peer protocol.
+// The values of MembersVerb.
 const (
-	MembersPromote MembersVerb = 1 // Node becomes a voter
-	MembersDemote  MembersVerb = 2 // Node becomes a non-voter and is not promoted automatically
-	MembersRemove  MembersVerb = 3 // Node is removed and may not rejoin
-	// Node is removed, and the node in MembersChange.By becomes a voter. If By is zero, the leader chooses a
-	// member that has caught up as the replacement.
-	MembersReplace MembersVerb = 4
-	// the desired role of Node is cleared, so the leader chooses its role again; a removed node may then rejoin
-	MembersReset MembersVerb = 5
+	MembersPromote = safety.Promote
+	MembersDemote  = safety.Demote
+	MembersRemove  = safety.Remove
+	MembersReplace = safety.Replace
+	MembersReset   = safety.Reset
 )
-
-func (v MembersVerb) String() string {
-	return [...]string{"none", "promote", "demote", "remove", "replace", "unwish"}[min(v, MembersReset)]
-}
 
 // MembersChange is an operator's request to change the membership. The registry stores it as a desired role (type
 // DesiredRole) for each affected node: voter, non-voter or removed. The leader then changes the Raft configuration to
@@ -51,31 +44,21 @@ type MembersChange struct {
 	Force bool
 }
 
-// takesOver returns the node that must be a voter after the change, or zero.
-func (c MembersChange) takesOver() layout.NodeID {
-	switch c.Verb {
-	case MembersPromote:
-		return c.Node
-	case MembersReplace:
-		return c.By
+// Judge returns the roles that record the change, or ErrInvalid or ErrMembersUnsafe if it must be refused.
+func (c MembersChange) Judge(members safety.Members, leader layout.NodeID) ([]safety.Assignment, error) {
+	change := c.votes()
+	v := safety.Judge(safety.Cluster{Members: members, Leader: leader}, change)
+	switch {
+	case v.Allows(c.Force):
+		return change.Roles(), nil
+	case v.Answer == safety.Invalid:
+		return nil, fmt.Errorf("%w: %s", ErrInvalid, v.Problem())
 	}
-	return layout.NodeID{}
+	return nil, fmt.Errorf("%w: %s", ErrMembersUnsafe, v.Problem())
 }
 
-func (c MembersChange) roles() []topology.MemberRole {
-	switch c.Verb {
-	case MembersPromote:
-		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredVote}}
-	case MembersDemote:
-		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredNoVote}}
-	case MembersReset:
-		return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredNone}}
-	case MembersReplace:
-		if !c.By.IsZero() {
-			return []topology.MemberRole{{Node: c.By, DesiredRole: DesiredVote}, {Node: c.Node, DesiredRole: DesiredGone}}
-		}
-	}
-	return []topology.MemberRole{{Node: c.Node, DesiredRole: DesiredGone}}
+func (c MembersChange) votes() safety.VoteChange {
+	return safety.VoteChange{Verb: c.Verb, Node: c.Node, By: c.By}
 }
 
 // Members is the membership of the registry at one instant.
@@ -97,11 +80,25 @@ type RaftMember struct {
 	DesiredRole DesiredRole `json:"Wish"`
 }
 
+// FactsOf returns what the registry stores about some members.
+func FactsOf(members []RaftMember) safety.Members {
+	facts := make(safety.Members, len(members))
+	for i, m := range members {
+		facts[i] = safety.Member{ID: m.Node, Voter: m.Voter, Role: m.DesiredRole}
+	}
+	return facts
+}
+
 // Members returns the current membership. The read is linearizable.
 func (r *Raft) Members(ctx context.Context) (m Members, err error) {
 	if err := (replica{r}).Sync(ctx); err != nil {
 		return m, err
 	}
+	return r.LocalMembers()
+}
+
+// LocalMembers is like Members, but reads this node's rows, which may lag. It never waits.
+func (r *Raft) LocalMembers() (m Members, err error) {
 	err = r.view(func(rows pebble.Reader) error {
 		m, err = readMembers(rows)
 		return err
@@ -137,7 +134,7 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 		m.Members = append(m.Members, member)
 		delete(roles.Of, member.Node)
 	}
-	m.Settled = rolesSatisfied(m.Members)
+	m.Settled = FactsOf(m.Members).Settled()
 	for node, role := range roles.Of {
 		if role == DesiredGone {
 			m.Removed = append(m.Removed, node)
@@ -145,32 +142,6 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	}
 	slices.SortFunc(m.Removed, func(a, b layout.NodeID) int { return bytes.Compare(a[:], b[:]) })
 	return m, nil
-}
-
-// rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
-//
-// The target number of voters depends on how many members may vote (see wantVoters), so it can fall when members
-// are demoted or removed. The number of members with the desired role DesiredVote may then exceed the target. The
-// surplus members remain non-voters, and rolesSatisfied does not count that as an unmet role.
-func rolesSatisfied(members []RaftMember) bool {
-	mayVote, voters, chosen, waits := 0, 0, 0, false
-	for _, m := range members {
-		if m.Voter {
-			voters++
-		}
-		switch {
-		case m.DesiredRole == DesiredGone, m.DesiredRole == DesiredNoVote && m.Voter:
-			return false
-		case m.DesiredRole == DesiredNoVote:
-			continue
-		case m.DesiredRole == DesiredVote && m.Voter:
-			chosen++
-		case m.DesiredRole == DesiredVote:
-			waits = true
-		}
-		mayVote++
-	}
-	return voters%2 == 1 && (!waits || chosen >= wantVoters(mayVote))
 }
 
 // Bootstrap creates a new registry whose voters are the given nodes, each with its first copy of the registry
@@ -363,6 +334,8 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	if _, ok := r.leads(); !ok {
 		return errNotLeader
 	}
+	change := q.change()
+	assigned := change.votes().Roles()
 	var repeated bool
 	var roles topology.DesiredRoles
 	err := r.view(func(rows pebble.Reader) (err error) {
@@ -386,19 +359,22 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		if err != nil {
 			return err
 		}
-		if err := validateChange(servers, r.cfg.Node, q.change()); err != nil {
+		if assigned, err = change.Judge(factsOf(servers), r.cfg.Node); err != nil {
 			return r.refusal(err, q.version)
 		}
 	}
-	change := q.change()
-	_, err = r.propose(ctx, &topology.SetDesiredRoles{Request: q.id, Version: q.version, DesiredRoles: change.roles()})
+	command := &topology.SetDesiredRoles{Request: q.id, Version: q.version}
+	for _, a := range assigned {
+		command.DesiredRoles = append(command.DesiredRoles, topology.MemberRole{Node: a.Node, DesiredRole: a.Role})
+	}
+	_, err = r.propose(ctx, command)
 	if err == nil && !repeated {
 		r.log.Info("changing registry membership at an operator's request", "verb", q.verb.String(), "peer", q.node, "by", q.by, "version", q.version)
 	}
 	return err
 }
 
-// refusal chooses the error to return for a request that validateChange has refused with err. `version` is the
+// refusal chooses the error to return for a request that MembersChange.Judge has refused with err. `version` is the
 // membership version that the request was based on. If the membership has changed since that version, the
 // concurrent change may be the cause of err, so refusal returns ErrMembersChanged. Otherwise it returns err.
 func (r *Raft) refusal(err error, version uint64) error {
@@ -516,11 +492,7 @@ func (r *Raft) handOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	others := make([]bool, len(servers))
-	for i, s := range servers {
-		others[i] = s.node != r.cfg.Node
-	}
-	next := transferTarget(servers, others)
+	next := factsOf(servers).NextLeader(r.cfg.Node)
 	if next < 0 {
 		return errNoTransferTarget
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/internal/test/testwait"
 	"github.com/partstore/partstore/metadata/internal/codec"
@@ -69,7 +70,7 @@ func (c *cluster) join() *testNode {
 	has := c.leader().fsm.applied.load() // wait for this index too, so that the member still counts as caught up later
 	c.eventually("a member that has caught up", func() bool {
 		servers, err := c.leader().serverStates(c.t.Context())
-		return err == nil && slices.ContainsFunc(servers, func(s serverState) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
+		return err == nil && slices.ContainsFunc(servers, func(s serverState) bool { return s.ID == n.id && s.CaughtUp && s.Applied >= has })
 	})
 	return n
 }
@@ -365,8 +366,8 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 	demoting := make(chan layout.NodeID, 1)
 	held := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.onStep = func(change memberChange, node layout.NodeID) {
-			if change == changeDemote {
+		cfg.onStep = func(change safety.StepKind, node layout.NodeID) {
+			if change == safety.StepDemote {
 				demoting <- node
 				<-held
 			}
@@ -438,7 +439,7 @@ func loseLeaderAtStep(t *testing.T, decide func(*cluster, *testNode) MembersChan
 		// At times only three of four voters are running, so an election needs all three. Use a long timeout,
 		// because the machine also runs other tests.
 		cfg.HeartbeatTimeout = time.Second
-		cfg.onStep = func(memberChange, layout.NodeID) {
+		cfg.onStep = func(safety.StepKind, layout.NodeID) {
 			if armed.Load() == 1 && int(step.Add(1)) == at+1 {
 				lost <- node
 				<-held

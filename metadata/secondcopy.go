@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/partstore/partstore/metadata/internal/catalog/topology"
-
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -90,10 +90,10 @@ func (r *Raft) secondCopyServers() (secondCopyServers []codec.Server) {
 	if top.Scheme() == layout.SingleCopy {
 		return nil
 	}
-	leaving := topology.LeavingNodes(top)
+	duties := topology.NodeDuties(top)
 	for _, s := range r.servers() {
 		server := codec.ServerOf(s.ID)
-		if left, hasDrives := leaving[server.Node]; hasDrives && !left && server != r.self {
+		if duty, hasDrives := duties[server.Node]; hasDrives && duty == safety.InService && server != r.self {
 			secondCopyServers = append(secondCopyServers, server)
 		}
 	}

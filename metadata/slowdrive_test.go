@@ -94,7 +94,7 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 func TestLeadershipMovesBetweenBusyDrivesOnlyForALastingDifference(t *testing.T) {
 	servers := make([]serverState, 2)
 	for i, latency := range []time.Duration{840 * time.Millisecond, 180 * time.Millisecond} {
-		servers[i].votes, servers[i].caughtUp, servers[i].freeSpace, servers[i].latency = true, true, spaceEnough, latency
+		servers[i].Voter, servers[i].CaughtUp, servers[i].freeSpace, servers[i].latency = true, true, spaceEnough, latency
 	}
 	var better betterLeader
 	for check := 1; check <= busyChecks; check++ {

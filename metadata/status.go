@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -68,6 +69,15 @@ type Server struct {
 	// node's own applied index.
 	LastContact  time.Duration
 	AppliedIndex uint64
+}
+
+// Voting describes the servers for a count of their votes. A server is online if responded is nil, or true for its position.
+func Voting(servers []Server, responded func(int) bool) safety.Members {
+	members := make(safety.Members, len(servers))
+	for i, s := range servers {
+		members[i] = safety.Member{ID: s.Node, Voter: s.Voter, Online: responded == nil || responded(i)}
+	}
+	return members
 }
 
 // Leads reports whether this node believes that it is the leader. It is cheap and contacts no other node.

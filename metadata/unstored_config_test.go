@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
@@ -129,9 +130,9 @@ func (w *world) loseAVote(fill func(*process, *atomic.Bool)) (heal func()) {
 			l, err := open(path, create)
 			return fullFile{fullLog{l, full[node]}, l}, err
 		}
-		c.onStep = func(change memberChange, _ layout.NodeID) {
+		c.onStep = func(change safety.StepKind, _ layout.NodeID) {
 			switch {
-			case change != changePromote || cut.Load():
+			case change != safety.StepPromote || cut.Load():
 			case node != first.id:
 				w.giveBack(node, first, empty)
 			case !filled:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
@@ -356,10 +357,10 @@ func (w *world) form(n int) {
 		voters = append(voters, w.add().id)
 	}
 	first := w.running()[0]
-	if err := first.Bootstrap(voters[:wantVoters(n)]); err != nil {
+	if err := first.Bootstrap(voters[:safety.VotersFor(n)]); err != nil {
 		w.t.Fatalf("seed %d: Bootstrap: %v", w.seed, err)
 	}
-	for _, v := range voters[wantVoters(n):] {
+	for _, v := range voters[safety.VotersFor(n):] {
 		if err := first.AddMember(w.t.Context(), v, 1); err != nil {
 			w.t.Fatalf("seed %d: AddMember: %v", w.seed, err)
 		}

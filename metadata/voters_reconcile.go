@@ -3,31 +3,35 @@ package metadata
 import (
 	"context"
 	"slices"
-
-	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// memberChange is one step towards the target set of voters. nextStep in voters.go chooses the steps, and this
-// file carries them out on the leader.
-type memberChange uint8
+// This file carries out the steps towards the target set of voters, which package safety chooses.
 
-const (
-	changeNone     memberChange = 0
-	changePromote  memberChange = 1
-	changeDemote   memberChange = 2
-	changeRemove   memberChange = 3
-	changeHandOver memberChange = 4 // transfer leadership to the server, so that the current leader can be demoted
-)
+// serverState is the leader's view of one server in the Raft configuration. Raft.serverStates collects it by
+// sending each server a term request, which returns the server's term and status (see termrequests.go).
+type serverState struct {
+	safety.Member
+	server    raft.Server
+	freeSpace spaceLevel    // the free space for the server's copy of the registry
+	latency   time.Duration // the latency of the server's log appends, or 0 if unknown
+}
 
-func (m memberChange) String() string {
-	return [...]string{"none", "promote", "demote", "remove", "hand over"}[min(m, changeHandOver)]
+func factsOf(servers []serverState) safety.Members {
+	members := make(safety.Members, len(servers))
+	for i, s := range servers {
+		members[i] = s.Member
+	}
+	return members
 }
 
 // quietIntervals reduces how often an idle leader checks the members. While all members are healthy and nothing is
@@ -86,19 +90,21 @@ func (r *Raft) moveOneMember() bool {
 		r.log.Warn("cannot check the registry members", "err", err)
 		return false
 	}
-	r.updateFull(servers)
-	change, i := nextStep(servers, r.cfg.Node)
-	if change == changeNone {
+	members := factsOf(servers)
+	r.updateFull(members.Quorum())
+	step := members.NextStep(r.cfg.Node)
+	change, i := step.Kind, step.At
+	if change == safety.NoStep {
 		r.handOverIfBetter(servers)
-		r.lead.allWell = !slices.ContainsFunc(servers, func(s serverState) bool { return !s.caughtUp || s.transferBlocked || s.freeSpace != spaceEnough })
+		r.lead.allWell = !slices.ContainsFunc(servers, func(s serverState) bool { return !s.CaughtUp || s.CannotLead || s.freeSpace != spaceEnough })
 		return false
 	}
 	if err := r.takeStep(change, servers[i]); err != nil {
-		r.log.Warn("cannot change registry membership; will retry", "peer", servers[i].node, "change", change.String(), "err", err)
+		r.log.Warn("cannot change registry membership; will retry", "peer", servers[i].ID, "change", change.String(), "err", err)
 		return false
 	}
-	r.log.Info("changed registry membership", "peer", servers[i].node, "change", change.String())
-	return change != changeHandOver
+	r.log.Info("changed registry membership", "peer", servers[i].ID, "change", change.String())
+	return change != safety.StepHandOver
 }
 
 // changeServers acquires the lock for changes of the Raft configuration. The caller releases it by calling done.
@@ -116,20 +122,20 @@ func (r *Raft) changeServers(ctx context.Context) (done func(), err error) {
 
 // takeStep makes one change. If this node's disk is full, it refuses every change except a leadership transfer,
 // because the others need a log entry.
-func (r *Raft) takeStep(change memberChange, s serverState) error {
-	if change != changeHandOver && r.space.now() == spaceNone {
+func (r *Raft) takeStep(change safety.StepKind, s serverState) error {
+	if change != safety.StepHandOver && r.space.now() == spaceNone {
 		return ErrFull
 	}
 	if r.cfg.onStep != nil {
-		r.cfg.onStep(change, s.node)
+		r.cfg.onStep(change, s.ID)
 	}
 	id, address := s.server.ID, s.server.Address
 	switch change {
-	case changePromote:
+	case safety.StepPromote:
 		return r.await(r.ctx, func() raft.Future { return r.raft.AddVoter(id, address, 0, callTimeout) })
-	case changeDemote:
+	case safety.StepDemote:
 		return r.await(r.ctx, func() raft.Future { return r.raft.DemoteVoter(id, 0, callTimeout) })
-	case changeRemove:
+	case safety.StepRemove:
 		return r.await(r.ctx, func() raft.Future { return r.raft.RemoveServer(id, 0, callTimeout) })
 	}
 	return r.transfer(r.ctx, s)
@@ -149,24 +155,23 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.adaptive.now())
 	defer cancel()
 	top, _ := r.LocalTopology()
-	leaving := topology.LeavingNodes(top)
-	inMaintenance := top.NodesInMaintenance(r.cfg.Now())
+	duties, now := topology.NodeDuties(top), r.cfg.Now()
 	recent := min(r.lead.recent.Load(), r.fsm.applied.load())
 	return fanout.Map(r.servers(), func(server raft.Server) serverState {
-		s := serverState{server: server, node: codec.NodeOf(server.ID), votes: server.Suffrage == raft.Voter}
-		s.role, s.leaving = roles.Of[s.node], leaving[s.node]
-		s.drained = s.leaving && slices.ContainsFunc(top.Stores, func(d Drive) bool {
-			return d.Node == s.node && top.DriveState(d.ID).State == DriveDraining
-		})
-		s.inMaintenance = slices.Contains(inMaintenance, s.node)
-		if s.node == r.cfg.Node {
-			s.responsive, s.caughtUp, s.applied, s.freeSpace, s.latency = true, true, r.fsm.applied.load(), r.space.now(), r.slowness()
-			return s
+		s := serverState{server: server, ID: codec.NodeOf(server.ID), Voter: server.Suffrage == raft.Voter}
+		s.Role, s.Duty = roles.Of[s.ID], duties[s.ID]
+		if i := slices.IndexFunc(top.Members, func(m Member) bool { return m.ID == s.ID }); i >= 0 {
+			s.Name, s.InMaintenance = top.Members[i].Name, top.Members[i].InMaintenance(now)
 		}
-		a, err := r.termRounds(codec.ServerOf(server.ID)).join(ctx)
-		s.responsive, s.applied, s.freeSpace, s.latency = err == nil, a.index, a.freeSpace, a.latency
-		s.caughtUp = s.responsive && a.index >= recent
-		s.transferBlocked = r.transferBlocked(server.ID, a.index)
+		if s.ID == r.cfg.Node {
+			s.Online, s.CaughtUp, s.Applied, s.freeSpace, s.latency = true, true, r.fsm.applied.load(), r.space.now(), r.slowness()
+		} else {
+			a, err := r.termRounds(codec.ServerOf(server.ID)).join(ctx)
+			s.Online, s.Applied, s.freeSpace, s.latency = err == nil, a.index, a.freeSpace, a.latency
+			s.CaughtUp = s.Online && a.index >= recent
+			s.CannotLead = r.transferBlocked(server.ID, a.index)
+		}
+		s.LowSpace = s.Online && s.freeSpace != spaceEnough
 		return s
 	}), nil
 }

@@ -125,11 +125,7 @@ func newCopyReport(s metadata.SurvivorReport) *copyReport {
 	c := &copyReport{Committed: s.Committed, Last: s.Last, LastTerm: s.LastTerm, RegistryTime: s.Time, Written: s.Written, Members: len(s.Members)}
 	c.Source, c.Damage, c.Stored, c.Complete = s.Source, append([]string{}, s.Damage...), s.Stored, s.Complete
 	c.DerivedProblems = s.DerivedProblems
-	for _, m := range s.Members {
-		if m.Voter {
-			c.Voters++
-		}
-	}
+	c.Voters = metadata.FactsOf(s.Members).Quorum().Size()
 	return c
 }
 

@@ -128,17 +128,14 @@ func (v *View) Survives() Level {
 	return least
 }
 
-// MajoritySurvives returns the highest level at which the loss of one failure domain leaves a majority of the Raft
-// voters. Such a majority includes a copy of every acknowledged metadata change. It does not matter whether some
-// voters are offline now, because Raft acknowledges a change only after a majority of all voters has stored it.
-func (v *View) MajoritySurvives(voters []NodeID) Level {
-	all, places := newPlaces(), make([]place, 0, len(voters))
-	for _, id := range voters {
-		places = append(places, all.of(Candidate{Node: id, Zone: v.Nodes[id].Zone}))
-	}
-	spare := len(voters) - (len(voters)/2 + 1)
-	if spare < 1 {
+// NodesSurvive returns the highest level at which the loss of one failure domain costs at most mayLose of the nodes.
+func (v *View) NodesSurvive(nodes []NodeID, mayLose int) Level {
+	if mayLose < 1 {
 		return LevelNone
 	}
-	return level(places, spare)
+	all, places := newPlaces(), make([]place, 0, len(nodes))
+	for _, id := range nodes {
+		places = append(places, all.of(Candidate{Node: id, Zone: v.Nodes[id].Zone}))
+	}
+	return level(places, mayLose)
 }

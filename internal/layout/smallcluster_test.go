@@ -161,19 +161,6 @@ func TestARescueWaitsIfTwoMovesWouldCostANodeFailure(t *testing.T) {
 	}
 }
 
-func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
-	for zones, want := range map[string]Level{"a": LevelNone, "ab": LevelNone, "abc": LevelZone, "aab": LevelNode, "ab-": LevelZone, "abcd-": LevelZone} {
-		v, voters := &View{Nodes: map[NodeID]NodeState{}}, []NodeID{}
-		for i, zone := range zones {
-			id := NodeID{byte(i + 1)}
-			v.Nodes[id], voters = NodeState{Zone: string(zone), Alive: zone != '-'}, append(voters, id)
-		}
-		if got := v.MajoritySurvives(voters); got != want {
-			t.Errorf("voters in %q (- is down) survive %s, want %s", zones, got, want)
-		}
-	}
-}
-
 func TestNewPartsGetTwoCopiesAsSoonAsOneGroupHasTwoDrives(t *testing.T) {
 	a, b := drive(1, 1, 100), drive(2, 2, 100)
 	v := &View{Groups: groupsOn(t, Scheme{1, 1}, a), Drives: map[DriveID]DriveStatus{a.Drive: {Writable: true}, b.Drive: {Writable: true}}}

@@ -242,7 +242,7 @@ func (s Store) replaced() bool { return s.Duty == "dead" && s.State == StoreDown
 // replaced reports whether the node is permanently gone: its drives were replaced, or it was removed from the registry
 // or has a successor, and other nodes have taken over its data.
 func (n Node) replaced() bool {
-	if !n.Retired() || n.Role == RoleLeader || n.Role == RoleVoter {
+	if !n.Retired() || n.Role.Votes() {
 		return false
 	}
 	for _, s := range n.Stores {

@@ -242,15 +242,12 @@ func (c *Clock) Check(ctx context.Context, peers Peers) error {
 // Reference returns the nodes whose clocks determine the cluster time. These are the Raft voters. With fewer than
 // three voters, one wrong clock could not be outvoted, so Reference returns all members instead.
 func Reference(servers []metadata.Server) []layout.NodeID {
-	var voters, all []layout.NodeID
+	if members := metadata.Voting(servers, nil); members.Quorum().Redundant() {
+		return members.Voters()
+	}
+	var all []layout.NodeID
 	for _, s := range servers {
 		all = append(all, s.Node)
-		if s.Voter {
-			voters = append(voters, s.Node)
-		}
 	}
-	if len(voters) < 3 {
-		return all
-	}
-	return voters
+	return all
 }

@@ -87,19 +87,11 @@ func (p *peerPoll) sufficient() bool {
 	if p.finished || p.began.IsZero() {
 		return p.finished
 	}
-	lead, awaited := 0, false // lead is the voters that have responded, minus the others
-	for _, s := range p.servers() {
-		switch {
-		case !p.responded[s.Node]:
-			awaited = p.mayRespond(s.Node) || awaited
-			if s.Voter {
-				lead--
-			}
-		case s.Voter:
-			lead++
-		}
+	servers, awaited := p.servers(), false
+	for _, s := range servers {
+		awaited = !p.responded[s.Node] && p.mayRespond(s.Node) || awaited
 	}
-	return lead > 0 && !awaited
+	return !awaited && metadata.Voting(servers, func(i int) bool { return p.responded[servers[i].Node] }).Quorum().Holds()
 }
 
 // mayRespond reports whether a member that has not responded is worth waiting for. It needs p.mu.

@@ -64,7 +64,7 @@ func (c *Controller) desiredState(t metadata.Topology, s metadata.Drive, d metad
 // does not pause the grace period. So if the grace period has passed and the node is still offline when the
 // maintenance ends, its drives are marked out immediately.
 func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool {
-	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
+	return !t.MaintenanceEnd(node, now).IsZero()
 }
 
 // answers reports whether a node responded to the last poll.

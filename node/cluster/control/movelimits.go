@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -26,7 +27,7 @@ type transit struct {
 	fleet  *layout.Fleet
 	plan   func() *layout.Plan
 
-	inMaintenance func(layout.NodeID) bool
+	isSafe func(from, to layout.DriveID) bool
 
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
 	arriving     map[layout.DriveID]int64 // bytes on the way to each drive
@@ -38,8 +39,8 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 	m := &transit{
 		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
 		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.DriveID]int64{},
-		awaits:        c.awaitsAny(),
-		inMaintenance: func(node layout.NodeID) bool { return inMaintenance(t, node, c.cfg.Now()) },
+		awaits: c.awaitsAny(),
+		isSafe: func(from, to layout.DriveID) bool { return c.mayMove(t, f, from, to) },
 	}
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
@@ -81,11 +82,13 @@ func (m *transit) isUrgent(s layout.Step) bool {
 	return s.Cause == layout.CauseLost || m.fleet.Departures[s.From].Successor == s.To && m.plan().HandsOver(s)
 }
 
-// entersMaintenance reports whether a step gives another slot to a node in maintenance. That node may stop at any
-// time, and its stop was judged safe only with the slots that it had.
-func (m *transit) entersMaintenance(s layout.Step) bool {
-	to := m.fleet.Places[s.To].Node
-	return to != m.fleet.Places[s.From].Node && m.inMaintenance(to)
+// mayMove asks whether a slot may go from one drive to another now.
+func (c *Controller) mayMove(t metadata.Topology, f *layout.Fleet, from, to layout.DriveID) bool {
+	describe := func(id layout.DriveID) safety.Drive {
+		node := f.Places[id].Node
+		return safety.Drive{ID: id, Node: node, Offline: f.Departures[id].Lost, InMaintenance: inMaintenance(t, node, c.cfg.Now())}
+	}
+	return safety.Judge(safety.Cluster{}, safety.Move{From: describe(from), To: describe(to)}).Answer == safety.Safe
 }
 
 func (m *transit) mayBegin(s layout.Step) bool {
@@ -93,7 +96,7 @@ func (m *transit) mayBegin(s layout.Step) bool {
 	switch {
 	case m.isUrgent(s):
 		return true
-	case m.awaits, m.entersMaintenance(s):
+	case m.awaits, !m.isSafe(s.From, s.To):
 		return false
 	// a step that only spreads or balances data waits while slots move off an out drive, because the step may be
 	// unnecessary if that drive returns

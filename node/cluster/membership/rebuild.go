@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -72,7 +71,7 @@ func (a *Agent) keepsDamaged(registry *metadata.Raft, err error) bool {
 		return true
 	}
 	return errors.Is(err, metadata.ErrDamaged) && registry != nil &&
-		!slices.ContainsFunc(registry.Status().Servers, func(s metadata.Server) bool { return s.Voter && s.Node != a.cfg.Dir.self })
+		!metadata.Voting(registry.Status().Servers, nil).HasOtherVoter(a.cfg.Dir.self)
 }
 
 // markUnusable records in node.json that the registry must be rebuilt or recovered before it is opened again.
@@ -231,13 +230,13 @@ func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	if s.Leader != nil {
 		return nil
 	}
-	if damage := a.cfg.Dir.Identity().Damage; damage != "" && len(s.Voters) == 0 && !a.hasPeers() {
+	if damage := a.cfg.Dir.Identity().Damage; damage != "" && !s.Quorum().Known() && !a.hasPeers() {
 		// This node has no peers, and has discarded the only copy of the registry. That happens only if an older
 		// release performed the discard.
 		return &admin.Recovery{Node: s.Node, Reason: damage, Command: a.recoverCommand()}
 	}
 	for _, node := range nodes {
-		if node.Damage == "" || len(s.Voters) != 1 || s.Voters[0].ID != node.ID {
+		if node.Damage == "" || !s.Quorum().Single() || s.Voters[0].ID != node.ID {
 			continue
 		}
 		r := &admin.Recovery{Node: node.Ref(), Reason: node.Damage, Others: len(nodes) > 1}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -98,12 +99,10 @@ func (d *Dir) WriteTrace() error {
 func (mb *Member) traceVote() {
 	d := mb.cfg.Dir
 	var vote datadir.Vote
-	for _, s := range mb.registry.Status().Servers {
-		if s.Voter && s.Node != d.self {
-			vote = datadir.VoteOthers
-		} else if s.Voter && vote == "" {
-			vote = datadir.VoteAlone
-		}
+	if members := metadata.Voting(mb.registry.Status().Servers, nil); members.HasOtherVoter(d.self) {
+		vote = datadir.VoteOthers
+	} else if members.Votes(d.self) {
+		vote = datadir.VoteAlone
 	}
 	d.traceMu.Lock()
 	changed := vote != d.vote

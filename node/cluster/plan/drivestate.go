@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -47,12 +48,12 @@ var driveStates = map[string]metadata.DriveStateRecord{
 
 // planDrive says what follows if a store gives up its slots, and others with it.
 func (p *Planner) planDrive(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DriveStateRecord) (admin.StorePlan, error) {
-	s, err := p.safety(ctx, t, nodes, CounterFor(p.Registry, t, d.Store, state))
+	s, err := p.facts(ctx, t, nodes, CounterFor(p.Registry, t, d.Store, state))
 	if err != nil {
 		return admin.StorePlan{}, err
 	}
 	if state == metadata.DriveOut || state == metadata.DriveDead {
-		s.Unresponsive = p.testDrives(ctx, s, append([]layout.DriveID{d.Store}, d.Besides...))
+		s.Unresponsive = p.testDrives(ctx, nodes, append([]layout.DriveID{d.Store}, d.Besides...))
 	}
 	plan, fleet, err := EvaluateDriveChange(ctx, s, t, d, state)
 	if err != nil {
@@ -82,90 +83,28 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.DriveID, sta
 	return records.PartTallies
 }
 
-// EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
+// EvaluateDriveChange is like planDrive, but does not estimate the duration. fleet describes the drives after the
 // change, for a forecast.
-func EvaluateDriveChange(ctx context.Context, s Safety, t metadata.Topology, d admin.StoreDecision, state metadata.DriveStateRecord) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
-	defer cancel()
+func EvaluateDriveChange(
+	ctx context.Context, f Facts, t metadata.Topology, d admin.StoreDecision, state metadata.DriveStateRecord,
+) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	gone := append([]layout.DriveID{d.Store}, d.Besides...)
-	fleet = Fleet(t, s.Nodes, s.Tallies)
+	fleet = Fleet(t, f.Nodes, f.Tallies)
 	t.Groups = NeededGroups(t, gone...)
-	s.Groups = t.Groups
-
-	drives, drains := s.drives(), state == metadata.DriveDraining
-	offline := slices.DeleteFunc(slices.Clone(gone), func(id layout.DriveID) bool { return !drives[id].offline() })
-	loss := Loss{Drives: gone, Permanent: true}
-	if drains && drives[d.Store].offline() {
-		loss.Drives = offline // the others serve until their data has moved
+	f.Groups = t.Groups
+	slots := CountSlots(t)[d.Store]
+	x := safety.DriveChange{
+		Drive: d.Store, Besides: d.Besides, To: state.Duty(), Scheme: t.Scheme(), UnknownSpace: withUnknownSpace(f.Nodes),
+		Needed: slots.Held+slots.Leaving > 0 && t.DriveState(d.Store).State != metadata.DriveDead,
 	}
-	outlook, err := s.Without(ctx, loss)
-	plan.Margin = outlook.Spare
-	stores, homeless, narrow := planSlots(&plan, t.Groups, fleet, gone, SlotBytes(s.Tallies, t.Groups), drains)
-	plan.Waiting = homeless + narrow
+	x.Takers, x.Homeless, x.Narrow = planSlots(&plan, t.Groups, fleet, gone, SlotBytes(f.Tallies, t.Groups), x.To == safety.Draining)
+	plan.Waiting = x.Homeless + x.Narrow
 	if state == metadata.DriveIn {
 		plan.Waiting, plan.Narrowed = 0, 0
 	}
-	slots := CountSlots(t)[d.Store]
-	switch copied := drains && !drives[d.Store].offline(); {
-	case state == metadata.DriveIn || slots.Held+slots.Leaving == 0 || t.DriveState(d.Store).State == metadata.DriveDead: // nothing is given up
-	case outlook.Problem != "" && !copied:
-		plan.Problem, plan.Unchecked = adviseOnLoss(outlook, drives[d.Store], t.Scheme()), outlook.Unchecked
-	case !drains && len(offline) == len(gone): // no fault tolerance is lost
-	case homeless+narrow > 0 && stores < widest(t.Groups):
-		plan.Problem = fmt.Sprintf("a placement group needs %d drives, and %d would be left", widest(t.Groups), stores)
-		switch {
-		case stores < t.Scheme().Total():
-		case drives[d.Store].offline(): // its garbage is never freed
-			plan.Problem += `; the group uses a previous scheme and waits for this drive, so mark it dead with "partctl drive replace"`
-		default:
-			plan.Problem += "; the group uses a previous scheme and is retired once it is empty and gc_grace has passed"
-		}
-	case narrow > 0:
-		plan.Problem = fmt.Sprintf("%d placement groups would lose fault tolerance: the remaining drives are on too few disks or nodes, or in too few zones", narrow)
-		plan.Problem += unknownSpaceAdvice(s.Nodes)
-	case homeless > 0:
-		plan.Problem = fmt.Sprintf("no drive has enough free space for %d of the slots", homeless) +
-			"; a drive that is fenced, or already in a slot's placement group, cannot take it" + unknownSpaceAdvice(s.Nodes)
-	case !drains:
-		plan.Problem, plan.Unchecked = s.checkRedundancy(loss)
-	}
+	v, err := f.Judge(ctx, x)
+	plan.Margin, plan.Problem, plan.Unchecked = v.Outlook.Spare, v.Problem(), v.Unchecked
 	return plan, fleet, err
-}
-
-// adviseOnLoss adds what the operator can do to the problem of giving up a drive.
-func adviseOnLoss(o Outlook, d drive, scheme layout.Scheme) string {
-	switch {
-	case o.Unchecked:
-		return o.Problem
-	case scheme == layout.SingleCopy:
-		return "scheme 1+0 keeps no other copy, so the objects on this drive would be lost; if the drive works, drain it instead"
-	case d.offline():
-		return "without this drive, " + o.Problem + "; bring a drive back first, if you can"
-	}
-	return "without this drive, " + o.Problem + "; drain it instead"
-}
-
-// checkRedundancy returns a problem unless all that is on the drives survives another failure without them (safety
-// rule 9).
-func (s Safety) checkRedundancy(loss Loss) (problem string, unchecked bool) {
-	online := s.leastSpare(ViewWithout(s.Groups, s.Nodes, loss.Drives), loss.affects)
-	switch {
-	case online.groups < 1:
-		return "a placement group would have no redundancy until it is rebuilt", false
-	case online.parts < 1:
-		return "some parts would have no redundancy until they are rebuilt, because some of their chunks are not healed yet", false
-	case s.leastSpare(s.proven(loss), loss.affects).least() < 1:
-		return notChecked + `some parts may be left without redundancy, because other drives may lack chunks; see "partctl health"`, true
-	}
-	return "", false
-}
-
-// widest is how many stores the group with the most has.
-func widest(groups []layout.Group) (drives int) {
-	for _, g := range groups {
-		drives = max(drives, len(slices.DeleteFunc(slices.Clone(g.Slots), layout.DriveID.IsZero)))
-	}
-	return drives
 }
 
 // planSlots removes the drives in gone from a fleet, and reassigns their slots as the controller would. The plan

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -59,7 +60,7 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"a chunk is skipped", []change{skipped(0)}, drain, 0, ""},
 		{"its own chunk is skipped", []change{skipped(1)}, out, 1, ""},
 		{"a chunk is skipped, and its slot is leaving", []change{skipped(0), moving(1, 6)}, out, 0, "parts would have no redundancy"},
-		{"a node cannot heal", []change{healingBlocked(2)}, out, 0, notChecked},
+		{"a node cannot heal", []change{healingBlocked(2)}, out, 0, safety.NotChecked},
 		{"its node cannot heal", []change{healingBlocked(1)}, out, 1, ""},
 		{"another is down", []change{down(5)}, out, 0, "group would have no redundancy"},
 		{"two others are down", []change{down(4, 5)}, out, -1, "drain it instead"},
@@ -70,7 +71,7 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"down, and two are skipped", []change{down(1), skipped(0), skipped(2)}, replace, -1, "unreadable"},
 		{"down with another, and no drive is free", []change{down(1, 5, 6, 7)}, replace, 0, ""},
 		{"down with another, and a slot moves", []change{down(1, 5), moving(2, 6)}, replace, 0, ""},
-		{"down with another, and a third is dead but online", []change{down(1, 5), dead(4)}, replace, 0, notChecked},
+		{"down with another, and a third is dead but online", []change{down(1, 5), dead(4)}, replace, 0, safety.NotChecked},
 		{"down with two others", []change{down(1, 4, 5)}, replace, -1, "unreadable"},
 		{"down with two others", []change{down(1, 4, 5)}, drain, -1, "unreadable"},
 		{"down with two others", []change{down(1, 4, 5)}, metadata.DriveIn, -1, ""},
@@ -81,7 +82,7 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"rebuilt, and three others are down", []change{down(1, 3, 4, 5), moving(1, 6), stores(6, 1, Present)}, replace, -2, ""},
 	} {
 		b := newBench(tc.state...)
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, tc.to)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, tc.to)
 		if err != nil || plan.Margin != tc.tolerance || plan.Bytes != int64(plan.Slots)*benchPartSize/4 || !hasProblem(plan.Problem, tc.problem) {
 			t.Errorf("%s, to %s: %+v, %v; want margin %d and problem %q", tc.name, tc.to, plan, err, tc.tolerance, tc.problem)
 		}
@@ -96,7 +97,7 @@ func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
 	} {
 		b := newBench(state, down(7))
 		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, metadata.DriveDraining)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, topology, decision, metadata.DriveDraining)
 		if err != nil || !strings.HasSuffix(plan.Problem, ending) {
 			t.Errorf("%+v, %v; want a problem that ends with %q", plan, err, ending)
 		}
@@ -106,7 +107,7 @@ func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
 func TestAPlanSaysIfTheRebuildCannotFinish(t *testing.T) {
 	for want, state := range []change{down(1), down(1, 6, 7)} {
 		b := newBench(state)
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DriveDead)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DriveDead)
 		if err != nil || plan.Waiting != want {
 			t.Errorf("%+v, %v; want %d slots waiting", plan, err, want)
 		}
@@ -140,7 +141,7 @@ func TestAPlanSaysIfTheRebuildCostsNodeTolerance(t *testing.T) {
 	} {
 		b := newBench(tc.state...)
 		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Safety, topology, decision, tc.to)
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, topology, decision, tc.to)
 		if err != nil || plan.Narrowed != tc.narrowed || !hasProblem(plan.Problem, tc.problem) {
 			t.Errorf("%s, to %s: %+v, %v; want %d narrowed groups and problem %q", tc.name, tc.to, plan, err, tc.narrowed, tc.problem)
 		}

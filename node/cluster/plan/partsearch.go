@@ -8,9 +8,8 @@ import (
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/words"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -40,9 +39,10 @@ type PartLister interface {
 // partSearch looks for parts that a loss would make unreadable. Where the registry does not say which drive has a
 // chunk, it asks the drives.
 type partSearch struct {
-	Safety
-	loss       Loss
-	drives     map[layout.DriveID]drive
+	safety.Cluster
+	Parts      PartLister
+	Locate     Locator
+	loss       safety.Loss
 	now, left  *layout.View // the proven drives before and after the loss
 	mayBeWorse bool         // according to the tallies
 
@@ -122,7 +122,7 @@ func (s *partSearch) locate(ctx context.Context, parts []metadata.OwnedPart) loc
 				continue
 			}
 			for _, id := range s.holders(p.Layout, i) {
-				if d := s.drives[id]; !d.offline() && !d.unreliable(s.loss) {
+				if d := s.Drive(id); !d.Offline && !d.Unreliable(s.loss) {
 					wanted[id] = append(wanted[id], p.Layout.Chunk(i))
 				}
 			}
@@ -155,7 +155,7 @@ func (s *partSearch) presence(id layout.DriveID, chunk layout.ChunkID, located l
 	if p, responded := located[id][chunk]; responded {
 		return p
 	}
-	if s.drives[id].offline() && !s.loss.has(id) {
+	if s.Drive(id).Offline && !s.loss.Has(id) {
 		return Absent
 	}
 	return Unknown
@@ -192,24 +192,24 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 	var offline, unconfirmed []string
 	gone, away, damaged := false, false, 0
 	for _, id := range holders {
-		switch d, p := s.drives[id], s.presence(id, chunk, located); {
-		case s.loss.has(id):
+		switch d, p := s.Drive(id), s.presence(id, chunk, located); {
+		case s.loss.Has(id):
 			gone = gone || p != Absent
 		case p == Present:
 			c.left++
-			if target := s.drives[holders[len(holders)-1]]; s.loss.has(target.ID) && target.State == admin.StoreUp {
-				c.receiving = append(c.receiving, target.name())
+			if target := s.Drive(holders[len(holders)-1]); s.loss.Has(target.ID) && !target.Offline && !target.Fenced {
+				c.receiving = append(c.receiving, target.Name())
 			}
 			return
 		case p != Absent:
-			unconfirmed = append(unconfirmed, d.name())
+			unconfirmed = append(unconfirmed, d.Name())
 			if p == Damaged {
 				damaged++
 			}
-		case d.offline():
+		case d.Offline:
 			away = true
-			if d.Duty != "dead" {
-				offline = append(offline, d.name())
+			if !d.Dead {
+				offline = append(offline, d.Name())
 			}
 		}
 	}
@@ -264,24 +264,23 @@ func addAll(set map[string]bool, names []string) {
 	}
 }
 
-// notChecked begins a problem that is a lack of knowledge.
-const notChecked = "not checked yet: "
-
-func (s *partSearch) outlook() Outlook {
-	o := Outlook{Unreadable: s.unreadable, Recoverable: s.recoverable, AllReadable: s.complete && s.unreadable+s.undecided == 0}
+func (s *partSearch) outlook() safety.Outlook {
+	o := safety.Outlook{Unreadable: s.unreadable, Recoverable: s.recoverable, AllReadable: s.complete && s.unreadable+s.undecided == 0}
 	switch {
 	case s.lost > 0:
 		o.Problem = s.describeLost()
 	case len(s.unconfirmed) > 0:
 		o.Unchecked = true
-		o.Problem = notChecked + "some parts would depend on chunks that cannot be confirmed on " + listDrives(s.unconfirmed) + `; see "partctl health"`
+		o.Problem = safety.NotChecked + "some parts would depend on chunks that cannot be confirmed on " +
+			safety.ListDrives(s.unconfirmed) + `; see "partctl health"`
 	case len(s.receiving) > 0:
 		o.Unchecked = true
-		o.Problem = notChecked + "some parts would depend on chunks that are moving to " + listDrives(s.receiving) +
+		o.Problem = safety.NotChecked + "some parts would depend on chunks that are moving to " + safety.ListDrives(s.receiving) +
 			`; try again when "partctl repair status" shows that the move has ended`
 	case !s.complete && s.mayBeWorse:
 		o.Unchecked = true
-		o.Problem = notChecked + `chunks are being moved, healed or checked, and there are too many parts to examine each; try again after "partctl wait --for clean"`
+		o.Problem = safety.NotChecked + "chunks are being moved, healed or checked, and there are too many parts to examine each; " +
+			`try again after "partctl wait --for clean"`
 	}
 	return o
 }
@@ -298,14 +297,7 @@ func (s *partSearch) describeLost() string {
 		text += "; some chunks are not healed yet"
 	}
 	if len(s.offline) > 0 {
-		text += "; also offline: " + listDrives(s.offline)
+		text += "; also offline: " + safety.ListDrives(s.offline)
 	}
 	return text
-}
-
-// maxListedDrives limits how many drives a problem names.
-const maxListedDrives = 6
-
-func listDrives(set map[string]bool) string {
-	return words.First(slices.Sorted(maps.Keys(set)), maxListedDrives, ", ")
 }

@@ -1,6 +1,6 @@
-// Package plan decides whether it is safe to stop nodes, change the state of a drive or change the
-// erasure coding scheme. It applies such a change only if it is safe, or if the operator overrides
-// the refusal (safety rule 9).
+// Package plan gathers the facts for stopping nodes, changing the state of a drive or changing the
+// erasure coding scheme. It applies such a change only if package safety accepts it, or if the operator
+// overrides the refusal (safety rule 9).
 package plan
 
 import (
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tunable"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -35,42 +36,39 @@ type Planner struct {
 	Locate       Locator
 }
 
-// searchTimeout limits how long a check looks for a part that would be unreadable.
-const searchTimeout = 5 * time.Second
-
-// safety returns the present state of the cluster.
-func (p *Planner) safety(ctx context.Context, t metadata.Topology, nodes []admin.Node, count PartCounter) (Safety, error) {
+// facts returns the present state of the cluster, without the members of the registry.
+func (p *Planner) facts(ctx context.Context, t metadata.Topology, nodes []admin.Node, count PartCounter) (Facts, error) {
 	tallies, err := count(ctx)
-	return Safety{
-		Groups: t.Groups, Nodes: nodes, Tallies: tallies, ForgetsOrigins: !p.Registry.Knows(metadata.Version9),
-		Parts: p.Registry, Locate: p.Locate,
+	return Facts{
+		Groups: t.Groups, Nodes: nodes, Tallies: tallies, Uploads: AsReported(p.View(), nodes),
+		ForgetsOrigins: !p.Registry.Knows(metadata.Version9), Parts: p.Registry, Locate: p.Locate,
 	}, err
 }
 
 // AllReadable counts the parts anew, and reports whether each is proven to be readable without the given drives.
 func (p *Planner) AllReadable(ctx context.Context, t metadata.Topology, nodes []admin.Node, without []layout.DriveID) (bool, error) {
-	s, err := p.safety(ctx, t, nodes, p.Registry.PartTallies)
+	s, err := p.facts(ctx, t, nodes, p.Registry.PartTallies)
 	if err != nil {
 		return false, err
 	}
-	s.Unresponsive = p.testDrives(ctx, s, without)
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
-	defer cancel()
-	outlook, err := s.Without(ctx, Loss{Drives: without, Permanent: true})
+	s.Unresponsive = p.testDrives(ctx, nodes, without)
+	outlook, err := s.Without(ctx, safety.Loss{Drives: without, Permanent: true})
 	return outlook.AllReadable, err
 }
 
 // testDrives tests the online drives that would remain, and returns those that cannot be relied on.
-func (p *Planner) testDrives(ctx context.Context, s Safety, gone []layout.DriveID) []layout.DriveID {
+func (p *Planner) testDrives(ctx context.Context, nodes []admin.Node, gone []layout.DriveID) []layout.DriveID {
 	var stalled, untested []layout.DriveID
 	view := p.View()
-	for id, d := range s.drives() {
-		switch {
-		case d.offline() || d.Slots+d.Leaving == 0 || slices.Contains(gone, id):
-		case view.Drives[id].Pace == layout.PaceStalled:
-			stalled = append(stalled, id)
-		default:
-			untested = append(untested, id)
+	for _, node := range nodes {
+		for _, d := range node.Stores {
+			switch {
+			case d.State == admin.StoreDown || d.Slots+d.Leaving == 0 || slices.Contains(gone, d.ID):
+			case view.Drives[d.ID].Pace == layout.PaceStalled:
+				stalled = append(stalled, d.ID)
+			default:
+				untested = append(untested, d.ID)
+			}
 		}
 	}
 	return append(stalled, p.Unresponsive(ctx, untested)...)

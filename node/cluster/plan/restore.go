@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -69,7 +70,7 @@ func (r *Restore) measure(view *layout.View, fleet *layout.Fleet, forecast layou
 		}
 	}
 	r.Nodes, r.Drives = len(nodes), len(fleet.Takers)
-	r.Survives = survived(forecast.Groups, r.Scheme, fleet)
+	r.Survives = safety.Survived(forecast.Groups, r.Scheme, fleet)
 	chunks := func(s layout.Scheme) int64 {
 		if r.Drives == 1 && r.Scheme.Data == 1 { // the other slots are empty
 			return 1

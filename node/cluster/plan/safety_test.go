@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -16,7 +17,7 @@ import (
 // bench is a cluster of eight nodes with one drive each, of which the first five vote. It has one group of 4+2 with
 // one part. Chunk i is in slot i, on drive i.
 type bench struct {
-	Safety
+	Facts
 	part    metadata.OwnedPart
 	garbage []metadata.Garbage
 	chunks  map[[2]int]Presence // by drive and chunk
@@ -47,6 +48,7 @@ func newBench(changes ...change) *bench {
 	for _, apply := range changes {
 		apply(b)
 	}
+	b.Members.Members, b.Uploads = b.members(), b.view()
 	b.Tallies, b.Parts, b.Locate = []layout.Tally{layout.TallyOf(b.part.Layout)}, b, b.locate
 	return b
 }
@@ -161,7 +163,7 @@ func TestWhatStaysReadable(t *testing.T) {
 		{"three, of a deleted part", []change{deleted}, []int{0, 1, 5}, 0, ""},
 		{"another is down", []change{down(4)}, []int{0, 1}, -1, "also offline: n4:/d"},
 		{"another is fenced", []change{fenced(4)}, []int{0, 1}, 0, ""},
-		{"another hangs", []change{hung(4)}, []int{0, 1}, 0, notChecked},
+		{"another hangs", []change{hung(4)}, []int{0, 1}, 0, safety.NotChecked},
 		{"already unreadable", []change{down(3, 4, 5)}, []int{0}, -2, ""},
 		{"a skipped chunk", []change{skipped(0)}, []int{5}, 0, ""},
 		{"a skipped chunk of a drive that goes", []change{skipped(0)}, []int{0, 5}, 0, ""},
@@ -171,27 +173,27 @@ func TestWhatStaysReadable(t *testing.T) {
 		{"a move between two that stay", []change{moving(4, 6), olderRelease}, []int{0, 1}, 0, ""},
 		{"the source of a move", []change{moving(4, 6)}, []int{0, 1, 4}, -1, unreadable},
 		{"the source, after the copy", []change{moving(4, 6), stores(6, 4, Present)}, []int{0, 1, 4}, 0, ""},
-		{"the target of a move, which may get the chunk first", []change{moving(4, 6)}, []int{0, 1, 6}, 0, notChecked},
-		{"the target, and a skipped chunk", []change{moving(4, 6), skipped(0)}, []int{1, 6}, 0, notChecked},
+		{"the target of a move, which may get the chunk first", []change{moving(4, 6)}, []int{0, 1, 6}, 0, safety.NotChecked},
+		{"the target, and a skipped chunk", []change{moving(4, 6), skipped(0)}, []int{1, 6}, 0, safety.NotChecked},
 		{"the target, and one to spare", []change{moving(4, 6), skipped(0)}, []int{6}, 0, ""},
 		{"the target, which is fenced", []change{moving(4, 6), fenced(6)}, []int{0, 1, 6}, 0, ""},
 		{"the target, of an unreadable part", []change{moving(4, 6), down(0, 1, 2)}, []int{6}, -2, ""},
 		{"the target, which has a new part", []change{moving(4, 6), stores(4, 4, Absent), stores(6, 4, Present)}, []int{0, 1, 6}, -1, unreadable},
-		{"the target, of an older release", []change{moving(4, 6), olderRelease}, []int{0, 1, 6}, 0, notChecked},
+		{"the target, of an older release", []change{moving(4, 6), olderRelease}, []int{0, 1, 6}, 0, safety.NotChecked},
 		{"a drive came back whole", []change{unchecked(4)}, []int{0, 1}, 0, ""},
 		{"a drive came back empty", []change{unchecked(4), stores(4, 4, Absent)}, []int{0, 1}, -1, unreadable},
-		{"a damaged chunk", []change{healingBlocked(4), stores(4, 4, Unknown)}, []int{0, 1}, 0, notChecked},
+		{"a damaged chunk", []change{healingBlocked(4), stores(4, 4, Unknown)}, []int{0, 1}, 0, safety.NotChecked},
 		{"a corrupt chunk", []change{corrupt(4)}, []int{0, 1}, -1, unreadable},
 		{"a corrupt chunk, and one to spare", []change{corrupt(4)}, []int{0}, 0, ""},
-		{"two corrupt chunks, perhaps in different stripes", []change{corrupt(4), corrupt(5)}, []int{0}, 0, notChecked},
+		{"two corrupt chunks, perhaps in different stripes", []change{corrupt(4), corrupt(5)}, []int{0}, 0, safety.NotChecked},
 		{"damage to other parts", []change{healingBlocked(4)}, []int{0, 1}, 0, ""},
 	} {
-		var loss Loss
+		var loss safety.Loss
 		for _, i := range tc.gone {
 			loss.Drives = append(loss.Drives, driveID(i))
 		}
 		got, err := newBench(tc.state...).Without(t.Context(), loss)
-		if err != nil || got.Spare != tc.spare || !hasProblem(got.Problem, tc.problem) || got.Unchecked != (tc.problem == notChecked) {
+		if err != nil || got.Spare != tc.spare || !hasProblem(got.Problem, tc.problem) || got.Unchecked != (tc.problem == safety.NotChecked) {
 			t.Errorf("%s: %+v, %v; want %d spare and problem %q", tc.name, got, err, tc.spare, tc.problem)
 		}
 	}
@@ -213,7 +215,7 @@ func (l *longList) AllParts(after *metadata.OwnedPart, limit int) ([]metadata.Ow
 }
 
 func TestAnUnfinishedSearchIsNeitherSafeNorUnreadable(t *testing.T) {
-	b, loss := newBench(), Loss{Drives: []layout.DriveID{driveID(0), driveID(1), driveID(2)}}
+	b, loss := newBench(), safety.Loss{Drives: []layout.DriveID{driveID(0), driveID(1), driveID(2)}}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	b.Parts = &longList{b, 3, func() {}}
@@ -221,7 +223,7 @@ func TestAnUnfinishedSearchIsNeitherSafeNorUnreadable(t *testing.T) {
 		t.Errorf("with enough time: %+v, %v", got, err)
 	}
 	b.Parts = &longList{b, 3, cancel}
-	if got, err := b.Without(ctx, loss); err != nil || !got.Unchecked || got.AllReadable || got.Spare != 0 || !strings.HasPrefix(got.Problem, notChecked) {
+	if got, err := b.Without(ctx, loss); err != nil || !got.Unchecked || got.AllReadable || got.Spare != 0 || !strings.HasPrefix(got.Problem, safety.NotChecked) {
 		t.Errorf("with time for one page: %+v, %v", got, err)
 	}
 }

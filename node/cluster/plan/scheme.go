@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/object"
@@ -37,7 +38,7 @@ func (p *Planner) Scheme(ctx context.Context) (admin.Scheme, error) {
 	fleet := onlineFleet(nodes)
 	s.SharedHardware = admin.SharingOf(nodes) != nil
 	for i := range s.Groups {
-		s.Groups[i].Survives = survived(t.Groups, s.Groups[i].Scheme, fleet)
+		s.Groups[i].Survives = safety.Survived(t.Groups, s.Groups[i].Scheme, fleet)
 	}
 	tallies, err := p.Registry.PartTallies(ctx)
 	EachTally(tallies, t.Groups, func(g layout.Group, share layout.Tally) {
@@ -59,20 +60,6 @@ func first(g admin.SchemeGroups, s admin.Scheme) int {
 		return 1
 	}
 	return 0
-}
-
-// survived is what the worst of the groups of a scheme survives.
-func survived(groups []layout.Group, scheme layout.Scheme, fleet *layout.Fleet) layout.Level {
-	worst, found := layout.LevelZone, false
-	for _, g := range groups {
-		if g.Scheme == scheme && !g.Ended {
-			worst, found = min(worst, fleet.Level(g)), true
-		}
-	}
-	if !found {
-		return layout.LevelNone
-	}
-	return worst
 }
 
 // ChangeScheme sets the erasure coding scheme for new parts and has existing parts re-encoded. A dry run only
@@ -129,11 +116,8 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	if err != nil {
 		return admin.SchemePlan{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
 	}
-	plan, err := p.planScheme(ctx, t, c.To, groups, fleet)
+	plan, err := p.planScheme(ctx, t, c.To, groups, nodes, fleet)
 	plan.SharedHardware = admin.SharingOf(nodes) != nil
-	if plan.Problem != "" {
-		plan.Problem += unknownSpaceAdvice(nodes)
-	}
 	if c.To == layout.SingleCopy && !c.NoMargin {
 		plan.Problem = singleCopyProblem
 	}
@@ -156,16 +140,6 @@ func (p *Planner) TryScheme(ctx context.Context, c admin.SchemeChange, auto bool
 	}
 	plan.Done = true
 	return plan, nil
-}
-
-// unknownSpaceAdvice returns the text to append to a problem that a lack of free space can cause. It is empty if all
-// free space is known.
-func unknownSpaceAdvice(nodes []admin.Node) string {
-	names := withUnknownSpace(nodes)
-	if len(names) == 0 {
-		return ""
-	}
-	return "; the free space of " + strings.Join(names, ", ") + " is unknown and counts as zero, so try again"
 }
 
 // withUnknownSpace returns the names of the nodes whose drives are online, but that did not report their free space in time.
@@ -213,16 +187,18 @@ func GroupsFor(t metadata.Topology, scheme layout.Scheme, takers []layout.Candid
 
 // planScheme says what follows if new parts have another scheme, in groups that are there
 // and others.
-func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, fleet *layout.Fleet) (admin.SchemePlan, error) {
+func (p *Planner) planScheme(
+	ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, nodes []admin.Node, fleet *layout.Fleet,
+) (admin.SchemePlan, error) {
 	plan := admin.SchemePlan{From: t.Scheme(), To: to, Groups: len(groups)}
-	plan.Before = survived(t.Groups, plan.From, fleet)
-	plan.Survives = survived(slices.Concat(t.Groups, groups), to, fleet)
+	plan.Before = safety.Survived(t.Groups, plan.From, fleet)
+	plan.Survives = safety.Survived(slices.Concat(t.Groups, groups), to, fleet)
 	plan.Free = fleet.FreeBytes()
-	tallies, err := p.Registry.PartTallies(ctx)
+	f, err := p.facts(ctx, t, nodes, p.Registry.PartTallies)
 	if err != nil {
 		return plan, err
 	}
-	written, growth := CountReencoding(tallies, t.Groups, &plan)
+	written, growth := CountReencoding(f.Tallies, t.Groups, &plan)
 	policy, err := p.Registry.RepairPolicy()
 	if err != nil {
 		return plan, err
@@ -232,21 +208,16 @@ func (p *Planner) planScheme(ctx context.Context, t metadata.Topology, to layout
 	policy.Hurries = true // the most garbage waits at the highest speed
 	waiting := int64(min(float64(written), p.Speed(ctx, policy, holding).Copy*float64(holding)*p.GCGrace.Get().Seconds()))
 	plan.Room = max(0, growth) + waiting
-	disksBefore := fleet.DisksSurvived(t.Groups, plan.From)
-	disks := fleet.DisksSurvived(slices.Concat(t.Groups, groups), to)
-	switch {
-	case plan.Survives < plan.Before:
-		plan.Problem = fmt.Sprintf("the failure domain that data survives would be reduced to %s from %s", plan.Survives, plan.Before)
-	case disks < min(disksBefore, int(to.Parity)):
-		plan.Problem = fmt.Sprintf("some drives share a disk, so the number of disks that may fail would be reduced to %d from %d", disks, disksBefore)
-	case plan.Room > plan.Free:
-		plan.Problem = fmt.Sprintf("re-encoding needs %d bytes of free space, but only %d are free", plan.Room, plan.Free)
-	case written > 0:
-		if fits := spaceUnder(to, t.Groups, groups, tallies, fleet); written > fits {
-			plan.Problem = fmt.Sprintf("the data needs %d bytes as %s, but its placement groups can hold only %d before the smallest drives are full", written, to, fits)
-		}
+	x := safety.SchemeChange{
+		From: plan.From, To: to, After: withScheme(t.Groups, groups, to), Fleet: fleet,
+		Room: plan.Room, Free: plan.Free, Written: written, UnknownSpace: withUnknownSpace(nodes),
 	}
-	return plan, nil
+	if written > 0 {
+		x.Fits = spaceUnder(to, t.Groups, groups, f.Tallies, fleet)
+	}
+	v, err := f.Judge(ctx, x)
+	plan.Problem = v.Problem()
+	return plan, err
 }
 
 // spaceUnder returns how many bytes of chunks the groups of a scheme can take once those of other schemes

@@ -35,13 +35,8 @@ const singleCopyProblem = "1+0 keeps one copy of each object, so a drive failure
 // registry's only voter, which the cluster needs anyway, or else this node, or else any.
 func (p *Planner) homeDrives(takers []layout.Candidate) []layout.Candidate {
 	var homes []layout.NodeID
-	for _, s := range p.Registry.Status().Servers {
-		if s.Voter {
-			homes = append(homes, s.Node)
-		}
-	}
-	if len(homes) != 1 {
-		homes = nil
+	if members := metadata.Voting(p.Registry.Status().Servers, nil); members.Quorum().Single() {
+		homes = members.Voters()
 	}
 	homes = append(homes, p.Self)
 	for _, c := range slices.SortedStableFunc(slices.Values(takers), func(a, b layout.Candidate) int { return cmp.Compare(b.FreeBytes, a.FreeBytes) }) {

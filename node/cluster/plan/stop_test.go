@@ -21,11 +21,13 @@ func (b *bench) members() (members []admin.Member) {
 }
 
 func (b *bench) view() *layout.View {
-	v := ViewWithout(b.Groups, b.Nodes, nil)
-	for id, d := range b.drives() {
-		state := v.Drives[id]
-		state.Writable, state.Full = d.State == admin.StoreUp && !d.Full, d.Full
-		v.Drives[id] = state
+	v := &layout.View{Groups: b.Groups, Drives: map[layout.DriveID]layout.DriveStatus{}}
+	for _, n := range b.Nodes {
+		for _, d := range n.Stores {
+			v.Drives[d.ID] = layout.DriveStatus{
+				ID: d.ID, Node: n.ID, Alive: d.State != admin.StoreDown, Writable: d.State == admin.StoreUp && !d.Full, Full: d.Full,
+			}
+		}
 	}
 	return v
 }
@@ -63,29 +65,10 @@ func TestEvaluateStop(t *testing.T) {
 		for _, i := range tc.stop {
 			stop = append(stop, nodeID(i))
 		}
-		got, err := evaluateStop(t.Context(), b.Safety, b.view(), b.members(), stop)
+		got, err := b.JudgeStop(t.Context(), stop)
 		if err != nil || got.Margin != tc.tolerance || got.Voters != tc.voters || got.Majority != 3 ||
 			!slices.EqualFunc(got.Problems, strings.Fields(tc.problems), strings.Contains) {
 			t.Errorf("%s: %+v, %v; want margin %d, voters %d, problems %q", tc.name, got, err, tc.tolerance, tc.voters, tc.problems)
-		}
-	}
-}
-
-// Of two nodes, one has the only vote: without the other, the registry is in one copy.
-func TestAStopThatLeavesOneCopy(t *testing.T) {
-	all := newBench().members()
-	voter, other, third := all[0], all[5], admin.Member{Role: admin.RoleNonvoter, Alive: true, NodeRef: admin.NodeRef{ID: layout.NodeID{9}}}
-	for i, tc := range []struct {
-		members []admin.Member
-		want    bool
-	}{
-		{[]admin.Member{voter, other}, true},
-		{[]admin.Member{voter, other, third}, false},
-		{[]admin.Member{voter, all[1], other}, false},
-		{[]admin.Member{voter}, false},
-	} {
-		if got := leavesOneCopy(tc.members, []layout.NodeID{other.ID}); got != tc.want {
-			t.Errorf("%d: one copy is left: %t, want %t", i, got, tc.want)
 		}
 	}
 }

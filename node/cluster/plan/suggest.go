@@ -17,7 +17,8 @@ func (p *Planner) SuggestScheme(ctx context.Context) (*admin.SchemeSuggestion, e
 	if err != nil || !p.Registry.Knows(metadata.Version9) || !t.Scheme().IsTop() {
 		return nil, err
 	}
-	fleet := onlineFleet(p.Nodes(ctx))
+	nodes := p.Nodes(ctx)
+	fleet := onlineFleet(nodes)
 	if !isSteady(t.Groups, fleet.Takers) {
 		return nil, nil
 	}
@@ -29,7 +30,7 @@ func (p *Planner) SuggestScheme(ctx context.Context) (*admin.SchemeSuggestion, e
 	if err != nil {
 		return nil, err
 	}
-	plan, err := p.planScheme(ctx, t, to, groups, fleet)
+	plan, err := p.planScheme(ctx, t, to, groups, nodes, fleet)
 	if err != nil {
 		return nil, err
 	}

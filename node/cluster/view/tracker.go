@@ -212,11 +212,11 @@ func (tr *Tracker) Nodes() []admin.NodeRef {
 	nodes := []admin.NodeRef{{ID: tr.cfg.Self, Name: tr.cfg.Name}}
 	topology, _ := tr.cfg.Registry.LocalTopology()
 	servers := tr.cfg.Registry.Status().Servers
-	successors := tr.Successors(topology)
+	members, successors := metadata.Voting(servers, nil), tr.Successors(topology)
 	for _, m := range topology.Members {
 		_, alive := tr.cfg.Gossip.Member(m.ID)
 		expected := successors[m.ID].IsZero() && slices.ContainsFunc(servers, func(s metadata.Server) bool {
-			return s.Node == m.ID && (s.Voter || !allDrivesDead(topology, m.ID))
+			return s.Node == m.ID && (members.Votes(m.ID) || !allDrivesDead(topology, m.ID))
 		})
 		if m.ID != tr.cfg.Self && (alive || expected) {
 			nodes = append(nodes, admin.NodeRef{ID: m.ID, Name: m.Name})

@@ -135,7 +135,7 @@ func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 	switch {
 	case n.Retired():
 		c.Summary += "; the other nodes have all its data"
-		if n.Role == admin.RoleVoter || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 { // else a node may have been added
+		if n.Role.Votes() || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 { // else a node may have been added
 			c.Findings = []string{admin.ReasonVote, admin.ReasonNarrowed}
 			c.Steps = append(c.Steps, howToAddNode(s.in, ifLost))
 			return
@@ -151,7 +151,7 @@ func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 		c.Summary += noTarget
 		c.Findings = slices.Concat(c.Findings, outageCodes, []string{admin.ReasonWaiting})
 		c.Steps = append(c.Steps, howToAddNode(s.in, ifLost))
-	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < min(len(s.Voters), 3) || s.Alone):
+	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < min(s.Quorum().Size(), 3) || s.Alone):
 		c.IfLost = append(c.IfLost, howToAddNode(s.in, ifLost))
 	}
 }

@@ -17,7 +17,7 @@ func (s causeSearch) rebuildCause(faults []admin.Cause) []admin.Cause {
 	codes := []string{admin.ReasonWaiting, admin.ReasonStoreDown, admin.ReasonStoreFenced, admin.ReasonDriveHung, admin.ReasonDriveSlow, admin.ReasonDrivesFull}
 	c := admin.Cause{Summary: s.describeRebuild(), Findings: unexplained(faults, slices.Concat(codes, outageCodes))}
 	c.Findings = append(c.Findings, admin.ReasonMoving)
-	if s.Nodes.Down+s.Nodes.Retired == 0 || s.Nodes.Up >= len(s.Voters) { // the moves may restore the spread
+	if s.Nodes.Down+s.Nodes.Retired == 0 || s.Nodes.Up >= s.Quorum().Size() { // the moves may restore the spread
 		c.Findings = append(c.Findings, unexplained(faults, []string{admin.ReasonNarrowed})...)
 	}
 	switch {

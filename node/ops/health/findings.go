@@ -152,7 +152,8 @@ var findings = []finding{
 		risk:  "all uploads are refused",
 		do:    "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full) on the named nodes",
 		found: func(s *admin.Status) string {
-			return when(registryFull(s), "most voters are low on disk space for the registry, and uploads are refused; reads and deletes continue. Low on space: "+names(s.Tight))
+			return when(!s.Quorum().MayGrow(), "most voters are low on disk space for the registry, and uploads are refused; "+
+				"reads and deletes continue. Low on space: "+names(s.Tight))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Tight },
 	},
@@ -321,7 +322,7 @@ var findings = []finding{
 		risk:  "uploads will be refused when most voters are low on space",
 		do:    "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), or move `data_dir` to a dedicated drive",
 		found: func(s *admin.Status) string {
-			return when(!registryFull(s) && (len(s.Tight) > 0 || admin.LittleRoom(s.Room)),
+			return when(s.Quorum().MayGrow() && (len(s.Tight) > 0 || admin.LittleRoom(s.Room)),
 				"low disk space for the registry on: "+cmp.Or(names(s.Tight), s.Node.Name))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Tight },
@@ -961,7 +962,7 @@ func downNodes(s *admin.Status) []admin.NodeRef { return s.Down }
 
 // OthersDown reports whether the only voter is without the other copies of the registry.
 func OthersDown(s *admin.Status) bool {
-	return len(s.Voters) == 1 && len(s.Copies) > 0 &&
+	return s.Quorum().Single() && len(s.Copies) > 0 &&
 		!slices.ContainsFunc(s.Copies, func(n admin.NodeRef) bool { return !isOffline(s, n) })
 }
 

@@ -24,11 +24,6 @@ func isOffline(s *admin.Status, n admin.NodeRef) bool {
 	return slices.Contains(s.Down, n) || slices.Contains(s.Former, n)
 }
 
-// cannotVote reports whether a voter has no working copy of the registry.
-func cannotVote(s *admin.Status, n admin.NodeRef) bool {
-	return slices.Contains(s.Faulty, n) || slices.Contains(s.Former, n)
-}
-
 // toRemove names a node in a command that removes it.
 func toRemove(s *admin.Status, ref admin.NodeRef) string {
 	shared := slices.ContainsFunc(s.Evidence.Nodes, func(n admin.Node) bool { return n.ID == ref.ID && n.NameShared }) ||

@@ -47,11 +47,6 @@ func otherSetting(s *admin.Status) string {
 		s.Node.Name, s.Setting, s.Scheme, s.Setting)
 }
 
-// registryFull reports whether the leader refuses what adds to the registry.
-func registryFull(s *admin.Status) bool {
-	return s.TightVoters > 0 && len(s.Voters)-s.TightVoters <= len(s.Voters)/2
-}
-
 func digestDiffers(d *admin.Digest) string {
 	if d == nil || len(d.Other) == 0 {
 		return ""

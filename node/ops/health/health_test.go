@@ -125,10 +125,10 @@ func TestHealthIsTheWorstFinding(t *testing.T) {
 		{"little room for the registry", func(s *admin.Status) { s.Room = "low" }, admin.HealthDegraded, []string{admin.ReasonRoom}},
 		{"little room on another node", func(s *admin.Status) { s.Tight = []admin.NodeRef{{Name: "n"}} }, admin.HealthDegraded, []string{admin.ReasonRoom}},
 		{"little room on two of five voters", func(s *admin.Status) {
-			s.Voters, s.Tight, s.TightVoters = make([]admin.NodeRef, 5), make([]admin.NodeRef, 2), 2
+			s.Voters, s.Tight, s.TightVoters = numbered(5), numbered(2), 2
 		}, admin.HealthDegraded, []string{admin.ReasonRoom}},
 		{"little room on most voters", func(s *admin.Status) {
-			s.Voters, s.Tight, s.TightVoters = make([]admin.NodeRef, 5), make([]admin.NodeRef, 3), 3
+			s.Voters, s.Tight, s.TightVoters = numbered(5), numbered(3), 3
 		}, admin.HealthUnavailable, []string{admin.ReasonRoom}},
 		{"a lost node that votes", func(s *admin.Status) { s.Absentees = []admin.NodeRef{{Name: "n"}} }, admin.HealthDegraded, []string{admin.ReasonVote}},
 		{"a resynced node", func(s *admin.Status) { s.PendingVoters = []admin.NodeRef{{Name: "n"}} }, admin.HealthDegraded, []string{admin.ReasonVotePending}},
@@ -208,4 +208,11 @@ func TestAStubIsNotReportedAsWhole(t *testing.T) {
 	if r.Assess(); r.State != admin.PartNotCopied {
 		t.Errorf("state %q", r.State)
 	}
+}
+
+func numbered(n int) (nodes []admin.NodeRef) {
+	for i := range n {
+		nodes = append(nodes, admin.NodeRef{ID: layout.NodeID{byte(i + 1)}})
+	}
+	return nodes
 }

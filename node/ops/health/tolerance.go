@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ func toleranceOn(s *admin.Status, v *layout.View, h hardware) admin.Tolerance {
 	}
 	drives, nodes := v.Tolerance(h.Hardware, limit)
 	registryDrives, registryNodes := registryTolerance(s, h.dataDisks), registryTolerance(s, h.Hosts)
-	if len(s.Voters) == 2 && len(countBy(s.Voters, h.dataDisks)) == 2 || s.Mirror != "" && !h.mirrorOnDataDisk {
+	if s.Quorum().Pair() && spansDomains(s.Voters, h.dataDisks) || s.Mirror != "" && !h.mirrorOnDataDisk {
 		registryDrives = max(registryDrives, 1)
 	}
 	return admin.Tolerance{Drives: min(drives, registryDrives), Nodes: min(nodes, registryNodes), DataDrives: drives}
@@ -74,25 +73,17 @@ func toleranceOn(s *admin.Status, v *layout.View, h hardware) admin.Tolerance {
 // registryTolerance returns how many disks or hosts can fail and leave the registry on another node,
 // given that of each node.
 func registryTolerance(s *admin.Status, domains map[layout.NodeID]string) int {
-	if len(s.Voters) == 1 && !OthersDown(s) && len(countBy(slices.Concat(s.Voters, s.Copies), domains)) > 1 {
+	if s.Quorum().Single() && !OthersDown(s) && spansDomains(slices.Concat(s.Voters, s.Copies), domains) {
 		return 1
 	}
-	working := slices.DeleteFunc(slices.Clone(s.Voters), func(n admin.NodeRef) bool { return cannotVote(s, n) })
-	majority := len(s.Voters)/2 + 1
-	return layout.FailuresTolerated(countBy(working, domains), max(0, len(working)-majority))
+	return s.Voting().Tolerance(domains)
 }
 
-// countBy returns how many of the nodes each domain has. A node whose domain is not known has its own.
-func countBy(nodes []admin.NodeRef, domains map[layout.NodeID]string) (counts []int) {
-	known := map[string]int{}
-	for _, n := range nodes {
-		if domain := domains[n.ID]; domain != "" {
-			known[domain]++
-		} else {
-			counts = append(counts, 1)
-		}
-	}
-	return slices.AppendSeq(counts, maps.Values(known))
+// spansDomains reports whether the nodes are in several domains. A node whose domain is not known has its own.
+func spansDomains(nodes []admin.NodeRef, domains map[layout.NodeID]string) bool {
+	return slices.ContainsFunc(nodes, func(n admin.NodeRef) bool {
+		return n != nodes[0] && (domains[n.ID] == "" || domains[n.ID] != domains[nodes[0].ID])
+	})
 }
 
 // leastSpare returns the number of chunks that the worst part can lose, if parts were counted.
@@ -111,7 +102,7 @@ func isUnreadable(s *admin.Status) bool {
 }
 
 func registryOnOneDrive(s *admin.Status) bool {
-	return len(s.Voters) == 1 && len(s.Copies) == 0 && s.Mirror == ""
+	return s.Quorum().Single() && len(s.Copies) == 0 && s.Mirror == ""
 }
 
 // FaultTolerance is the text that follows the label "Fault tolerance:".
@@ -153,7 +144,7 @@ func describeTolerance(s *admin.Status) string {
 	case onlySharedDiskIsFatal(s):
 	case s.Survives == layout.LevelNone.String() || t.DataDrives == 0:
 		return "none. A drive failure will lose data."
-	case t.Drives == 0 && len(s.Voters) > 2 && len(s.Faulty)+len(s.Former) > 0:
+	case t.Drives == 0 && s.Quorum().Redundant() && len(s.Faulty)+len(s.Former) > 0:
 		return "none. Another drive failure can leave the registry without a quorum."
 	case registryOnOneDrive(s) || t.Drives == 0:
 		return "none. A failure of the drive that holds the registry will lose data."
@@ -171,8 +162,9 @@ func describeTolerance(s *admin.Status) string {
 	if t.DataDrives > t.Drives {
 		text = append(text, fmt.Sprintf("The registry is the limit; the chunks alone tolerate %s.", words.Count(t.DataDrives, "drive failure")))
 	}
-	if len(s.Voters) == 2 || len(s.Voters) == 1 && t.Nodes > 0 {
-		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", cmp.Or(when(len(s.Voters) == 2, "a voter"), names(s.Voters))))
+	if s.Quorum().Pair() || s.Quorum().Single() && t.Nodes > 0 {
+		whose := cmp.Or(when(s.Quorum().Pair(), "a voter"), names(s.Voters))
+		text = append(text, fmt.Sprintf("If you lose the data directory of %s, you must recover the registry.", whose))
 	}
 	if s.AwaitingData != nil {
 		text = append(text, "That excludes the objects that were not restored.")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
@@ -57,10 +58,11 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		leader := cl.open.View.Ref(reg.Leader)
 		s.Leader = &leader
 	}
-	var voters []layout.NodeID
+	members := metadata.Voting(reg.Servers, nil)
+	admin.AddReports(members, nodes)
 	for _, server := range reg.Servers {
-		if server.Voter {
-			s.Voters, voters = append(s.Voters, cl.open.View.Ref(server.Node)), append(voters, server.Node)
+		if members.Votes(server.Node) {
+			s.Voters = append(s.Voters, cl.open.View.Ref(server.Node))
 		} else if server.Backs || server.Node == cl.cfg.Self && cl.holdsSecondCopy(topology) {
 			s.Copies = append(s.Copies, cl.open.View.Ref(server.Node))
 		}
@@ -71,8 +73,8 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	// whose loss leaves a majority of the voters. The limit is never lower than LevelDrive. Skip the limit if
 	// there is a single voter and other nodes have copies of the registry, because an operator can recover the
 	// registry from such a copy. The text from health.FaultTolerance tells the operator about this case.
-	if len(s.Voters) > 1 || len(s.Copies) == 0 {
-		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
+	if !members.Quorum().Single() || len(s.Copies) == 0 {
+		survives = min(survives, max(members.Survives(view), layout.LevelDrive))
 	}
 	s.Survives = survives.String()
 	for _, node := range admin.Present(nodes) {
@@ -97,7 +99,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		}
 		if admin.LittleRoom(node.Room) {
 			s.Tight = append(s.Tight, node.Ref())
-			if node.Role == admin.RoleVoter || node.Role == admin.RoleLeader {
+			if node.Role.Votes() {
 				s.TightVoters++
 			}
 		}
@@ -108,7 +110,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		if node.Damage != "" {
 			s.Damaged = append(s.Damaged, node.Ref())
 		}
-		if len(s.Voters) == 1 && s.Voters[0].ID == node.ID {
+		if members.Quorum().Single() && members.Votes(node.ID) {
 			s.Mirror, s.MirrorFault = node.Mirror, node.MirrorFault
 		}
 		if node.Fault != "" {
@@ -120,7 +122,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		if node.Outdated != "" {
 			s.Outdated = append(s.Outdated, node.Ref())
 		}
-		if node.StallSeconds > 0 && (node.Role == admin.RoleLeader || node.Role == admin.RoleVoter) {
+		if node.StallSeconds > 0 && node.Role.Votes() {
 			s.Slow = append(s.Slow, node.Ref())
 		}
 		if node.OtherHistory != "" {
@@ -161,16 +163,16 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	return s
 }
 
-// pendingVoters returns the nodes that must still get a vote. Those that cannot vote have other findings.
+// pendingVoters returns the nodes that must still get a vote, because a resync has left the registry with too few voters.
+// Those that cannot vote have other findings.
 func (cl *Cluster) pendingVoters(nodes []admin.Node) (refs []admin.NodeRef) {
-	var online []layout.NodeID
-	for _, n := range nodes {
-		if n.Alive && n.Damage == "" && n.Fault == "" && n.OtherHistory == "" && n.Outdated == "" {
-			online = append(online, n.ID)
-		}
+	if !slices.ContainsFunc(cl.open.Registry.Status().Servers, func(s metadata.Server) bool { return s.Generation > 1 }) {
+		return nil
 	}
-	pending, _ := cl.open.Registry.PendingVoters(online) // an unreadable registry has its own finding
-	for _, id := range pending {
+	applied, _ := cl.open.Registry.LocalMembers() // an unreadable registry has its own finding
+	members := metadata.FactsOf(applied.Members)
+	admin.AddReports(members, nodes)
+	for _, id := range members.PendingVoters() {
 		refs = append(refs, cl.open.View.Ref(id))
 	}
 	return refs
@@ -178,7 +180,7 @@ func (cl *Cluster) pendingVoters(nodes []admin.Node) (refs []admin.NodeRef) {
 
 // countNode adds a node to the counts and lists of the nodes that are up, down or retired.
 func countNode(s *admin.Status, node admin.Node) {
-	if node.Retired() && node.Role == admin.RoleVoter {
+	if node.Retired() && node.Role.Votes() {
 		s.Absentees = append(s.Absentees, node.Ref())
 	}
 	if node.IsFormer() {
@@ -205,7 +207,7 @@ func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	if cl.open.Registry.Knows(metadata.Version9) {
 		return view
 	}
-	return plan.WithoutMovingSlots(view)
+	return safety.WithoutMovingSlots(view)
 }
 
 // holdsSecondCopy reports whether the leader, if it is the only voter, relies on this node to store a second copy

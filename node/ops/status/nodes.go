@@ -36,9 +36,7 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 	nodes := fanout.Map(topology.Members, func(m metadata.Member) admin.Node {
 		member, alive := cl.cfg.Calls.Gossip.Member(m.ID)
 		node := admin.Node{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive, Role: role(reg, m.ID), Stores: []admin.Store{}}
-		if m.InMaintenance(now) {
-			node.MaintenanceUntil = m.MaintenanceUntil
-		}
+		node.MaintenanceUntil = topology.MaintenanceEnd(m.ID, now)
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
 				drive := plan.DescribeDrive(topology, s, slots[s.ID], driveState(alive, member, s.ID))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/plan"
@@ -29,11 +30,11 @@ func (cl *Cluster) confirmUnreadable(ctx context.Context, s *admin.Status, view 
 	if err != nil || len(tallies) == 0 {
 		return
 	}
-	safety := plan.Safety{
+	facts := plan.Facts{
 		Groups: view.Groups, Nodes: nodes, Tallies: tallies, ForgetsOrigins: !registry.Knows(metadata.Version9),
 		Parts: registry, Locate: cl.open.Background.Locate,
 	}
-	switch outlook, err := safety.Without(ctx, plan.Loss{}); {
+	switch outlook, err := facts.Without(ctx, safety.Loss{}); {
 	case err != nil:
 	case outlook.AllReadable && !s.PartsUncounted:
 		s.Groups.WithoutMargin, s.Groups.Unreadable = s.Groups.WithoutMargin+s.Groups.Unreadable, 0

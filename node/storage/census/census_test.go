@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/plan"
@@ -82,7 +83,7 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 
 // conclusions returns everything that the census and the safety checks of package plan compute from tallies.
 func conclusions(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
-	left := plan.ViewWithout(t.Groups, nodes, []layout.DriveID{{2}, {3}})
+	left := viewWithout(t.Groups, nodes, []layout.DriveID{{2}, {3}})
 	census := layout.Census{}
 	for _, tally := range tallies {
 		census.Add(tally)
@@ -151,7 +152,7 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	expired, cancel := context.WithCancel(ctx) // leaves no time to examine parts
 	cancel()
 	problems := func(count plan.PartCounter) int {
-		s, loss := r.safety(ctx, count), plan.Loss{Drives: []layout.DriveID{{2}, {3}}}
+		s, loss := r.safety(ctx, count), safety.Loss{Drives: []layout.DriveID{{2}, {3}}}
 		if examined, err := s.Without(ctx, loss); !examined.AllReadable || err != nil {
 			t.Errorf("with time to examine the parts: %+v, %v", examined, err)
 		}

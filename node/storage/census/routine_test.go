@@ -12,6 +12,7 @@ import (
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/test/testtier"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/metadata/metadatatest"
@@ -180,16 +181,16 @@ func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
 	return rows
 }
 
-func (r *routineRegistry) safety(ctx context.Context, count plan.PartCounter) plan.Safety {
+func (r *routineRegistry) safety(ctx context.Context, count plan.PartCounter) plan.Facts {
 	topology, _ := r.LocalTopology()
 	tallies, err := count(ctx)
 	r.must(err)
-	return plan.Safety{Groups: topology.Groups, Nodes: r.nodes, Tallies: tallies, Parts: r}
+	return plan.Facts{Groups: topology.Groups, Nodes: r.nodes, Tallies: tallies, Parts: r}
 }
 
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
-	view, drive := plan.ViewWithout(topology.Groups, r.nodes, nil), layout.DriveID{1}
+	view, drive := viewWithout(topology.Groups, r.nodes, nil), layout.DriveID{1}
 	change := func(state metadata.DriveStateRecord) func() error {
 		return func() error {
 			_, _, err := plan.EvaluateDriveChange(ctx, r.safety(ctx, plan.CounterFor(r, topology, drive, state)), topology, admin.StoreDecision{Store: drive}, state)
@@ -210,7 +211,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			return err
 		},
 		"check before a stop": func() error {
-			_, err := r.safety(ctx, r.PartTallies).Without(ctx, plan.Loss{Drives: []layout.DriveID{drive}})
+			_, err := r.safety(ctx, r.PartTallies).Without(ctx, safety.Loss{Drives: []layout.DriveID{drive}})
 			return err
 		},
 		"check before a drain":     change(metadata.DriveDraining),
@@ -285,4 +286,15 @@ func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, dri
 		return fmt.Errorf("the healer began %d passes, and the last one ended with %+v", records.passes, healed)
 	}
 	return nil
+}
+
+// viewWithout returns a view in which the drives that can be read are alive, except for those in gone.
+func viewWithout(groups []layout.Group, nodes []admin.Node, gone []layout.DriveID) *layout.View {
+	v := &layout.View{Groups: groups, Drives: map[layout.DriveID]layout.DriveStatus{}}
+	for _, node := range nodes {
+		for _, s := range node.Stores {
+			v.Drives[s.ID] = layout.DriveStatus{ID: s.ID, Node: node.ID, Alive: s.State != admin.StoreDown && !slices.Contains(gone, s.ID)}
+		}
+	}
+	return v
 }

@@ -109,13 +109,8 @@ func (dm *Manager) AwaitCopies(ctx context.Context, file string) error {
 
 // needsMirror reports whether the node is one of fewer than three voters. In doubt, it is.
 func needsMirror(servers []metadata.Server, self layout.NodeID) bool {
-	var voters []layout.NodeID
-	for _, s := range servers {
-		if s.Voter {
-			voters = append(voters, s.Node)
-		}
-	}
-	return len(voters) == 0 || len(voters) < 3 && slices.Contains(voters, self)
+	members := metadata.Voting(servers, nil)
+	return !members.Quorum().Known() || !members.Quorum().Redundant() && members.Votes(self)
 }
 
 // reach splits the secrets if it can, before it copies the backup, which otherwise takes them along.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/nodebackup"
@@ -167,11 +169,12 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	began, servers := time.Now(), c.cfg.Servers()
+	members := metadata.Voting(servers, nil)
 	responded := fanout.Map(servers, func(s metadata.Server) bool {
 		if s.Node == c.cfg.Self {
 			return true
 		}
-		if len(leases) == 0 && !s.Voter { // so that the cost of Confirm does not grow with the cluster
+		if len(leases) == 0 && !members.Votes(s.Node) { // so that the cost of Confirm does not grow with the cluster
 			return false
 		}
 		theirs, err := c.cfg.Ask(ctx, s.Node, leases)
@@ -184,19 +187,12 @@ func (c *Cluster) exchange(ctx context.Context, leases []nodebackup.Lease) reach
 
 // reachOf counts the servers that responded, by their index.
 func reachOf(servers []metadata.Server, responded func(int) bool) reach {
-	result, lead := everyNode, 0
-	for i, s := range servers {
-		if !responded(i) {
-			result = majority
-		}
-		if s.Voter && responded(i) {
-			lead++
-		} else if s.Voter {
-			lead--
-		}
-	}
-	if lead <= 0 {
+	members := metadata.Voting(servers, responded)
+	switch {
+	case !members.Quorum().Holds():
 		return minority
+	case slices.ContainsFunc(members, func(m safety.Member) bool { return !m.Online }):
+		return majority
 	}
-	return result
+	return everyNode
 }

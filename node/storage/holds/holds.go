@@ -26,7 +26,6 @@ package holds
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -123,10 +122,9 @@ func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struc
 // version hold again.
 func (h *Holds) HoldVersions(ctx context.Context, registry *metadata.Raft) error {
 	self := h.dir.Identity().Node
-	otherVoter := func(s metadata.Server) bool { return s.Voter && s.Node != self }
 	soleVoter := func() bool {
 		servers := registry.Status().Servers
-		return len(servers) > 0 && !slices.ContainsFunc(servers, otherVoter)
+		return len(servers) > 0 && !metadata.Voting(servers, nil).HasOtherVoter(self)
 	}
 	for h.dir.Identity().RestoreHold && soleVoter() {
 		err := registry.HoldVersions(ctx)

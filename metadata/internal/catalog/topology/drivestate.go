@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -76,15 +77,27 @@ func (t Topology) Store(id layout.DriveID) (Drive, bool) {
 	return Drive{}, false
 }
 
-// LeavingNodes returns an entry for each node that has drives. The value is true if the node is leaving, which
-// means that all of its drives are draining, out or dead. The leader avoids choosing leaving nodes as Raft voters.
-func LeavingNodes(t Topology) map[layout.NodeID]bool {
-	leaving := map[layout.NodeID]bool{}
+// NodeDuties sums up the states of the drives of each node that has any.
+func NodeDuties(t Topology) map[layout.NodeID]safety.Duty {
+	duties := map[layout.NodeID]safety.Duty{}
 	for _, s := range t.Stores {
-		others, any := leaving[s.Node]
-		leaving[s.Node] = (!any || others) && t.DriveState(s.ID).State != DriveIn
+		duty := t.DriveState(s.ID).State.Duty()
+		if others, found := duties[s.Node]; !found || duty < others {
+			duties[s.Node] = duty
+		}
 	}
-	return leaving
+	return duties
+}
+
+// Duty returns the state as the safety checks see it.
+func (s DriveStateRecord) Duty() safety.Duty {
+	switch s {
+	case DriveIn:
+		return safety.InService
+	case DriveDraining:
+		return safety.Draining
+	}
+	return safety.GivenUp
 }
 
 // SetDriveState sets the state of a drive. It returns ErrDriveStateChanged if d.Version is not the current version of that

@@ -35,6 +35,16 @@ func (t Topology) NodesInMaintenance(now time.Time) (nodes []layout.NodeID) {
 	return nodes
 }
 
+// MaintenanceEnd returns when the maintenance of a node ends, or zero if it is in none at a wall-clock time.
+func (t Topology) MaintenanceEnd(node layout.NodeID, now time.Time) time.Time {
+	for _, m := range t.Members {
+		if m.ID == node && m.InMaintenance(now) {
+			return m.MaintenanceUntil
+		}
+	}
+	return time.Time{}
+}
+
 // Maintenance starts, changes or ends the maintenance of a node.
 type Maintenance struct {
 	Node   layout.NodeID

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
@@ -15,19 +16,15 @@ import (
 // DesiredRole is the desired role of a member: whether an operator wants it to be a Raft voter. Desired roles are stored
 // in the registry, and the leader changes Raft's configuration to match them. See "Desired roles" in
 // metadata/DESIGN.md.
-type DesiredRole uint8
+type DesiredRole = safety.Role
 
-// These are the desired roles. The values are stored and must not change.
+// These are the desired roles.
 const (
-	DesiredNone   DesiredRole = 0 // no preference; the leader makes the member a voter if the cluster needs more voters
-	DesiredVote   DesiredRole = 1 // preferred as a voter over members with DesiredNone
-	DesiredNoVote DesiredRole = 2 // keeps a copy of the registry but does not vote
-	DesiredGone   DesiredRole = 3 // removed from the cluster, and cannot rejoin
+	DesiredNone   = safety.RoleNone
+	DesiredVote   = safety.RoleVote
+	DesiredNoVote = safety.RoleNoVote
+	DesiredGone   = safety.RoleGone
 )
-
-func (w DesiredRole) String() string {
-	return [...]string{"none", "vote", "no-vote", "gone"}[min(w, DesiredGone)]
-}
 
 // MemberRole is the desired role of one member.
 type MemberRole struct {
@@ -37,11 +34,11 @@ type MemberRole struct {
 
 func (w *MemberRole) Code(c *codec.Coder) {
 	c.Fixed(w.Node[:])
-	w.DesiredRole.Code(c)
+	CodeRole(&w.DesiredRole)(c)
 }
 
-func (w *DesiredRole) Code(c *codec.Coder) {
-	codec.Uint(c, w, DesiredGone)
+func CodeRole(role *DesiredRole) func(*codec.Coder) {
+	return func(c *codec.Coder) { codec.Uint(c, role, DesiredGone) }
 }
 
 // DesiredRoles holds the desired roles of all members. Version is the membership version, which increases with
@@ -67,7 +64,7 @@ func ReadDesiredRoles(rows pebble.Reader) (w DesiredRoles, err error) {
 		}
 		copy(node[:], k[1:])
 		var role DesiredRole
-		err := codec.Decode(v, role.Code)
+		err := codec.Decode(v, CodeRole(&role))
 		w.Of[node] = role
 		return err
 	})
@@ -102,7 +99,7 @@ func (x *SetDesiredRoles) Apply(m *Machine) (txn.Result, error) {
 		for _, w := range x.DesiredRoles {
 			err := m.Delete(desiredRoleKey(w.Node))
 			if w.DesiredRole != DesiredNone {
-				err = m.Put(desiredRoleKey(w.Node), w.DesiredRole.Code)
+				err = m.Put(desiredRoleKey(w.Node), CodeRole(&w.DesiredRole))
 			}
 			if err != nil {
 				return txn.Result{}, err

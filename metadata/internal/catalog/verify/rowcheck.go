@@ -380,7 +380,7 @@ func (k *rowCheck) desiredRole(key, value []byte) error {
 		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&version) })
 	}
 	var w topology.DesiredRole
-	return codec.Decode(value, w.Code)
+	return codec.Decode(value, topology.CodeRole(&w))
 }
 
 func (k *rowCheck) expiry(key, value []byte) error {
