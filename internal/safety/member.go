@@ -59,6 +59,7 @@ const (
 	NoFault     Fault = iota
 	CannotWrite       // its disk is full, has failed or has stalled
 	Silent            // it does not respond
+	NoRegistry        // its copy is being replaced, has diverged, or needs a newer release
 )
 
 // Works reports whether the member stores log entries. Only the vote of such a member counts.
@@ -112,4 +113,9 @@ func (ms Members) Voters() (ids []layout.NodeID) {
 // HasOtherVoter reports whether any node but the given one is a voter.
 func (ms Members) HasOtherVoter(id layout.NodeID) bool {
 	return slices.ContainsFunc(ms, func(m Member) bool { return m.Voter && m.ID != id })
+}
+
+// FailedVoters returns the IDs of the voters that do not work.
+func (ms Members) FailedVoters() []layout.NodeID {
+	return slices.DeleteFunc(slices.Clone(ms), Member.Works).Voters()
 }

@@ -74,11 +74,11 @@ func (ms Members) Tolerance(domains map[layout.NodeID]string) int {
 	return layout.FailuresTolerated(slices.AppendSeq(counts, maps.Values(known)), max(0, ms.Quorum().spare()))
 }
 
-// Survives returns the highest level at which the loss of one failure domain leaves a majority of the voters.
+// Survives returns the highest level at which the loss of one failure domain leaves a majority of the voters working.
 // view gives the nodes' zones.
 func (ms Members) Survives(view *layout.View) layout.Level {
-	q := ms.Quorum()
-	return view.NodesSurvive(ms.Voters(), q.voters-q.Needed())
+	working := slices.DeleteFunc(slices.Clone(ms), func(m Member) bool { return !m.Works() })
+	return view.NodesSurvive(working.Voters(), ms.Quorum().spare())
 }
 
 // hasOneCopy reports whether the only voter works without any of the other members. It then refuses writes, unless it has a mirror.

@@ -9,7 +9,7 @@ import (
 func TestAMajorityOfVotersLimitsWhatIsSurvived(t *testing.T) {
 	for zones, want := range map[string]layout.Level{
 		"a": layout.LevelNone, "ab": layout.LevelNone, "abc": layout.LevelZone, "aab": layout.LevelNode,
-		"ab-": layout.LevelZone, "abcd-": layout.LevelZone,
+		"ab-": layout.LevelNone, "abc--": layout.LevelNone, "aabc-": layout.LevelNode, "abcd-": layout.LevelZone,
 	} {
 		view, members := &layout.View{Nodes: map[layout.NodeID]layout.NodeState{}}, Members{}
 		for i, zone := range zones {

@@ -81,6 +81,8 @@ func (ms Members) judgeStop() Verdict {
 			switch m.Fault {
 			case CannotWrite:
 				v = v.refuse(AllowDowntime, "the registry cannot be written to disk on: %s", m.name())
+			case NoRegistry:
+				v = v.refuse(AllowDowntime, "node %s has no usable copy of the registry", m.name())
 			case Silent:
 				v = v.refuse(AllowDowntime, "node %s is not responding", m.name())
 			}

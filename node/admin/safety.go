@@ -54,6 +54,8 @@ func (n Node) registryFault() safety.Fault {
 		return safety.CannotWrite
 	case n.AppliedIndex == nil:
 		return safety.Silent
+	case n.Damage != "" || n.OtherHistory != "" || n.Outdated != "":
+		return safety.NoRegistry
 	}
 	return safety.NoFault
 }
@@ -97,7 +99,7 @@ func (s *Status) Voting() safety.Members {
 	members := make(safety.Members, len(s.Voters))
 	for i, n := range s.Voters {
 		members[i] = safety.Member{ID: n.ID, Name: n.Name, Voter: true, LowSpace: slices.Contains(s.Tight, n)}
-		members[i].Online = !slices.Contains(s.Faulty, n) && !slices.Contains(s.Former, n)
+		members[i].Online = !slices.Contains(s.CannotVote, n)
 	}
 	return members
 }

@@ -31,6 +31,8 @@ type Status struct {
 	Leader *NodeRef  `json:"leader"` // null while none is known
 	Term   uint64    `json:"term"`
 	Voters []NodeRef `json:"voters"`
+	// CannotVote are the voters that store no log entries, for example because they are offline or their disk is full.
+	CannotVote []NodeRef `json:"cannot_vote,omitempty"`
 	// Copies are the non-voters that also have every acknowledged change.
 	Copies []NodeRef `json:"registry_copies,omitempty"`
 	// Alone says that client writes are refused, because one of two nodes is offline or its registry lags.

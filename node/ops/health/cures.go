@@ -84,8 +84,11 @@ func goOnWithoutData(s *admin.Status) [][]string {
 
 // recoverQuorum adds the preview of a recovery if too many voters are down for an election.
 func recoverQuorum(s *admin.Status) [][]string {
-	up := slices.DeleteFunc(slices.Clone(s.Voters), func(n admin.NodeRef) bool { return isOffline(s, n) })
-	if len(s.Voters) == 0 || len(up) > len(s.Voters)/2 || s.DataDir == "" {
+	voters := s.Voting()
+	for i, n := range s.Voters {
+		voters[i].Online = !isOffline(s, n) // one that runs needs no recovery, whatever its fault
+	}
+	if q := voters.Quorum(); !q.Known() || q.Holds() || s.DataDir == "" {
 		return askDoctor(s)
 	}
 	return append(askDoctor(s), []string{"partctl", "registry", "recover", "--data-dir", s.DataDir})

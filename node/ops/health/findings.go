@@ -319,11 +319,12 @@ var findings = []finding{
 	{
 		code: admin.ReasonRoom, health: admin.HealthDegraded, severity: admin.SeverityWarning, alertAfter: 10 * time.Minute,
 		means: "the named nodes are low on disk space for the registry",
-		risk:  "uploads will be refused when most voters are low on space",
-		do:    "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), or move `data_dir` to a dedicated drive",
+		risk: "uploads will be refused when most voters are low on space. A voter without any space cannot vote, " +
+			"so fewer other voters can fail before all reads and writes are refused",
+		do: "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), or move `data_dir` to a dedicated drive",
 		found: func(s *admin.Status) string {
 			return when(s.Quorum().MayGrow() && (len(s.Tight) > 0 || admin.LittleRoom(s.Room)),
-				"low disk space for the registry on: "+cmp.Or(names(s.Tight), s.Node.Name))
+				"low disk space for the registry on: "+cmp.Or(names(s.Tight), s.Node.Name)+quorumWarning(s, s.Tight))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Tight },
 	},

@@ -144,7 +144,9 @@ func describeTolerance(s *admin.Status) string {
 	case onlySharedDiskIsFatal(s):
 	case s.Survives == layout.LevelNone.String() || t.DataDrives == 0:
 		return "none. A drive failure will lose data."
-	case t.Drives == 0 && s.Quorum().Redundant() && len(s.Faulty)+len(s.Former) > 0:
+	case !s.Quorum().Holds() && len(s.CannotVote) > 0:
+		return "none. The registry has no quorum; these voters cannot vote: " + labelsOf(s, s.CannotVote) + "."
+	case t.Drives == 0 && s.Quorum().Redundant() && len(s.CannotVote) > 0:
 		return "none. Another drive failure can leave the registry without a quorum."
 	case registryOnOneDrive(s) || t.Drives == 0:
 		return "none. A failure of the drive that holds the registry will lose data."
@@ -191,4 +193,11 @@ func toleranceDescribe(t admin.Tolerance, widest string) string {
 		return fmt.Sprintf("%s, %s or 1 %s.", drives, nodes, widest)
 	}
 	return drives + " or " + nodes + "."
+}
+
+// quorumWarning says what is left of the quorum, if one of the nodes is a voter that cannot vote.
+func quorumWarning(s *admin.Status, nodes []admin.NodeRef) string {
+	q := s.Quorum()
+	return when(slices.ContainsFunc(nodes, func(n admin.NodeRef) bool { return slices.Contains(s.CannotVote, n) }),
+		fmt.Sprintf("; only %d of %d voters can vote, and the quorum needs %d", q.Working(), q.Size(), q.Needed()))
 }

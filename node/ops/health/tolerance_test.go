@@ -1,6 +1,7 @@
 package health
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -23,11 +24,13 @@ func TestFaultTolerance(t *testing.T) {
 		{"two nodes", 1, []byte{1, 2}, 1, func(s *admin.Status) { s.Voters[0].Name, s.Copies = "node1", make([]admin.NodeRef, 1) },
 			"1 drive or 1 node. If you lose the data directory of node1, you must recover the registry."},
 		{"three nodes", 2, six[:3], 3, nil, "1 drive or 1 node."},
-		{"a voter's registry has failed", 2, six[:3], 3, func(s *admin.Status) { s.Voters[0].Name, s.Faulty = "node1", s.Voters[:1] },
+		{"a voter's registry has failed", 2, six[:3], 3, func(s *admin.Status) { s.Voters[0].Name, s.CannotVote = "node1", s.Voters[:1] },
 			"none. Another drive failure can leave the registry without a quorum."},
 		{"three nodes of two drives", 4, []byte{1, 1, 2, 2, 3, 3}, 3, nil,
 			"1 drive or 1 node. The registry is the limit; the chunks alone tolerate 2 drive failures."},
 		{"five nodes", 4, []byte{1, 1, 2, 3, 4, 5}, 5, nil, "2 drives or 1 node."},
+		{"two of five voters are lost", 2, six[:3], 5, func(s *admin.Status) { s.CannotVote = s.Voters[3:] },
+			"none. Another drive failure can leave the registry without a quorum."},
 		{"six nodes", 4, six, 5, nil, "2 drives or 2 nodes."},
 		{"six nodes in zones", 4, six, 5, func(s *admin.Status) { s.Survives = "zone" }, "2 drives, 2 nodes or 1 zone."},
 		{"one is down", 4, []byte{1, 2, 3, 4, 5, 0}, 5, nil, "1 drive or 1 node."},
@@ -47,12 +50,21 @@ func TestFaultTolerance(t *testing.T) {
 			g.Slots, v.Drives[id] = append(g.Slots, id), layout.DriveStatus{ID: id, Node: layout.NodeID{node}, Alive: node > 0, Writable: node > 0}
 		}
 		v.Groups = []layout.Group{g}
-		s := admin.Status{Groups: admin.CountGroups(v), Survives: min(v.Survives(), layout.LevelNode).String(), Voters: make([]admin.NodeRef, tc.voters)}
+		s := admin.Status{Groups: admin.CountGroups(v), Survives: min(v.Survives(), layout.LevelNode).String(), Voters: numbered(tc.voters)}
 		if tc.change != nil {
 			tc.change(&s)
 		}
 		if CountTolerance(&s, v); FaultTolerance(&s) != tc.want {
 			t.Errorf("%s: %q, want %q", tc.name, FaultTolerance(&s), tc.want)
 		}
+	}
+}
+
+func TestAFullSystemDiskWarnsAboutTheQuorum(t *testing.T) {
+	s := admin.Status{Leader: &admin.NodeRef{}, Groups: admin.GroupCounts{Total: 1}, Voters: numbered(3)}
+	s.Tight, s.CannotVote = s.Voters[2:], s.Voters[2:]
+	Assess(&s)
+	if r := s.Reasons[0]; r.Code != admin.ReasonRoom || !strings.Contains(r.Message, "only 2 of 3 voters can vote, and the quorum needs 2") {
+		t.Errorf("%+v", r)
 	}
 }

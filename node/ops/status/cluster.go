@@ -67,6 +67,9 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 			s.Copies = append(s.Copies, cl.open.View.Ref(server.Node))
 		}
 	}
+	for _, id := range members.FailedVoters() {
+		s.CannotVote = append(s.CannotVote, cl.open.View.Ref(id))
+	}
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
 	// `survives` is the largest kind of failure domain, such as a drive, node or zone, whose loss the stored
 	// chunks tolerate. The cluster also needs a Raft majority, so limit that value to the largest kind of domain
