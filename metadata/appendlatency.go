@@ -17,6 +17,9 @@ type appendLatency struct {
 	run     appendRun                     // the latest successful appends that all took at least verySlowAppend
 }
 
+// StalledAfter is how long log appends must take before their server does not count as a working voter.
+const StalledAfter = 3 * time.Second
+
 // verySlowAppend is the duration from which an append counts towards an appendRun.
 const verySlowAppend = 200 * time.Millisecond
 

@@ -171,6 +171,9 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 			s.CaughtUp = s.Online && a.index >= recent
 			s.CannotLead = r.transferBlocked(server.ID, a.index)
 		}
+		if s.Online && (s.freeSpace == spaceNone || s.ID != r.cfg.Node && s.latency >= StalledAfter) {
+			s.Fault = safety.CannotWrite
+		}
 		s.LowSpace = s.Online && s.freeSpace != spaceEnough
 		return s
 	}), nil

@@ -6,17 +6,19 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// parse builds server states from letters: V is a voter, N a non-voter that has caught up, and L a lagging
-// non-voter. Lowercase letters are unresponsive servers. The first server is the leader.
-func parse(s string) (servers Members) {
-	for i, c := range s {
-		upper := strings.ToUpper(string(c))
-		servers = append(servers, Member{
-			ID: nodeID(i + 1), Voter: upper == "V",
-			Online: upper == string(c), CaughtUp: upper == string(c) && upper != "L",
-		})
+// parse builds members from letters: V is a voter, N a non-voter that has caught up, and L a lagging non-voter. F is a voter
+// with a full disk, and T one that is low on space. Lowercase letters are offline. The first member is the leader.
+func parse(letters string) (ms Members) {
+	for i, c := range letters {
+		kind := strings.ToUpper(string(c))
+		m := Member{ID: nodeID(i + 1), Voter: strings.Contains("VFT", kind), Online: kind == string(c), LowSpace: c == 'F' || c == 'T'}
+		m.CaughtUp = m.Online && kind != "L"
+		if c == 'F' {
+			m.Fault = CannotWrite
+		}
+		ms = append(ms, m)
 	}
-	return servers
+	return ms
 }
 
 func nodeID(n int) layout.NodeID { return layout.NodeID{byte(n)} }

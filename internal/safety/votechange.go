@@ -3,6 +3,7 @@ package safety
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 )
@@ -74,6 +75,8 @@ func (x VoteChange) judge(c Cluster) Verdict {
 	}
 	if i := ms.index(x.takesOver()); i >= 0 {
 		switch m := ms[i]; {
+		case !m.Voter && m.Fault == CannotWrite:
+			return refuse(NoOverride, "the registry cannot be written to disk on: %s", m.name())
 		case !m.Voter && !m.CaughtUp:
 			return refuse(NoOverride, "node %s has not caught up", m.name())
 		case x.Verb == Replace && (m.Voter || m.ID == x.Node):
@@ -101,7 +104,7 @@ func (x VoteChange) judgeOutcome(before, after Members) Verdict {
 	case after.Votes(x.Node) && after.replacementCatchingUp():
 		return refuse(NoOverride, "the member that would replace node %s as a voter has not caught up yet; try again later", name)
 	case after.Votes(x.Node):
-		return refuse(NoOverride, "without node %s, too few voters are online for a majority; start the offline voters first", name)
+		return refuse(NoOverride, "without node %s, too few voters work for a majority%s", name, before.describeFailed())
 	case x.Verb == Replace && left < had:
 		return refuse(NoOverride, "no non-voter has caught up; try again later, or add a node")
 	}
@@ -115,11 +118,25 @@ func (x VoteChange) judgeRisk(before Members, course []Members) Verdict {
 	switch {
 	case left.Holds() && before.survivesMaintenance() && !after.survivesMaintenance():
 		return refuse(Force, "the quorum would depend on a node in maintenance; end the maintenance first")
-	case x.Verb == Promote:
+	case had.MayGrow() && !left.MayGrow():
+		return refuse(Force, "too many of the voters would be low on disk space for the registry, so uploads would be refused")
 	case left.voters < had.voters && !left.Redundant():
 		return refuse(Force, "it would leave %d of %d voters, too few to survive a node failure", left.voters, had.voters)
-	case left.spare() <= 0 && left.spare() < had.spare():
-		return refuse(Force, "of the %d remaining voters only %d are online, so one more failure would lose the quorum", left.voters, left.working)
+	case left.spare() <= 0 && (left.spare() < had.spare() || had.Redundant() && left.working < had.working):
+		return refuse(Force, "of the %d remaining voters only %d can vote, so one more failure would lose the quorum%s",
+			left.voters, left.working, before.describeFailed())
 	}
 	return Verdict{}
+}
+
+// describeFailed names the voters that do not work, as the end of a reason.
+func (ms Members) describeFailed() string {
+	var names []string
+	for _, id := range ms.FailedVoters() {
+		names = append(names, ms[ms.index(id)].name())
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; these voters are offline or cannot write to disk: " + strings.Join(names, ", ")
 }

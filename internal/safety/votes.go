@@ -113,10 +113,12 @@ func (ms Members) replacementCatchingUp() bool {
 }
 
 // isCandidate reports whether the member can keep or take a vote.
-func (m Member) isCandidate() bool { return m.mayVote() && (m.Voter || m.CaughtUp) }
+func (m Member) isCandidate() bool { return m.mayVote() && (m.Voter || m.CaughtUp && m.Works()) }
 
 // dependable reports whether the member is expected to work. A drained node that is offline may only be restarting.
-func (m Member) dependable() bool { return (m.Works() || m.Duty == Draining) && !m.InMaintenance }
+func (m Member) dependable() bool {
+	return (m.Works() || m.Duty == Draining && !m.Online) && !m.InMaintenance
+}
 
 // wanted reports for each member whether it should be a voter.
 func (ms Members) wanted(leader layout.NodeID) []bool {
@@ -138,7 +140,7 @@ func (ms Members) wanted(leader layout.NodeID) []bool {
 // claim ranks the member's claim to a vote. The lowest value is the strongest.
 func (m Member) claim(leader layout.NodeID) int {
 	stays := m.Duty == InService && (m.Voter || !m.InMaintenance)
-	return rank(m.Role == RoleVote, stays, m.Voter && m.dependable(), m.Duty == InService, m.Voter, m.ID == leader, m.Works())
+	return rank(m.Role == RoleVote, stays, m.Voter && m.dependable(), m.Duty == InService, m.Voter, m.Works(), !m.LowSpace, m.ID == leader)
 }
 
 // inOrder returns the positions of the members, sorted by key. Members with equal keys stay in order.

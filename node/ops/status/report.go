@@ -116,7 +116,7 @@ func (cl *Cluster) Own() Report {
 	if s.Mirror = reg.Mirror; reg.MirrorFault != nil {
 		s.MirrorFault = reg.MirrorFault.Error()
 	}
-	s.RegistryStalled = reg.Appending >= view.StalledAfter
+	s.RegistryStalled = reg.Appending >= metadata.StalledAfter
 	if reg.Appending >= view.OfflineAfter {
 		s.Fault = "the drive of the data directory is not responding"
 	}
