@@ -50,7 +50,7 @@ func (c MembersChange) Judge(members safety.Members, leader layout.NodeID) ([]sa
 	v := safety.Judge(safety.Cluster{Members: members, Leader: leader}, change)
 	switch {
 	case v.Allows(c.Force):
-		return change.Roles(), nil
+		return change.Simplified(members).Roles(), nil
 	case v.Answer == safety.Invalid:
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, v.Problem())
 	}

@@ -287,7 +287,6 @@ func (m *memberChange) decide(ctx context.Context, c *admin.Client, l admin.Memb
 	if change.Node, err = findMember(l, node, m.verb == metadata.MembersReset); err != nil {
 		return m.noMember(ctx, c, l, node, err)
 	}
-	change = withoutVoteToGive(l, change)
 	name := terminal.Word(nameOf(l, change.Node))
 	if m.yes {
 		if err := c.ChangeMembers(ctx, change); err != nil {
@@ -327,22 +326,6 @@ func (m *memberChange) noMember(ctx context.Context, c *admin.Client, l admin.Me
 			fmt.Fprintln(w, "Nothing was done. To proceed, add --yes.")
 		}
 	})
-}
-
-// withoutVoteToGive turns the replacement of a member that has no vote into its removal, if the
-// new node has got a vote automatically. That happens to the third member of a cluster of two.
-// Going from two voters back to one needs no --force: two survive no failure either.
-func withoutVoteToGive(l admin.MemberList, c metadata.MembersChange) metadata.MembersChange {
-	voters := map[layout.NodeID]bool{}
-	for _, m := range l.Members {
-		if m.Role != admin.RoleNonvoter {
-			voters[m.ID] = true
-		}
-	}
-	if c.Verb == metadata.MembersReplace && !voters[c.Node] && c.By != c.Node && (voters[c.By] || len(l.Members) == 3) {
-		c.Verb, c.By, c.Force = metadata.MembersRemove, layout.NodeID{}, c.Force || len(voters) <= 2
-	}
-	return c
 }
 
 // nameOf is what an operator calls a member.

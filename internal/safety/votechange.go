@@ -51,6 +51,15 @@ func (x VoteChange) Roles() []Assignment {
 	return []Assignment{{x.Node, RoleGone}}
 }
 
+// Simplified turns a replacement into a removal if there is no vote to pass on. The new node may have got one when it
+// joined, or the old one may be the third member of a cluster of two.
+func (x VoteChange) Simplified(ms Members) VoteChange {
+	if x.Verb == Replace && (ms.Votes(x.By) || !ms.Votes(x.Node) && len(ms) == 3) {
+		return VoteChange{Verb: Remove, Node: x.Node}
+	}
+	return x
+}
+
 // takesOver returns the node that must be a voter after the change, or zero.
 func (x VoteChange) takesOver() layout.NodeID {
 	if x.Verb == Promote {
@@ -73,14 +82,16 @@ func (x VoteChange) judge(c Cluster) Verdict {
 			return invalid("node %s is not a member", id)
 		}
 	}
+	if x.By == x.Node {
+		return invalid("a node cannot replace itself")
+	}
+	x = x.Simplified(ms)
 	if i := ms.index(x.takesOver()); i >= 0 {
 		switch m := ms[i]; {
 		case !m.Voter && m.Fault == CannotWrite:
 			return refuse(NoOverride, "the registry cannot be written to disk on: %s", m.name())
 		case !m.Voter && !m.CaughtUp:
 			return refuse(NoOverride, "node %s has not caught up", m.name())
-		case x.Verb == Replace && (m.Voter || m.ID == x.Node):
-			return invalid("node %s is already a voter", m.name())
 		}
 	}
 	changed := slices.Clone(ms)
@@ -120,7 +131,7 @@ func (x VoteChange) judgeRisk(before Members, course []Members) Verdict {
 		return refuse(Force, "the quorum would depend on a node in maintenance; end the maintenance first")
 	case had.MayGrow() && !left.MayGrow():
 		return refuse(Force, "too many of the voters would be low on disk space for the registry, so uploads would be refused")
-	case left.voters < had.voters && !left.Redundant():
+	case left.voters < had.voters && !left.Redundant() && (had.Redundant() || before.Votes(x.Node)):
 		return refuse(Force, "it would leave %d of %d voters, too few to survive a node failure", left.voters, had.voters)
 	case left.spare() <= 0 && (left.spare() < had.spare() || had.Redundant() && left.working < had.working):
 		return refuse(Force, "of the %d remaining voters only %d can vote, so one more failure would lose the quorum%s",

@@ -324,7 +324,10 @@ func TestUnsafeDecisionsAreRefused(t *testing.T) {
 		{"replace by any member that is ready", "VVvN", VoteChange{Verb: Replace, Node: node(3)}, "safe"},
 		{"replace, no member ready", "VVVVvL", VoteChange{Verb: Replace, Node: node(5)}, "refused"},
 		{"replace by one that lags", "VVVL", VoteChange{Verb: Replace, Node: node(2), By: node(4)}, "refused"},
-		{"replace by a voter", "VVVVV", VoteChange{Verb: Replace, Node: node(2), By: node(3)}, "invalid"},
+		{"replace by a voter", "VVVVV", VoteChange{Verb: Replace, Node: node(2), By: node(3)}, "safe"},
+		{"replace by a node that got a vote when it joined", "VVvVV", VoteChange{Verb: Replace, Node: node(3), By: node(5)}, "safe"},
+		{"replace one of two nodes", "VnV", VoteChange{Verb: Replace, Node: node(2), By: node(3)}, "safe"},
+		{"the third member of a cluster of two", "VnV", VoteChange{Verb: Remove, Node: node(2)}, "safe"},
 		{"replace by itself", "VVVN", VoteChange{Verb: Replace, Node: node(4), By: node(4)}, "invalid"},
 		{"replace by a stranger", "VVV", VoteChange{Verb: Replace, Node: node(2), By: node(9)}, "invalid"},
 	}

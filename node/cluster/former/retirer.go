@@ -92,7 +92,7 @@ func (r *Retirer) retire(ctx context.Context, id layout.NodeID) error {
 		return err
 	}
 	// The registry gives the vote to another member before it removes this one, and refuses if that endangers the quorum.
-	change := metadata.MembersChange{Verb: metadata.MembersRemove, Node: id, Version: members.Version, Force: leavesPair(members, id)}
+	change := metadata.MembersChange{Verb: metadata.MembersRemove, Node: id, Version: members.Version}
 	if err := r.Registry.ChangeMembers(ctx, change); err != nil {
 		return fmt.Errorf("remove the member: %w", err)
 	}
@@ -175,15 +175,4 @@ func find(nodes []admin.Node, id layout.NodeID) admin.Node {
 // stays reports whether a node is a member that is not being removed.
 func stays(members metadata.Members, id layout.NodeID) bool {
 	return slices.ContainsFunc(members.Members, func(m metadata.RaftMember) bool { return m.Node == id && m.DesiredRole != metadata.DesiredGone })
-}
-
-// leavesPair reports whether id has no vote, and the only other members are two voters. They vote together only because id
-// makes a third member. Going back to one voter needs Force, although two survive no failure either.
-func leavesPair(members metadata.Members, id layout.NodeID) bool {
-	for _, m := range members.Members {
-		if mustVote := m.Node != id; m.Voter != mustVote {
-			return false
-		}
-	}
-	return len(members.Members) == 3
 }
