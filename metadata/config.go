@@ -130,6 +130,10 @@ type Config struct {
 	// Default 1s.
 	MembersInterval time.Duration
 
+	// OutGrace returns how long a member whose drives are all out or dead must be offline before it no longer counts
+	// towards the number of voters. Default 10m.
+	OutGrace func() time.Duration
+
 	// MarksInterval is how often this node saves the applied index and term of each other voter. These values,
 	// called marks, reveal a voter whose directory was rolled back (see marks.go). They cannot reveal the loss of
 	// entries that the voter acknowledged after the last save. Default 10s.
@@ -253,6 +257,9 @@ func (c Config) withDefaults() Config {
 	c.CommitTimeout = cmp.Or(c.CommitTimeout, 5*time.Millisecond)
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 5*time.Second)
 	c.TickInterval = cmp.Or(c.TickInterval, 10*time.Second)
+	if c.OutGrace == nil {
+		c.OutGrace = func() time.Duration { return 10 * time.Minute }
+	}
 	c.MembersInterval = cmp.Or(c.MembersInterval, time.Second)
 	c.DigestInterval = cmp.Or(c.DigestInterval, 10*time.Minute)
 	c.MarksInterval = cmp.Or(c.MarksInterval, 10*time.Second)

@@ -103,6 +103,12 @@ func (r *Raft) LocalMembers() (m Members, err error) {
 		m, err = readMembers(rows)
 		return err
 	})
+	top, _ := r.LocalTopology()
+	facts, duties := FactsOf(m.Members), topology.NodeDuties(top)
+	for i := range facts {
+		facts[i].Duty = duties[facts[i].ID]
+	}
+	m.Settled = facts.Settled()
 	return m, err
 }
 
@@ -134,7 +140,6 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 		m.Members = append(m.Members, member)
 		delete(roles.Of, member.Node)
 	}
-	m.Settled = FactsOf(m.Members).Settled()
 	for node, role := range roles.Of {
 		if role == DesiredGone {
 			m.Removed = append(m.Removed, node)

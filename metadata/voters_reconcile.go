@@ -168,6 +168,7 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 		} else {
 			a, err := r.termRounds(codec.ServerOf(server.ID)).join(ctx)
 			s.Online, s.Applied, s.freeSpace, s.latency = err == nil, a.index, a.freeSpace, a.latency
+			s.LongOffline = !s.Online && r.silentFor(codec.ServerOf(server.ID)) >= r.cfg.OutGrace()
 			s.CaughtUp = s.Online && a.index >= recent
 			s.CannotLead = r.transferBlocked(server.ID, a.index)
 		}
@@ -177,4 +178,15 @@ func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 		s.LowSpace = s.Online && s.freeSpace != spaceEnough
 		return s
 	}), nil
+}
+
+// silentFor returns for how long a server has not responded to this leader.
+func (r *Raft) silentFor(server codec.Server) time.Duration {
+	r.lead.mu.Lock()
+	led := r.cfg.elapsed() - r.lead.since
+	r.lead.mu.Unlock()
+	if at, _ := r.contacts.last(server); !at.IsZero() {
+		return min(led, time.Since(at))
+	}
+	return led
 }

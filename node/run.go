@@ -141,7 +141,8 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock) (*met
 		CacheBytes: n.cfg.registryCache(doctor.Memory()), Mirrors: n.drives.Mirrors(n.mirrorStalled),
 		SteppedDown: func(reason string) { n.events.Record(metadata.EventSteppedDown, layout.DriveID{}, reason) },
 		Shortfall:   shortfalls.Notice, SnapshotInstalled: shortfalls.Missed,
-		Now: clusterClock.Now, Busy: n.busy, DriveBusy: n.drives.DataDirBusy, Observe: n.instruments.RegistryObserver(), Logger: n.log,
+		OutGrace: n.pace.outGrace.Get,
+		Now:      clusterClock.Now, Busy: n.busy, DriveBusy: n.drives.DataDirBusy, Observe: n.instruments.RegistryObserver(), Logger: n.log,
 	}, n.peerServer.RaftListener(), n.drives.FirstDrive())
 	if registry != nil {
 		n.onClose(closeData, registry.Close)

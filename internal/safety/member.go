@@ -41,6 +41,7 @@ type Member struct {
 	Duty  Duty
 
 	Online        bool // its process runs
+	LongOffline   bool // it has been offline for out_grace
 	Fault         Fault
 	LowSpace      bool // it has too little free space for the registry to grow
 	InMaintenance bool // it may stop at any time
@@ -64,6 +65,9 @@ const (
 
 // Works reports whether the member stores log entries. Only the vote of such a member counts.
 func (m Member) Works() bool { return m.Online && m.Fault == NoFault }
+
+// lost reports whether the member is offline and not expected back.
+func (m Member) lost() bool { return !m.Online && m.Duty == GivenUp && !m.InMaintenance }
 
 func (m Member) mayVote() bool { return m.Role == RoleNone || m.Role == RoleVote }
 

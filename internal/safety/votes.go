@@ -45,7 +45,16 @@ func VotersFor(members int) int {
 	return 1
 }
 
-func (ms Members) target() int { return VotersFor(ms.count(Member.mayVote)) }
+// target returns how many voters there should be. Five shrink to three once the other members are lost, because three
+// working voters of five tolerate no failure. Three never shrink.
+func (ms Members) target() int {
+	members := ms.count(Member.mayVote)
+	remaining := ms.count(func(m Member) bool { return m.mayVote() && (!m.lost() || !m.LongOffline) })
+	if remaining <= 3 {
+		return min(VotersFor(members), 3)
+	}
+	return VotersFor(members)
+}
 
 // NextStep returns the leader's next step. Its kind is NoStep if none is needed, or if the needed ones must wait.
 //
@@ -140,7 +149,7 @@ func (ms Members) wanted(leader layout.NodeID) []bool {
 // claim ranks the member's claim to a vote. The lowest value is the strongest.
 func (m Member) claim(leader layout.NodeID) int {
 	stays := m.Duty == InService && (m.Voter || !m.InMaintenance)
-	return rank(m.Role == RoleVote, stays, m.Voter && m.dependable(), m.Duty == InService, m.Voter, m.Works(), !m.LowSpace, m.ID == leader)
+	return rank(m.Role == RoleVote && !m.lost(), stays, m.Voter && m.dependable(), m.Duty == InService, m.Voter, m.Works(), !m.LowSpace, m.ID == leader)
 }
 
 // inOrder returns the positions of the members, sorted by key. Members with equal keys stay in order.
@@ -192,7 +201,7 @@ func (ms Members) Settled() bool {
 	if slices.ContainsFunc(ms, func(m Member) bool { return m.Role == RoleGone || m.Role == RoleNoVote && m.Voter }) {
 		return false
 	}
-	waits := slices.ContainsFunc(ms, func(m Member) bool { return m.Role == RoleVote && !m.Voter })
+	waits := slices.ContainsFunc(ms, func(m Member) bool { return m.Role == RoleVote && !m.Voter && m.Duty != GivenUp })
 	chosen := ms.count(func(m Member) bool { return m.Role == RoleVote && m.Voter })
 	return ms.Quorum().voters%2 == 1 && (!waits || chosen >= ms.target())
 }

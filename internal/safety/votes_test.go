@@ -226,13 +226,7 @@ func TestVotesLeaveWithTheirNodes(t *testing.T) {
 		for _, i := range tc.leaves {
 			servers[i-1].Duty = GivenUp
 		}
-		var got []int
-		for i, s := range simulateSteps(servers, servers[0].ID) {
-			if s.Voter {
-				got = append(got, i+1)
-			}
-		}
-		if !slices.Equal(got, tc.want) {
+		if got := votersAfterSteps(servers); !slices.Equal(got, tc.want) {
 			t.Errorf("%s, %v leave: voters %v, want %v", tc.members, tc.leaves, got, tc.want)
 		}
 	}
@@ -259,13 +253,7 @@ func TestVotesDoNotMakeAMaintenanceUnsafe(t *testing.T) {
 			}
 			servers[i].InMaintenance = slices.Contains(tc.maintenance, i+1)
 		}
-		var got []int
-		for i, s := range simulateSteps(servers, servers[0].ID) {
-			if s.Voter {
-				got = append(got, i+1)
-			}
-		}
-		if !slices.Equal(got, tc.want) {
+		if got := votersAfterSteps(servers); !slices.Equal(got, tc.want) {
 			t.Errorf("%s: voters %v, want %v", name, got, tc.want)
 		}
 	}
@@ -355,5 +343,46 @@ func TestPendingVoters(t *testing.T) {
 	demoted[1].Role, promoted[3].Role = RoleNoVote, RoleVote
 	if got := slices.Concat(demoted.PendingVoters(), promoted.PendingVoters()); len(got) > 0 {
 		t.Errorf("pending after an operator's change: %v", got)
+	}
+}
+
+func votersAfterSteps(ms Members) (got []int) {
+	for i, m := range simulateSteps(ms, ms[0].ID) {
+		if m.Voter {
+			got = append(got, i+1)
+		}
+	}
+	return got
+}
+
+func TestLostMembersGiveUpTheirVotes(t *testing.T) {
+	for name, tc := range map[string]struct {
+		members string // the offline ones have been so for long, and their drives are out
+		change  func(Members)
+		want    []int
+	}{
+		"two of five":           {"VVVvv", nil, []int{1, 2, 3}},
+		"one of five":           {"VVVVv", nil, []int{1, 2, 3, 4, 5}},
+		"one of three":          {"VVv", nil, []int{1, 2, 3}},
+		"a third of five":       {"VVvnn", nil, []int{1, 2, 3}},
+		"one of two returns":    {"VVVNn", nil, []int{1, 2, 3}},
+		"a short absence":       {"VVVvv", func(ms Members) { ms[4].LongOffline = false }, []int{1, 2, 3, 4, 5}},
+		"a maintenance":         {"VVVvv", func(ms Members) { ms[4].InMaintenance = true }, []int{1, 2, 3, 4, 5}},
+		"drives that are in":    {"VVVvv", func(ms Members) { ms[4].Duty = InService }, []int{1, 2, 3, 4, 5}},
+		"a promoted one":        {"VVvN", func(ms Members) { ms[2].Role = RoleVote }, []int{1, 2, 4}},
+		"promoted ones of five": {"VVVvv", func(ms Members) { ms[3].Role, ms[4].Role = RoleVote, RoleVote }, []int{1, 2, 3}},
+	} {
+		ms := parse(tc.members)
+		for i, m := range ms {
+			if !m.Online {
+				ms[i].Duty, ms[i].LongOffline = GivenUp, true
+			}
+		}
+		if tc.change != nil {
+			tc.change(ms)
+		}
+		if got := votersAfterSteps(ms); !slices.Equal(got, tc.want) || !simulateSteps(ms, ms[0].ID).Settled() {
+			t.Errorf("%s: voters %v, want %v and a settled registry", name, got, tc.want)
+		}
 	}
 }
