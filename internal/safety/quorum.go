@@ -86,5 +86,8 @@ func (ms Members) hasOneCopy() bool {
 	return len(ms) > 1 && ms.Quorum().Single() && ms.count(Member.Works) == 1
 }
 
-// survivesMaintenance reports whether the voters keep a majority while all nodes in maintenance are stopped.
-func (ms Members) survivesMaintenance() bool { return ms.stopped().Quorum().Holds() }
+// breaksStop reports whether the nodes in maintenance can stop now, but not once the members are as in `after`.
+func (ms Members) breaksStop(after Members) bool {
+	announced := slices.ContainsFunc(ms, func(m Member) bool { return m.InMaintenance })
+	return announced && ms.judgeStop().Answer == Safe && after.judgeStop().Answer != Safe
+}

@@ -24,6 +24,9 @@ func (x Stop) judge(c Cluster) Verdict {
 		members[i].InMaintenance = m.InMaintenance || stops(m.ID)
 	}
 	v := members.judgeStop()
+	if v.Answer == Safe && slices.ContainsFunc(members.course(c.Leader), members.breaksStop) {
+		v = v.refuse(AllowDowntime, `the voters are changing; try again when "partctl member list" shows that they are settled`)
+	}
 	v.Outlook, v.Unchecked = data.Outlook, data.Unchecked
 	if data.Answer == Unsafe {
 		v = v.refuse(AllowDowntime, "%s", data.Problem())

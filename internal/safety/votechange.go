@@ -109,6 +109,8 @@ func (x VoteChange) judge(c Cluster) Verdict {
 func (x VoteChange) judgeOutcome(before, after Members) Verdict {
 	name, had, left := before[before.index(x.Node)].name(), before.Quorum().voters, after.Quorum().voters
 	switch takes := x.takesOver(); {
+	case !takes.IsZero() && !after.Votes(takes) && after.count(func(m Member) bool { return m.Voter && m.Role == RoleVote }) < left:
+		return refuse(NoOverride, "the registry would depend on a node that is in maintenance, offline or low on disk space")
 	case !takes.IsZero() && !after.Votes(takes):
 		return refuse(NoOverride, "all %d voters were chosen by an operator; demote one first", left)
 	case x.Verb == Promote:
@@ -127,9 +129,9 @@ func (x VoteChange) judgeRisk(before Members, course []Members) Verdict {
 	after := course[len(course)-1]
 	had, left := before.Quorum(), after.Quorum()
 	switch {
-	case left.Holds() && before.survivesMaintenance() && !after.survivesMaintenance():
-		return refuse(Force, "the quorum would depend on a node in maintenance; end the maintenance first")
-	case had.MayGrow() && !left.MayGrow():
+	case slices.ContainsFunc(course, before.breaksStop):
+		return refuse(Force, "the registry would depend on a node in maintenance; end the maintenance first")
+	case had.MayGrow() && slices.ContainsFunc(course, func(ms Members) bool { return !ms.Quorum().MayGrow() }):
 		return refuse(Force, "too many of the voters would be low on disk space for the registry, so uploads would be refused")
 	case left.voters < had.voters && !left.Redundant() && (had.Redundant() || before.Votes(x.Node)):
 		return refuse(Force, "it would leave %d of %d voters, too few to survive a node failure", left.voters, had.voters)

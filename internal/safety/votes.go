@@ -58,32 +58,42 @@ func (ms Members) target() int {
 
 // NextStep returns the leader's next step. Its kind is NoStep if none is needed, or if the needed ones must wait.
 //
-// Promotions come before demotions, and voters that do not work are demoted first, so that each step keeps the largest
-// possible majority. The leader is demoted last, and must first transfer leadership.
+// No step costs the quorum. None makes an announced stop unsafe or stops uploads either, unless it is the only way to take the
+// vote from a member as an operator has forced.
 func (ms Members) NextStep(leader layout.NodeID) Step {
+	step := ms.nextVoteStep(leader, ms.noWorse)
+	if step.Kind == NoStep && slices.ContainsFunc(ms, func(m Member) bool { return m.Voter && !m.mayVote() }) {
+		step = ms.nextVoteStep(leader, func(after Members) bool { return after.Quorum().Holds() })
+	}
+	if i := slices.IndexFunc(ms, func(m Member) bool { return m.Role == RoleGone && !m.Voter }); step.Kind == NoStep && i >= 0 {
+		return Step{StepRemove, i}
+	}
+	return step
+}
+
+func (ms Members) noWorse(after Members) bool {
+	return after.Quorum().Holds() && !ms.breaksStop(after) && (after.Quorum().MayGrow() || !ms.Quorum().MayGrow())
+}
+
+// nextVoteStep returns the first step whose result is acceptable. Promotions come before demotions, and voters that do not work
+// are demoted first, so that each step keeps the largest possible majority. The leader is demoted last.
+func (ms Members) nextVoteStep(leader layout.NodeID, accepts func(Members) bool) Step {
 	wanted := ms.wanted(leader)
 	for i, m := range ms {
-		if wanted[i] && !m.Voter {
-			return Step{StepPromote, i}
+		if step := (Step{StepPromote, i}); wanted[i] && !m.Voter && accepts(ms.after(step)) {
+			return step
 		}
 	}
-	for _, i := range ms.inOrder(func(m Member) int { return rank(!m.Works(), m.ID != leader) }) {
-		if !ms[i].Voter || wanted[i] {
-			continue
-		}
-		if !ms.after(Step{StepDemote, i}).Quorum().Holds() || ms.replacementCatchingUp() {
-			break
-		}
-		if ms[i].ID != leader {
-			return Step{StepDemote, i}
-		}
-		if next := ms.nextLeader(wanted); next >= 0 {
-			return Step{StepHandOver, next}
-		}
+	if ms.replacementCatchingUp() {
+		return Step{}
 	}
-	for i, m := range ms {
-		if m.Role == RoleGone && !m.Voter {
-			return Step{StepRemove, i}
+	for _, i := range ms.inOrder(func(m Member) int { return rank(!m.Works(), m.InMaintenance, m.ID != leader) }) {
+		switch step := (Step{StepDemote, i}); {
+		case !ms[i].Voter || wanted[i] || !accepts(ms.after(step)):
+		case ms[i].ID != leader:
+			return step
+		case ms.nextLeader(wanted) >= 0:
+			return Step{StepHandOver, ms.nextLeader(wanted)}
 		}
 	}
 	return Step{}
@@ -148,8 +158,9 @@ func (ms Members) wanted(leader layout.NodeID) []bool {
 
 // claim ranks the member's claim to a vote. The lowest value is the strongest.
 func (m Member) claim(leader layout.NodeID) int {
-	stays := m.Duty == InService && (m.Voter || !m.InMaintenance)
-	return rank(m.Role == RoleVote && !m.lost(), stays, m.Voter && m.dependable(), m.Duty == InService, m.Voter, m.Works(), !m.LowSpace, m.ID == leader)
+	stays := m.Voter || !m.InMaintenance // a stop was judged with the votes that there were
+	return rank(m.Role == RoleVote && !m.lost(), stays && m.Duty == InService, m.Voter && m.dependable(), stays && !m.lost(),
+		m.Voter, m.Works(), !m.LowSpace, m.ID == leader)
 }
 
 // inOrder returns the positions of the members, sorted by key. Members with equal keys stay in order.

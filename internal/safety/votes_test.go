@@ -242,7 +242,7 @@ func TestVotesDoNotMakeAMaintenanceUnsafe(t *testing.T) {
 		"a leaving voter waits":         {"VVVN", []int{2, 4}, 3, []int{1, 2, 3}},
 		"a leaving leader waits":        {"VVVN", []int{2, 4}, 1, []int{1, 2, 3}},
 		"another member takes the vote": {"VVVVVNN", []int{6}, 3, []int{1, 2, 4, 5, 7}},
-		"a lost voter is replaced":      {"VVvN", []int{4}, 3, []int{1, 2, 4}},
+		"a lost voter waits":            {"VVvN", []int{4}, 3, []int{1, 2, 3}},
 		"a voter keeps its vote":        {"VVVN", []int{2}, 0, []int{1, 2, 3}},
 		"fewer voters are needed":       {"VVVV", []int{1, 2}, 0, []int{1, 3, 4}},
 	} {
