@@ -1,6 +1,10 @@
 package safety
 
-import "github.com/partstore/partstore/internal/layout"
+import (
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+)
 
 // SchemeChange gives new parts another scheme, and has the existing ones re-encoded. It needs the facts about drives and groups.
 type SchemeChange struct {
@@ -14,7 +18,7 @@ type SchemeChange struct {
 }
 
 func (x SchemeChange) judge(c Cluster) (v Verdict) {
-	before, after := Survived(c.Groups, x.From, x.Fleet), Survived(x.After, x.To, x.Fleet)
+	before, after := x.Levels(c.Groups)
 	disksBefore, disks := x.Fleet.DisksSurvived(c.Groups, x.From), x.Fleet.DisksSurvived(x.After, x.To)
 	switch {
 	case after < before:
@@ -28,6 +32,20 @@ func (x SchemeChange) judge(c Cluster) (v Verdict) {
 			x.Written, x.To, x.Fits)
 	}
 	return v.withUnknownSpace(x.UnknownSpace)
+}
+
+// Levels returns what the data survives before and after the change. A rebuild lowers that only for a while, so both count as
+// they are once the running moves have ended.
+func (x SchemeChange) Levels(groups []layout.Group) (before, after layout.Level) {
+	return Survived(settled(groups), x.From, x.Fleet), Survived(settled(x.After), x.To, x.Fleet)
+}
+
+func settled(groups []layout.Group) []layout.Group {
+	groups = slices.Clone(groups)
+	for i := range groups {
+		groups[i].Moves = nil
+	}
+	return groups
 }
 
 // Survived returns what the worst of the groups of a scheme survives.

@@ -191,8 +191,6 @@ func (p *Planner) planScheme(
 	ctx context.Context, t metadata.Topology, to layout.Scheme, groups []layout.Group, nodes []admin.Node, fleet *layout.Fleet,
 ) (admin.SchemePlan, error) {
 	plan := admin.SchemePlan{From: t.Scheme(), To: to, Groups: len(groups)}
-	plan.Before = safety.Survived(t.Groups, plan.From, fleet)
-	plan.Survives = safety.Survived(slices.Concat(t.Groups, groups), to, fleet)
 	plan.Free = fleet.FreeBytes()
 	f, err := p.facts(ctx, t, nodes, p.Registry.PartTallies)
 	if err != nil {
@@ -212,6 +210,7 @@ func (p *Planner) planScheme(
 		From: plan.From, To: to, After: withScheme(t.Groups, groups, to), Fleet: fleet,
 		Room: plan.Room, Free: plan.Free, Written: written, UnknownSpace: withUnknownSpace(nodes),
 	}
+	plan.Before, plan.Survives = x.Levels(t.Groups)
 	if written > 0 {
 		x.Fits = spaceUnder(to, t.Groups, groups, f.Tallies, fleet)
 	}
