@@ -48,7 +48,11 @@ func (x DriveChange) judge(c Cluster) Verdict {
 	case drains:
 		return v
 	}
-	return c.judgeRedundancy(v, loss)
+	if v = c.judgeRedundancy(v, loss); v.Answer == Safe && c.breaksStop(c.Groups, gone) {
+		return v.refuse(AllowDataLoss, "without this drive, requests would fail while the nodes in maintenance are stopped: %s; "+
+			"drain it instead, or end the maintenance first", c.inMaintenance(nil))
+	}
+	return v
 }
 
 // adviseOnLoss adds what the operator can do to the problem of giving up a drive.

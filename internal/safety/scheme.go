@@ -25,6 +25,8 @@ func (x SchemeChange) judge(c Cluster) (v Verdict) {
 		v = refuse(Force, "the failure domain that data survives would be reduced to %s from %s", after, before)
 	case disks < min(disksBefore, int(x.To.Parity)):
 		v = refuse(Force, "some drives share a disk, so the number of disks that may fail would be reduced to %d from %d", disks, disksBefore)
+	case c.breaksStop(x.After, nil):
+		v = refuse(Force, "requests would fail while the nodes in maintenance are stopped: %s; end the maintenance first", c.inMaintenance(nil))
 	case x.Room > x.Free:
 		v = refuse(Force, "re-encoding needs %d bytes of free space, but only %d are free", x.Room, x.Free)
 	case x.Written > x.Fits:

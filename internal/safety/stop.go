@@ -121,3 +121,18 @@ func newPartsNeed(v *layout.View, loss Loss) bool {
 		return !g.Old && lost > int(g.Scheme.Parity)
 	})
 }
+
+// breaksStop reports whether reads or uploads would survive the stop of the nodes in maintenance now, but not with other groups
+// for new parts, or without some more drives.
+func (c Cluster) breaksStop(groups []layout.Group, gone []layout.DriveID) bool {
+	announced := c.drivesThat(func(d Drive) bool { return d.InMaintenance })
+	if len(announced) == 0 {
+		return false
+	}
+	now, then := Loss{Drives: announced}, Loss{Drives: slices.Concat(announced, gone)}
+	after := *c.Uploads
+	after.Groups, after.Steering = groups, layout.Steering{}
+	return !c.MayHarm(now) && c.MayHarm(then) ||
+		uploadError(c.Uploads, now.Drives) == nil && uploadError(&after, then.Drives) != nil ||
+		!newPartsNeed(c.Uploads, now) && newPartsNeed(&after, then)
+}

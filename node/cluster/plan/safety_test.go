@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/safety"
@@ -239,3 +240,11 @@ func TestADriveThatReturnsDuringALookStillCountsAsDown(t *testing.T) {
 
 // DiscardedParts answers as a registry whose index is incomplete.
 func (*bench) DiscardedParts([]metadata.OwnedPart) ([]bool, bool, error) { return nil, false, nil }
+
+func announced(nodes ...int) change {
+	return func(b *bench) {
+		for _, i := range nodes {
+			b.Nodes[i].MaintenanceUntil = time.Unix(1, 0)
+		}
+	}
+}
