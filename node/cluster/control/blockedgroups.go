@@ -100,6 +100,11 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 		}
 		change, ok = fleet.Plan(t.Groups).Rescue(use)
 	}
+	if ok {
+		if from := change.Group.Slots[change.Slot]; !c.mayMove(t, &fleet, from, change.To, use(from) == layout.UseDown) {
+			change, ok = c.safeTakers(t, fleet).Plan(t.Groups).Rescue(use)
+		}
+	}
 	if !ok {
 		c.noRescue = failedSearch{uses, c.cfg.Now().Add(min(cacheFactor*c.since(began), maxRescuePause))}
 		return nil, nil, nil

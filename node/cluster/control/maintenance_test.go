@@ -79,3 +79,28 @@ func TestANodeInMaintenanceMovesSlotsBetweenItsDrives(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyALostSlotReturnsToANodeInMaintenance(t *testing.T) {
+	for state, returns := range map[metadata.DriveStateRecord]bool{metadata.DriveDraining: false, metadata.DriveOut: true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(t, 6)
+			f.add(7, "b", "new")
+			f.unsettled = true
+			if f.run(t, time.Minute); f.held(7) == 0 {
+				t.Fatal("no slot moves to the new drive")
+			}
+			moving := f.held(7)
+			for i := range 6 {
+				f.t.Members[i].MaintenanceUntil = time.Now().Add(10 * time.Minute)
+			}
+			f.t.DriveStates = []metadata.DriveState{{Drive: store(7), State: state, Version: 1}}
+			f.version++
+			if f.run(t, 5*time.Minute); (f.held(7) < moving) != returns {
+				t.Errorf("a drive that is %s has %d of %d slots during the maintenance", state, f.held(7), moving)
+			}
+			if f.run(t, 10*time.Minute); f.held(7) > 0 {
+				t.Errorf("a drive that is %s has %d slots after the maintenance", state, f.held(7))
+			}
+		})
+	}
+}

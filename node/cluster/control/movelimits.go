@@ -1,6 +1,7 @@
 package control
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -40,7 +41,7 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
 		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.DriveID]int64{},
 		awaits: c.awaitsAny(),
-		isSafe: func(from, to layout.DriveID) bool { return c.mayMove(t, f, from, to) },
+		isSafe: func(from, to layout.DriveID) bool { return c.mayMove(t, f, from, to, false) },
 	}
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
@@ -82,13 +83,11 @@ func (m *transit) isUrgent(s layout.Step) bool {
 	return s.Cause == layout.CauseLost || m.fleet.Departures[s.From].Successor == s.To && m.plan().HandsOver(s)
 }
 
-// mayMove asks whether a slot may go from one drive to another now.
-func (c *Controller) mayMove(t metadata.Topology, f *layout.Fleet, from, to layout.DriveID) bool {
-	describe := func(id layout.DriveID) safety.Drive {
-		node := f.Places[id].Node
-		return safety.Drive{ID: id, Node: node, Offline: f.Departures[id].Lost, InMaintenance: inMaintenance(t, node, c.cfg.Now())}
-	}
-	return safety.Judge(safety.Cluster{}, safety.Move{From: describe(from), To: describe(to)}).Answer == safety.Safe
+// mayMove asks whether a slot may go from one drive to another now. lost says that the first drive cannot supply the slot.
+func (c *Controller) mayMove(t metadata.Topology, f *layout.Fleet, from, to layout.DriveID, lost bool) bool {
+	node := f.Places[to].Node
+	move := safety.Move{From: f.Places[from].Node, To: node, Lost: lost, InMaintenance: inMaintenance(t, node, c.cfg.Now())}
+	return safety.Judge(safety.Cluster{}, move).Answer == safety.Safe
 }
 
 func (m *transit) mayBegin(s layout.Step) bool {
@@ -113,4 +112,12 @@ func (m *transit) mayBegin(s layout.Step) bool {
 		}
 	}
 	return !g.Unsettled(s.Slot) || m.plan().Keeps(s.Group, s.Slot, s.To)
+}
+
+// safeTakers returns the fleet without the takers that may not get a slot of a working drive on another node.
+func (c *Controller) safeTakers(t metadata.Topology, f layout.Fleet) *layout.Fleet {
+	f.Takers = slices.DeleteFunc(slices.Clone(f.Takers), func(to layout.Candidate) bool {
+		return !c.mayMove(t, &f, layout.DriveID{}, to.Drive, false)
+	})
+	return &f
 }

@@ -23,7 +23,7 @@ const stuckAfter = 10 * time.Second
 
 // undo returns a move that takes an unsettled slot away from its holder, or nil. A slot returns to its origin if
 // the reason for the move is gone, or if the holder is full, draining, out or dead. If the holder is full and the
-// origin cannot take the slot, it goes to a third drive.
+// origin cannot take the slot, it goes to a third drive. Only a lost slot goes to a node in maintenance.
 func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fleet) (*metadata.MoveSlot, *announcement, error) {
 	var plan *layout.Plan
 	for _, g := range t.Groups {
@@ -43,13 +43,19 @@ func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fle
 				}
 				plan = f.Plan(t.Groups)
 			}
-			if plan.MayReturn(g.ID, slot) {
+			holderLost := f.Departures[holder].Lost || c.isGoneSinceRestore(f.Places[holder])
+			if plan.MayReturn(g.ID, slot) && c.mayMove(t, &f, holder, origin, holderLost) {
 				return c.undoing(t, layout.Change{Group: g, Slot: slot, To: origin}, stuck)
 			}
 			if !stuck || f.Bytes[g.ID][slot] == 0 || origin == holder && !plan.Lacks(holder) {
 				continue
 			}
-			if to, ok := plan.Replacement(g.ID, slot, f.Departures[origin].Lost); ok {
+			lost := f.Departures[origin].Lost
+			to, ok := plan.Replacement(g.ID, slot, lost)
+			if ok && !c.mayMove(t, &f, holder, to, lost) {
+				to, ok = c.safeTakers(t, f).Plan(t.Groups).Replacement(g.ID, slot, lost)
+			}
+			if ok {
 				return c.undoing(t, layout.Change{Group: g, Slot: slot, To: to}, stuck)
 			}
 		}
