@@ -1,27 +1,9 @@
 package layout
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // This file hands the slots of a working drive to its successor: the drive that an operator has added to replace
 // it. See "Replacing a working drive" in DESIGN.md.
-
-// ReplacedBy begins the reason that the registry records with the state of a replaced drive. The ID of the
-// successor follows, and optionally a colon and the operator's text.
-const ReplacedBy = "replaced by drive "
-
-// SuccessorIn returns the successor that the reason for a drive's state names, or zero.
-func SuccessorIn(reason string) DriveID {
-	rest, replaced := strings.CutPrefix(reason, ReplacedBy)
-	name, _, _ := strings.Cut(rest, ":")
-	successor, err := ParseDriveID(name)
-	if !replaced || err != nil {
-		return DriveID{}
-	}
-	return successor
-}
 
 // HandsOver reports whether a step moves a slot from a working drive to its successor, and the successor has space
 // for all slots of that drive.

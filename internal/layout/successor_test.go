@@ -2,20 +2,6 @@ package layout
 
 import "testing"
 
-func TestSuccessorIn(t *testing.T) {
-	id := NewDriveID()
-	for reason, want := range map[string]DriveID{
-		ReplacedBy + id.String():                  id,
-		ReplacedBy + id.String() + ": bay 3: old": id,
-		ReplacedBy + "7":                          {},
-		id.String():                               {},
-	} {
-		if got := SuccessorIn(reason); got != want {
-			t.Errorf("SuccessorIn(%q) = %s, want %s", reason, got, want)
-		}
-	}
-}
-
 func TestASuccessorTakesAllSlotsOfAFullDrive(t *testing.T) {
 	for name, tc := range map[string]struct {
 		sizeMiB, freeMiB int64

@@ -21,6 +21,9 @@ type Event struct {
 	Store          *layout.DriveID `json:"store"` // null unless the event concerns a drive
 	Reason         string          `json:"reason"`
 
+	// Subject is the health code of a finding, the name of a quota, or the directory of a missing drive.
+	Subject string `json:"subject,omitempty"`
+
 	// Text is the event as a sentence. It is set in an Overview, and by DescribeEvents.
 	Text string `json:"text,omitempty"`
 }

@@ -138,6 +138,8 @@ type StoreDecision struct {
 	Version uint64         `query:"version,required"`
 	// Besides lists other drives that are removed at the same time, and so cannot take over any slots.
 	Besides []layout.DriveID `query:"besides"`
+	// Successor is the drive that has taken the place of one that is marked dead.
+	Successor layout.DriveID `query:"successor,omitzero"`
 }
 
 // StorePlan describes the effects of a StoreDecision.

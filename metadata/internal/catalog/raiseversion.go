@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
@@ -46,7 +47,7 @@ func (m *Machine) raiseVersion(to txn.Version) error {
 		if err := m.MarkOldGrants(); err != nil {
 			return err
 		}
-		if err := m.RemoveEventSecrets(); err != nil {
+		if err := errors.Join(m.RemoveEventSecrets(), m.ConvertMarks()); err != nil {
 			return err
 		}
 	}

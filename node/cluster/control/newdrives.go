@@ -41,7 +41,7 @@ func replacesSoon(t metadata.Topology, drive, old layout.DriveID) bool {
 		return slices.ContainsFunc(t.Groups, func(g layout.Group) bool { return slices.Contains(g.Slots, s) })
 	}
 	state := t.DriveState(old)
-	return state.State != metadata.DriveDead && layout.SuccessorIn(state.Reason).IsZero() && !holds(drive) && holds(old)
+	return state.State != metadata.DriveDead && state.Successor.IsZero() && !holds(drive) && holds(old)
 }
 
 func (c *Controller) awaits(drive layout.DriveID) bool {

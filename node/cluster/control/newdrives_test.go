@@ -27,7 +27,7 @@ func TestTheOnlyDriveIsReplacedAndNotMirrored(t *testing.T) {
 		f.unsettled = true
 		f.replaces = map[layout.DriveID]layout.DriveID{store(2): store(1)}
 		f.run(t, awaitLimit/2)
-		f.t.DriveStates = []metadata.DriveState{{Drive: store(1), State: metadata.DriveDraining, Version: 1, Reason: layout.ReplacedBy + store(2).String()}}
+		f.t.DriveStates = []metadata.DriveState{{Drive: store(1), State: metadata.DriveDraining, Version: 1, Retires: true, Successor: store(2)}}
 		f.run(t, awaitLimit/2)
 		if f.held(1) != 0 || f.held(2) != len(f.t.Groups) {
 			t.Errorf("the old drive holds %d slots, and the new one %d", f.held(1), f.held(2))

@@ -6,6 +6,7 @@ package events
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -36,6 +37,12 @@ func (r *Recorder) Record(kind string, drive layout.DriveID, reason string) {
 	r.RecordEvent(metadata.Event{Kind: kind, Node: r.self, Drive: drive, Reason: reason})
 }
 
+// RecordMissing records why this node does not use the drive in dir.
+func (r *Recorder) RecordMissing(drive layout.DriveID, dir string, why error) {
+	reason := fmt.Sprintf("%s: %v", dir, why)
+	r.RecordEvent(metadata.Event{Kind: metadata.EventDriveMissing, Node: r.self, Drive: drive, Subject: dir, Reason: reason})
+}
+
 // queuedEvent is an event that waits in the queue. Run closes done once the registry has stored the event or
 // rejected it as invalid.
 type queuedEvent struct {
@@ -58,9 +65,8 @@ func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} 
 	}
 	r.log.Log(context.Background(), level, "event", attrs...)
 	e.At = time.Now() // set here, because the registry may store the event much later
-	if len(e.Reason) > metadata.MaxEventReason {
-		e.Reason = e.Reason[:metadata.MaxEventReason]
-	}
+	e.Reason = e.Reason[:min(len(e.Reason), metadata.MaxEventReason)]
+	e.Subject = e.Subject[:min(len(e.Subject), metadata.MaxEventReason)]
 	done := make(chan struct{})
 	select {
 	case r.queue <- queuedEvent{e, done}:

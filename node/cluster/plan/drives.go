@@ -25,7 +25,7 @@ func DescribeDrive(t metadata.Topology, s metadata.Drive, slots SlotCount, state
 	current := t.DriveState(s.ID)
 	return admin.Store{
 		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
-		Duty: current.State.String(), Reason: current.Reason, Version: current.Version, Retiring: AwaitsRetirement(current),
+		Duty: current.State.String(), Reason: current.Reason, Version: current.Version, Retiring: current.AwaitsRetirement(),
 		Slots: slots.Held, Arriving: slots.Arriving, Leaving: slots.Leaving,
 	}
 }

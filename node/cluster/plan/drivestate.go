@@ -20,6 +20,9 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if !ok {
 		return admin.StorePlan{}, fmt.Errorf("%w: unknown drive state %q", admin.ErrInvalid, d.Duty)
 	}
+	if !d.Successor.IsZero() && (state != metadata.DriveDead || d.Successor == d.Store) {
+		return admin.StorePlan{}, fmt.Errorf("%w: a successor must be another drive, and needs the state dead", admin.ErrInvalid)
+	}
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
 		return admin.StorePlan{}, err
@@ -37,7 +40,12 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	if plan.Problem != "" && !d.NoRoom {
 		return plan, fmt.Errorf("%w: %s", admin.ErrMargin, plan.Problem)
 	}
-	err = p.Registry.SetDriveState(ctx, metadata.DriveState{Drive: d.Store, State: state, Version: d.Version, Reason: d.Reason})
+	change := metadata.DriveState{Drive: d.Store, State: state, Version: d.Version, Reason: d.Reason}
+	if !d.Successor.IsZero() {
+		change.Retirement = metadata.Retirement{Retires: true, Successor: d.Successor}
+		change.Reason = change.Describe(d.Reason)
+	}
+	err = p.Registry.SetDriveState(ctx, change)
 	plan.Done = err == nil
 	return plan, err
 }

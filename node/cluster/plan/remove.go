@@ -10,10 +10,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// removalReason begins the reason of a drive that is being removed. It has the same effect as replacedBy.
-const removalReason = "removal by partctl drive remove"
-
-// RemoveDrive drains a working drive, or marks a failed one out, with a reason that makes its node retire it.
+// RemoveDrive drains a working drive, or marks a failed one out, so that its node retires it.
 func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.RemovedDrive, error) {
 	t, err := p.Registry.Topology(ctx)
 	if err != nil {
@@ -21,7 +18,7 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 	}
 	was := t.DriveState(q.Store)
 	r, err := p.planRemoval(ctx, q, was.State)
-	if AwaitsRetirement(was) && r.Duty == "draining" { // a repeat changes nothing, and lets the operator wait again
+	if was.AwaitsRetirement() && r.Duty == "draining" { // a repeat changes nothing, and lets the operator wait again
 		r.Problem = ""
 	}
 	if err != nil || q.DryRun {
@@ -30,12 +27,10 @@ func (p *Planner) RemoveDrive(ctx context.Context, q admin.DriveRemoval) (admin.
 	if r.Problem != "" && !q.NoRoom {
 		return r, fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
 	}
-	repeated := AwaitsRetirement(was) && was.State == driveStates[r.Duty] && q.Reason == ""
+	repeated := was.AwaitsRetirement() && was.State == driveStates[r.Duty] && q.Reason == ""
 	if was.State != metadata.DriveDead && !repeated {
-		change := metadata.DriveState{Drive: q.Store, State: driveStates[r.Duty], Version: was.Version, Reason: removalReason}
-		if q.Reason != "" {
-			change.Reason += ": " + q.Reason
-		}
+		change := metadata.DriveState{Drive: q.Store, State: driveStates[r.Duty], Version: was.Version, Retires: true}
+		change.Reason = change.Describe(q.Reason)
 		err = p.Registry.SetDriveState(ctx, change)
 	}
 	r.Done = err == nil

@@ -5,22 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
-
-// replacedBy begins the reason of a drive that was replaced. It is the only record that the drive is to be
-// marked dead once it is empty, so any later decision about the drive cancels that.
-const replacedBy = layout.ReplacedBy
-
-// AwaitsRetirement reports whether a drive was replaced or removed, and is to be marked dead once it is empty.
-func AwaitsRetirement(d metadata.DriveState) bool {
-	requested := strings.HasPrefix(d.Reason, replacedBy) || strings.HasPrefix(d.Reason, removalReason)
-	return requested && (d.State == metadata.DriveDraining || d.State == metadata.DriveOut)
-}
 
 // PlanReplacement says what follows if a drive, which its node finds in the given state, gives way to
 // a new one. A drive that can be read stays in use until its data has moved, so that costs no redundancy.
@@ -60,7 +49,7 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.DriveID, state
 	nodes[at].Stores = append(drives, fresh)
 	if assumed == metadata.DriveDraining { // the schedule needs the successor
 		others := slices.DeleteFunc(slices.Clone(t.DriveStates), func(d metadata.DriveState) bool { return d.Drive == old })
-		t.DriveStates = append(others, metadata.DriveState{Drive: old, State: assumed, Reason: replacedBy + fresh.ID.String()})
+		t.DriveStates = append(others, metadata.DriveState{Drive: old, State: assumed, Retires: true, Successor: fresh.ID})
 	}
 	r.StorePlan, err = p.planDrive(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
 	return r, err
@@ -68,16 +57,14 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.DriveID, state
 
 // Retire records the state that PlanReplacement has chosen for the old drive.
 func (p *Planner) Retire(ctx context.Context, old layout.DriveID, r admin.ReplacedDrive, reason string) error {
-	if reason != "" {
-		reason = ": " + reason
-	}
 	for {
 		t, err := p.Registry.Topology(ctx)
 		if err != nil {
 			return err
 		}
 		was := t.DriveState(old)
-		change := metadata.DriveState{Drive: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
+		change := metadata.DriveState{Drive: old, State: driveStates[r.Duty], Version: was.Version, Retires: true, Successor: r.New.ID}
+		change.Reason = change.Describe(reason)
 		if was.State == metadata.DriveDead {
 			return nil
 		}

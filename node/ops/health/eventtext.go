@@ -30,8 +30,8 @@ type eventNames map[string]string
 func namesIn(events []admin.Event, nodes []admin.Node) eventNames {
 	lastDir := map[layout.DriveID]string{} // for drives that their nodes no longer report
 	for _, e := range events {
-		if dir, _, found := strings.Cut(e.Reason, ": "); found && e.Kind == metadata.EventDriveMissing && e.Store != nil {
-			lastDir[*e.Store] = dir
+		if e.Subject != "" && e.Kind == metadata.EventDriveMissing && e.Store != nil {
+			lastDir[*e.Store] = e.Subject
 		}
 	}
 	names := eventNames{}

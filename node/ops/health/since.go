@@ -2,7 +2,6 @@ package health
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -14,12 +13,11 @@ import (
 func Begun(events []admin.Event) map[string]time.Time {
 	begun := map[string]time.Time{}
 	for _, e := range events {
-		code, _, _ := strings.Cut(e.Reason, ":")
 		switch e.Kind {
 		case metadata.EventFindingBegins:
-			begun[code] = e.Time
+			begun[e.Subject] = e.Time
 		case metadata.EventFindingEnds:
-			delete(begun, code)
+			delete(begun, e.Subject)
 		}
 	}
 	return begun

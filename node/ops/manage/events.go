@@ -23,7 +23,7 @@ func (o *Operator) Events(_ context.Context, limit int) ([]admin.Event, error) {
 	events := make([]admin.Event, len(kept))
 	for i, e := range kept {
 		events[i] = admin.Event{
-			Sequence: e.Sequence, RegistryMillis: uint64(e.Time), Kind: e.Kind, Reason: shownReason(e),
+			Sequence: e.Sequence, RegistryMillis: uint64(e.Time), Kind: e.Kind, Reason: shownReason(e), Subject: e.Subject,
 			Time: times[i].UTC().Truncate(time.Second), TimeEstimated: e.At.IsZero(),
 			AgeSeconds: max(0, now.Sub(times[i])).Truncate(time.Millisecond).Seconds(),
 		}

@@ -44,15 +44,11 @@ type Restarter struct {
 	through    atomic.Int64 // see admin.RestartProgress
 }
 
-const (
-	// returnTime is how long a node that has stopped stays in maintenance.
-	returnTime = 15 * time.Minute
-	// turnMark is the fraction of a second at which the maintenance of a restart ends. See docs/design/formats.md.
-	turnMark = 707_707 * time.Microsecond
-)
+// returnTime is how long a node that has stopped stays in maintenance.
+const returnTime = 15 * time.Minute
 
 func hasTurn(m metadata.Member, now time.Time) bool {
-	return m.InMaintenance(now) && time.Duration(m.MaintenanceUntil.Nanosecond()) == turnMark
+	return m.InMaintenance(now) && m.Restarts
 }
 
 func (r *Restarter) check(ctx context.Context) (program admin.InstalledProgram, _ error) {
@@ -124,8 +120,7 @@ func (r *Restarter) mayStop(ctx context.Context, q admin.RestartRequest) error {
 func (r *Restarter) takeTurn(ctx context.Context) error {
 	now := r.Now().UTC().Truncate(time.Microsecond) // as the registry stores it
 	length := min(r.DrainTimeout+returnTime, metadata.MaxMaintenance)
-	until := now.Add(length).Truncate(time.Second).Add(turnMark)
-	return r.Registry.SetMaintenance(ctx, metadata.Maintenance{Node: r.Calls.Self, Now: now, Until: until})
+	return r.Registry.SetMaintenance(ctx, metadata.Maintenance{Node: r.Calls.Self, Now: now, Until: now.Add(length), Restart: true})
 }
 
 func (r *Restarter) endTurn(ctx context.Context) error {

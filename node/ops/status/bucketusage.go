@@ -69,7 +69,7 @@ func (cl *Cluster) WatchUsage(ctx context.Context) error {
 			if !budget.Take() {
 				return false
 			}
-			cl.open.Events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventQuota, Reason: quotaWarning(q)})
+			cl.open.Events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventQuota, Subject: quotaLabel(q), Reason: quotaWarning(q)})
 			return true
 		})
 	})
@@ -94,8 +94,8 @@ type quotaWarnings map[admin.QuotaSubject]bool
 func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quotaWarnings {
 	subjects := map[string]bool{}
 	for _, e := range events {
-		if subject, _, _ := strings.Cut(e.Reason, quotaVerb); e.Kind == metadata.EventQuota {
-			subjects[subject] = true
+		if e.Kind == metadata.EventQuota {
+			subjects[e.Subject] = true
 		}
 	}
 	warned := quotaWarnings{}
@@ -120,10 +120,6 @@ func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaS
 	return next
 }
 
-// quotaVerb follows the quota's label (see quotaLabel) in the text of a warning. recordedWarnings splits the text
-// at quotaVerb to recover the label.
-const quotaVerb = " uses "
-
 func quotaLabel(q admin.QuotaStatus) string { return fmt.Sprintf("%s %q", q.Kind(), q.Name()) }
 
 func quotaWarning(q admin.QuotaStatus) string {
@@ -137,7 +133,7 @@ func quotaWarning(q admin.QuotaStatus) string {
 	if used, limit := q.Records(); float64(used) >= quotaWarnAt*float64(limit) {
 		figures = append(figures, fmt.Sprintf("%d of %d metadata records", used, limit))
 	}
-	return quotaLabel(q) + quotaVerb + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
+	return quotaLabel(q) + " uses " + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
 }
 
 // usageGauges is a prometheus.Collector for the usage of buckets and quotas. It exports nothing unless this node

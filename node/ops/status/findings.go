@@ -58,10 +58,11 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 		}
 		begins, ends := lasting.Look(s.Reasons)
 		for _, r := range begins {
-			cl.open.Events.RecordAt(findingLevel(r, cl.plannedStop()), metadata.Event{Kind: metadata.EventFindingBegins, Reason: r.Code + ": " + r.Message})
+			event := metadata.Event{Kind: metadata.EventFindingBegins, Subject: r.Code, Reason: r.Code + ": " + r.Message}
+			cl.open.Events.RecordAt(findingLevel(r, cl.plannedStop()), event)
 		}
 		for _, code := range ends {
-			cl.open.Events.RecordEvent(metadata.Event{Kind: metadata.EventFindingEnds, Reason: code})
+			cl.open.Events.RecordEvent(metadata.Event{Kind: metadata.EventFindingEnds, Subject: code, Reason: code})
 		}
 	})
 }

@@ -3,7 +3,6 @@ package drives
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -116,7 +115,7 @@ func (ds *Set) reportMissing(d *Drive) {
 	}
 	if !d.reportedMissing.Swap(true) {
 		ds.cfg.Logger.Error(message, "store", d.ID(), "dir", d.Dir, "err", why)
-		ds.cfg.Events.Record(metadata.EventDriveMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
+		ds.cfg.Events.RecordMissing(d.ID(), d.Dir, why)
 	}
 }
 

@@ -87,7 +87,7 @@ func lentReserve(t metadata.Topology, d *Drive) int64 {
 // isReplacing reports whether a drive is the successor of one that still has data.
 func isReplacing(t metadata.Topology, id layout.DriveID) bool {
 	return slices.ContainsFunc(t.DriveStates, func(old metadata.DriveState) bool {
-		return plan.AwaitsRetirement(old) && layout.SuccessorIn(old.Reason) == id
+		return old.AwaitsRetirement() && old.Successor == id
 	})
 }
 

@@ -169,7 +169,7 @@ func (dm *Manager) finishDriveChanges(ctx context.Context) {
 	id := dm.cfg.Dir.Identity()
 	for _, drive := range dm.knownDrives() {
 		state := t.DriveState(drive)
-		if !plan.AwaitsRetirement(state) && (state.State != metadata.DriveDead || !id.Known(drive).Added) {
+		if !state.AwaitsRetirement() && (state.State != metadata.DriveDead || !id.Known(drive).Added) {
 			continue
 		}
 		_, open := dm.Get(drive)

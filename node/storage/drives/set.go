@@ -100,7 +100,7 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 			ds.cfg.Logger.Info("found a drive that node.json does not list; using it unless another node has registered it", "dir", s.Dir)
 		} else {
 			ds.cfg.Logger.Error("cannot open a drive; continuing without it", "store", s.ID, "dir", s.Dir, "err", s.Err)
-			ds.cfg.Events.Record(metadata.EventDriveMissing, s.ID, fmt.Sprintf("%s: %v", s.Dir, s.Err))
+			ds.cfg.Events.RecordMissing(s.ID, s.Dir, s.Err)
 		}
 	}
 	ds.secretsSplit.Store(id.Version >= metadata.Version12 && hasShares(drives.open))

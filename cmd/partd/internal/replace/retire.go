@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
@@ -132,7 +131,7 @@ func (c *Command) request(ctx context.Context, d disk, p retirePlan, dryRun bool
 	}
 	decision := admin.StoreDecision{Store: p.old.ID, Duty: "dead", Reason: "its disk was replaced", Version: now[0].Version, DryRun: dryRun}
 	if !f.holds.IsZero() {
-		decision.Reason = layout.ReplacedBy + f.holds.String()
+		decision.Successor, decision.Reason = f.holds, ""
 	}
 	r.StorePlan, err = client.DecideStore(ctx, decision)
 	return r, err

@@ -46,9 +46,32 @@ type DriveState struct {
 	Auto    bool                // the leader set the state automatically, and may also revert it
 	Reason  string              // human-readable explanation
 	Since   layout.RegistryTime // when the state was set, on the registry's monotonic clock; filled in by the registry
+	Retirement
+}
+
+// Retirement says that a drive was replaced or removed. It belongs to one state, so any later decision about the drive cancels it.
+type Retirement struct {
+	Retires   bool           `json:",omitzero"`
+	Successor layout.DriveID `json:",omitzero"` // the drive that replaces it, if any
+}
+
+func (r *Retirement) code(c *codec.Coder) {
+	txn.Needs(c, txn.Version12)
+	c.Bool(&r.Retires)
+	c.Fixed(r.Successor[:])
+}
+
+// AwaitsRetirement reports whether the drive is to be marked dead once it is empty.
+func (d DriveState) AwaitsRetirement() bool {
+	return d.Retires && (d.State == DriveDraining || d.State == DriveOut)
 }
 
 func (d *DriveState) Code(c *codec.Coder) {
+	d.codeState(c)
+	txn.CodeEnd(c, &d.Retirement, (*Retirement).code)
+}
+
+func (d *DriveState) codeState(c *codec.Coder) {
 	c.Fixed(d.Drive[:])
 	codec.Uint(c, &d.State, DriveDead)
 	c.Uint(&d.Version)
@@ -103,7 +126,11 @@ func (s DriveStateRecord) Duty() safety.Duty {
 // SetDriveState sets the state of a drive. It returns ErrDriveStateChanged if d.Version is not the current version of that
 // state.
 func (r *Catalog) SetDriveState(ctx context.Context, d DriveState) error {
-	return r.db.Do(ctx, &SetDriveState{Request: layout.NewRequestID(), DriveState: d, At: EventTime(r.db)})
+	x := &SetDriveState{Request: layout.NewRequestID(), DriveState: d, At: EventTime(r.db)}
+	if x.HasFields = !x.At.IsZero() && r.db.Replica.Knows(txn.Version12); !x.HasFields {
+		x.DriveState.Reason = d.markedReason()
+	}
+	return r.db.Do(ctx, x)
 }
 
 // SetDriveState is the command that sets the state of a drive. DriveState.Version is the version that the caller expects, and
@@ -112,13 +139,17 @@ type SetDriveState struct {
 	Request    layout.RequestID
 	DriveState DriveState
 	At         time.Time // wall-clock time for the event that the command records
+	HasFields  bool      // false if the reason stands for DriveState.Retirement
 }
 
 func (*SetDriveState) CommandKind() txn.Kind { return txn.KindSetDriveState }
 func (x *SetDriveState) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	x.DriveState.Code(c)
+	x.DriveState.codeState(c)
 	codeEventTime(c, &x.At)
+	if txn.CodeEnd(c, &x.HasFields, txn.CodeFlag12); x.HasFields {
+		x.DriveState.Retirement.code(c)
+	}
 }
 
 func (x *SetDriveState) Apply(m *Machine) (txn.Result, error) {
@@ -130,16 +161,25 @@ func (x *SetDriveState) Apply(m *Machine) (txn.Result, error) {
 		if m.DriveStates[d.Drive].Version != d.Version {
 			return txn.Refuse(txn.ErrDriveStateChanged), nil
 		}
+		if !x.HasFields {
+			d.Retirement = retirementIn(d.Reason)
+		}
 		d.Version++
 		d.Since = m.Meta.Time
-		m.DriveStates[d.Drive] = d
 		m.Meta.TopologyVersion++
 		m.MembersChanged = true // the new state may change whether the node should be a voter
-		if err := m.Put(driveStateKey(d.Drive), d.Code); err != nil {
+		if err := m.putDriveState(d); err != nil {
 			return txn.Result{}, err
 		}
 		return txn.Result{}, m.Note(Event{Kind: EventDriveState, Node: m.Drives[d.Drive].Node, Drive: d.Drive, Reason: d.State.String() + ": " + d.Reason, At: x.At})
 	})
+}
+
+func (m *Machine) putDriveState(d DriveState) error {
+	if m.DriveStates[d.Drive] = d; m.usesMarks() {
+		d.Retirement = Retirement{}
+	}
+	return m.Put(driveStateKey(d.Drive), d.Code)
 }
 
 func driveStateKey(id layout.DriveID) []byte { return txn.RowKey(txn.RowDriveState, id[:]) }
@@ -153,7 +193,7 @@ func (t Topology) Departures() map[layout.DriveID]layout.Departure {
 				Lost:      d.State >= DriveOut,
 				MayReturn: d.State == DriveOut,
 				Since:     d.Since,
-				Successor: layout.SuccessorIn(d.Reason),
+				Successor: d.Successor,
 			}
 		}
 	}

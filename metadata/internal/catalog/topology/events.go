@@ -22,6 +22,7 @@ type Event struct {
 	Node     layout.NodeID       // the node that the event concerns or that observed it; may be zero
 	Drive    layout.DriveID      // the drive that the event concerns; may be zero
 	Reason   string              // human-readable description
+	Subject  string              // the health code, the quota or the drive's directory, for the kinds that say so
 
 	// At is when the event happened, according to the wall clock of the node that proposed the command. It is zero
 	// for events recorded before cluster version 7.
@@ -34,7 +35,7 @@ const (
 	EventSlotsMove    = "slots-move"     // the leader began to reassign placement group slots to other drives
 	EventSlotsWait    = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
 	EventDriveFenced  = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
-	EventDriveMissing = "store-missing"  // a node could not open a drive, or stopped using one
+	EventDriveMissing = "store-missing"  // a node could not open a drive, or stopped using one; it has a Subject
 	EventHealBlocked  = "heal-blocked"   // a node found chunks that it cannot rebuild now
 	EventHealClear    = "heal-clear"     // healing is no longer blocked on a node
 	EventRebuilt      = "chunks-rebuilt" // a healing pass rebuilt chunks
@@ -45,12 +46,12 @@ const (
 	EventMember        = "member-changed" // an operator changed the membership
 	EventScheme        = "scheme-raised"  // the cluster chose a wider erasure coding scheme because drives were added
 	EventRepairChanged = "repair-changed" // an operator paused, resumed or throttled healing
-	EventFindingBegins = "finding-begins" // a health finding has lasted long enough to be logged; Reason starts with its health code and a colon
-	EventFindingEnds   = "finding-ends"   // a health finding has cleared; Reason is its health code
+	EventFindingBegins = "finding-begins" // a health finding has lasted long enough to be logged; it has a Subject
+	EventFindingEnds   = "finding-ends"   // a health finding has cleared; it has a Subject
 
 	EventRegistryRebuilt = "registry-rebuilt"   // the only Raft voter rebuilt its damaged copy of the registry without losing data
 	EventGroupsSplit     = "groups-split"       // the leader doubled the number of placement groups
-	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
+	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota; it has a Subject
 	EventBucketClock     = "bucket-clock-reset" // the wall clock moved back, so a versioned bucket reset the timestamp that it uses for new versions
 
 	EventSteppedDown = "leader-stepped-down" // the leader gave up its role because of its drive or network
@@ -73,6 +74,20 @@ func (e *Event) Code(c *codec.Coder) {
 	c.Uint((*uint64)(&e.Time))
 	e.codeProposed(c)
 	codeEventTime(c, &e.At)
+	txn.CodeEnd(c, &e.Subject, codeSubject)
+}
+
+func codeSubject(subject *string, c *codec.Coder) {
+	txn.Needs(c, txn.Version12)
+	c.String(subject, MaxEventReason)
+}
+
+// putEvent stores an event. The subject follows the time, so an event without a time has none.
+func (m *Machine) putEvent(e Event) error {
+	if m.usesMarks() || e.At.IsZero() {
+		e.Subject = ""
+	}
+	return m.Put(EventRowKey(e.Sequence), e.Code)
 }
 
 // codeEventTime encodes or decodes the optional wall-clock time at the end of a command or a stored event.
@@ -121,7 +136,7 @@ func (m *Machine) Note(e Event) error {
 	if len(e.Reason) > MaxEventReason {
 		e.Reason = e.Reason[:MaxEventReason]
 	}
-	err := errors.Join(m.Put(lastEventKey(), code), m.Put(EventRowKey(last), e.Code))
+	err := errors.Join(m.Put(lastEventKey(), code), m.putEvent(e))
 	if last > MaxEvents {
 		err = errors.Join(err, m.Delete(EventRowKey(last-MaxEvents)))
 	}
@@ -130,8 +145,9 @@ func (m *Machine) Note(e Event) error {
 
 // RecordEvents is the command that appends events that a node has observed.
 type RecordEvents struct {
-	Request layout.RequestID
-	Events  []Event
+	Request   layout.RequestID
+	Events    []Event
+	HasFields bool // false if the reasons stand for the subjects
 }
 
 func (*RecordEvents) CommandKind() txn.Kind { return txn.KindRecordEvents }
@@ -140,6 +156,11 @@ func (x *RecordEvents) Code(c *codec.Coder) {
 	codec.List(c, &x.Events, MaxEventsAtOnce, (*Event).codeProposed)
 	for i := range x.Events { // either all events have a time, or none does
 		codeEventTime(c, &x.Events[i].At)
+	}
+	if txn.CodeEnd(c, &x.HasFields, txn.CodeFlag12); x.HasFields {
+		for i := range x.Events {
+			codeSubject(&x.Events[i].Subject, c)
+		}
 	}
 }
 
@@ -151,6 +172,9 @@ func (x *RecordEvents) Apply(m *Machine) (txn.Result, error) {
 			}
 		}
 		for _, e := range x.Events {
+			if !x.HasFields {
+				e.Subject = e.markedSubject()
+			}
 			if err := m.Note(e); err != nil {
 				return txn.Result{}, err
 			}
@@ -171,7 +195,8 @@ func (r *Catalog) RecordEvents(ctx context.Context, request layout.RequestID, ev
 			events[i].At = now
 		}
 	}
-	return r.db.Do(ctx, &RecordEvents{Request: request, Events: events})
+	hasFields := len(events) > 0 && !now.IsZero() && r.db.Replica.Knows(txn.Version12)
+	return r.db.Do(ctx, &RecordEvents{Request: request, Events: events, HasFields: hasFields})
 }
 
 // Events returns up to limit of the most recent events in this node's copy of the registry, oldest first. It also
@@ -199,6 +224,9 @@ func LastEvents(rows pebble.Reader, limit int) (events []Event, now layout.Regis
 		found, err := txn.GetRow(rows, EventRowKey(n), e.Code)
 		if err != nil {
 			return nil, 0, err
+		}
+		if m.Version() < txn.Version12 {
+			e.Subject = e.markedSubject()
 		}
 		if found { // unless rows is a snapshot, a concurrent command may have deleted the event to stay within MaxEvents
 			events = append(events, e)

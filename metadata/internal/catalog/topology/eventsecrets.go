@@ -23,7 +23,7 @@ func (m *Machine) RemoveEventSecrets() error {
 	for _, e := range events {
 		if reason := e.PublicReason(); reason != e.Reason {
 			e.Reason = reason
-			if err := m.Put(EventRowKey(e.Sequence), e.Code); err != nil {
+			if err := m.putEvent(e); err != nil {
 				return err
 			}
 		}

@@ -42,7 +42,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		DriveStates: map[layout.DriveID]DriveState{},
 		Live:        map[layout.Incarnation]bool{},
 	}
-	return m, errors.Join(
+	err = errors.Join(
 		txn.Each(m.DB, txn.RowMember, (*Member).Code, func(n Member) { m.Members[n.ID], m.Live[n.Incarnation] = n, true }),
 		txn.Each(m.DB, txn.RowDrive, (*Drive).Code, func(s Drive) { m.Drives[s.ID] = s }),
 		txn.Scan(m.DB, []byte{txn.RowGroup}, func(_, v []byte) error {
@@ -54,4 +54,8 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		m.loadMoves(),
 		m.loadPurposes(),
 	)
+	if m.usesMarks() {
+		m.readMarks()
+	}
+	return m, err
 }

@@ -19,6 +19,7 @@ type Member struct {
 	// MaintenanceUntil is the end of the node's latest maintenance, which is a planned outage that an operator has
 	// announced. The time may be in the past. Use InMaintenance to check whether the node is in maintenance.
 	MaintenanceUntil time.Time
+	MaintenanceDetails
 }
 
 // Drive is a registered drive.
@@ -37,6 +38,14 @@ func (m *Member) Code(c *codec.Coder) {
 	c.String(&m.Zone, txn.MaxNameSize)
 	c.Uint32((*uint32)(&m.Incarnation))
 	txn.CodeEnd(c, &m.MaintenanceUntil, codeMaintenanceEnd)
+	txn.CodeEnd(c, &m.MaintenanceDetails, (*MaintenanceDetails).code)
+}
+
+func (m *Machine) putMember(member Member) error {
+	if m.Members[member.ID] = member; m.usesMarks() {
+		member.MaintenanceDetails = MaintenanceDetails{}
+	}
+	return m.Put(memberKey(member.ID), member.Code)
 }
 
 func (s *Drive) Code(c *codec.Coder) {
@@ -98,9 +107,9 @@ func (x *StartNodeCommand) start(m *Machine) (txn.Result, error) {
 	inc := m.Meta.Incarnation
 	delete(m.Live, m.Members[x.Node].Incarnation)
 	m.Live[inc] = true
-	member := Member{ID: x.Node, Name: x.Name, Zone: x.Zone, Incarnation: inc, MaintenanceUntil: m.Members[x.Node].MaintenanceUntil}
-	m.Members[x.Node] = member
-	if err := m.Put(memberKey(x.Node), member.Code); err != nil {
+	member := m.Members[x.Node]
+	member.ID, member.Name, member.Zone, member.Incarnation = x.Node, x.Name, x.Zone, inc
+	if err := m.putMember(member); err != nil {
 		return txn.Result{}, err
 	}
 	for _, s := range x.Stores {

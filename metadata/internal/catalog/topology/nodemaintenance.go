@@ -18,6 +18,17 @@ const MaxMaintenance = 72 * time.Hour
 // node that checks it.
 const maintenanceSkew = time.Hour
 
+// MaintenanceDetails describes a node's latest maintenance.
+type MaintenanceDetails struct {
+	Restarts         bool      `json:",omitzero"` // it is the node's turn in a rolling restart
+	MaintenanceSince time.Time `json:",omitzero"` // zero if it began below cluster version 12
+}
+
+func (d *MaintenanceDetails) code(c *codec.Coder) {
+	txn.CodeFlag12(&d.Restarts, c)
+	txn.CodeEnd(c, &d.MaintenanceSince, func(since *time.Time, c *codec.Coder) { c.Time(since) })
+}
+
 // InMaintenance reports whether the node is in maintenance at a wall-clock time. If the end of the maintenance is
 // further ahead than MaxMaintenance plus maintenanceSkew, it must have been set with a wrong clock. InMaintenance
 // then returns false, so that the mistake cannot delay a rebuild for years.
@@ -47,10 +58,11 @@ func (t Topology) MaintenanceEnd(node layout.NodeID, now time.Time) time.Time {
 
 // Maintenance starts, changes or ends the maintenance of a node.
 type Maintenance struct {
-	Node   layout.NodeID
-	Now    time.Time       // the wall-clock time of the node that proposes the command
-	Others []layout.NodeID // nodes that the proposer counted as down when it checked that stopping Node is safe
-	Until  time.Time       // when the maintenance ends; zero ends it now
+	Node    layout.NodeID
+	Now     time.Time       // the wall-clock time of the node that proposes the command
+	Others  []layout.NodeID // nodes that the proposer counted as down when it checked that stopping Node is safe
+	Until   time.Time       // when the maintenance ends; zero ends it now
+	Restart bool            // it is the node's turn in a rolling restart
 }
 
 // SetMaintenance starts, changes or ends the maintenance of a node.
@@ -60,13 +72,18 @@ type Maintenance struct {
 // because that check is then out of date. Otherwise, two concurrent requests for different nodes could both
 // succeed, each assuming that the other node stays up.
 func (r *Catalog) SetMaintenance(ctx context.Context, x Maintenance) error {
-	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x})
+	hasFields := !x.Until.IsZero() && r.db.Replica.Knows(txn.Version12)
+	if !hasFields {
+		x.Until = x.markedEnd()
+	}
+	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x, HasFields: hasFields})
 }
 
 // SetMaintenance is the command that applies a Maintenance.
 type SetMaintenance struct {
 	Request layout.RequestID
 	Maintenance
+	HasFields bool // false if Until stands for Restart
 }
 
 func (*SetMaintenance) CommandKind() txn.Kind { return txn.KindSetMaintenance }
@@ -76,6 +93,9 @@ func (x *SetMaintenance) Code(c *codec.Coder) {
 	c.Time(&x.Now)
 	codec.List(c, &x.Others, txn.MaxDrives, func(id *layout.NodeID, c *codec.Coder) { c.Fixed(id[:]) })
 	txn.CodeEnd(c, &x.Until, codeMaintenanceEnd)
+	if txn.CodeEnd(c, &x.HasFields, txn.CodeFlag12); x.HasFields {
+		c.Bool(&x.Restart)
+	}
 }
 
 func codeMaintenanceEnd(until *time.Time, c *codec.Coder) {
@@ -86,6 +106,7 @@ func codeMaintenanceEnd(until *time.Time, c *codec.Coder) {
 func (x *SetMaintenance) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		member, known := m.Members[x.Node]
+		member.MaintenanceDetails = x.details(member, m.usesMarks())
 		member.MaintenanceUntil = x.Until
 		starts := !x.Until.IsZero()
 		if !known || starts && !member.InMaintenance(x.Now) {
@@ -96,8 +117,22 @@ func (x *SetMaintenance) Apply(m *Machine) (txn.Result, error) {
 				return txn.Refuse(txn.ErrMembersChanged), nil
 			}
 		}
-		m.Members[x.Node] = member
 		m.Meta.TopologyVersion++
-		return txn.Result{}, m.Put(memberKey(x.Node), member.Code)
+		return txn.Result{}, m.putMember(member)
 	})
+}
+
+// details returns what the member's row says about the maintenance afterwards.
+func (x *SetMaintenance) details(before Member, usesMarks bool) MaintenanceDetails {
+	d := MaintenanceDetails{Restarts: x.HasFields && x.Restart || !x.HasFields && hasRestartMark(x.Until)}
+	switch {
+	case x.Until.IsZero():
+		return MaintenanceDetails{}
+	case usesMarks:
+	case before.InMaintenance(x.Now):
+		d.MaintenanceSince = before.MaintenanceSince
+	default:
+		d.MaintenanceSince = x.Now
+	}
+	return d
 }

@@ -40,6 +40,12 @@ func CodeFlag8(flag *bool, c *codec.Coder) {
 	c.Bool(flag)
 }
 
+// CodeFlag12 encodes or decodes a flag that needs cluster version 12.
+func CodeFlag12(flag *bool, c *codec.Coder) {
+	Needs(c, Version12)
+	c.Bool(flag)
+}
+
 func CodeScheme(c *codec.Coder, s *layout.Scheme) {
 	c.Byte(&s.Data)
 	c.Byte(&s.Parity)
