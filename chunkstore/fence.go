@@ -44,7 +44,7 @@ func (f *fence) raise(reason error) (first bool) {
 // After a failed sync it is unknown which data reached the drive. The kernel may mark the lost pages clean, so a
 // repeated sync would report success without writing them. A single failure must therefore stop all writes.
 func (d *Disk) raiseFence(cause error) error {
-	reason := fmt.Errorf("%w: %w", ErrFenced, cause)
+	reason := &fenceError{cause: cause}
 	if !d.fence.raise(reason) {
 		return d.fence.Err()
 	}
@@ -61,10 +61,27 @@ func (d *Disk) raiseFence(cause error) error {
 	return reason
 }
 
-// markerText returns the content of the marker file, without the words that raiseFence and loadFence add.
+// fenceError is an ErrFenced with its cause.
+type fenceError struct {
+	cause   error
+	earlier bool // an earlier process fenced the store
+}
+
+func (e *fenceError) Error() string {
+	if e.earlier {
+		return fmt.Sprintf("%v earlier: %v", ErrFenced, e.cause)
+	}
+	return fmt.Sprintf("%v: %v", ErrFenced, e.cause)
+}
+
+func (e *fenceError) Unwrap() []error { return []error{ErrFenced, e.cause} }
+
+// markerText returns the content of the marker file.
 func markerText(reason error) []byte {
-	text := strings.TrimPrefix(reason.Error(), ErrFenced.Error()+": ")
-	text = strings.TrimPrefix(text, ErrFenced.Error()+" earlier: ")
+	if fenced, ok := errors.AsType[*fenceError](reason); ok {
+		reason = fenced.cause
+	}
+	text := reason.Error()
 	return []byte(text[:min(len(text), maxReasonSize)])
 }
 
@@ -91,7 +108,7 @@ func (d *Disk) loadFence() error {
 	if err != nil {
 		return err
 	}
-	reason := fmt.Errorf("%w earlier: %s", ErrFenced, strings.ToValidUTF8(string(text), "?"))
+	reason := &fenceError{cause: errors.New(strings.ToValidUTF8(string(text), "?")), earlier: true}
 	d.fence.raise(reason)
 	d.log.Error("drive is fenced after an earlier failure and accepts no writes; see partctl health", "err", reason)
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/node"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -31,9 +32,6 @@ const (
 	// joinProgress is the least time between two lines of progress.
 	joinProgress = 5 * time.Second
 )
-
-// nameTaken ends the reason of a node that waits because a running member has its name.
-const nameTaken = "give this node a different name"
 
 const readJournal = "journalctl -u " + systemd.Unit + " -n 20"
 
@@ -229,7 +227,7 @@ func awaitMember(cmd *cobra.Command, c node.Config) error {
 		if waits == nil {
 			return nil
 		}
-		if strings.Contains(waits.Error(), nameTaken) {
+		if e, ok := errors.AsType[*admin.Error](waits); ok && e.Code == admin.CodeNameTaken {
 			return fmt.Errorf("%w. Run this, and then the join command again:\n  partd config set name NAME && systemctl restart %s", waits, systemd.Unit)
 		}
 		if ctx.Err() == nil && waits.Error() != shown && time.Since(shownAt) > joinProgress {

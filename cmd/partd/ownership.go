@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/partstore/partstore/internal/terminal"
@@ -32,7 +31,7 @@ func warnOfRoot(c node.Config) {
 // explainOwnership adds the usual cause and its fix if the node was denied one of its own files.
 func explainOwnership(err error, c node.Config) error {
 	var denied *fs.PathError
-	if !errors.As(err, &denied) || !errors.Is(denied, fs.ErrPermission) || strings.Contains(err.Error(), "chown") {
+	if !errors.As(err, &denied) || !errors.Is(denied, fs.ErrPermission) || errors.As(err, new(datadir.OwnershipError)) {
 		return err
 	}
 	ownFile := slices.ContainsFunc(nodeDirs(c), func(dir string) bool { return vfs.Within(fullPath(denied.Path), dir) })

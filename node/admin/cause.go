@@ -40,4 +40,6 @@ type Remedy struct {
 	Commands [][]string `json:"commands,omitempty"`
 	// EmptyDrive is the path at which the text asks for an empty drive.
 	EmptyDrive string `json:"empty_drive,omitempty"`
+	// IfLostHint marks the step that only points to the advice for a permanent loss.
+	IfLostHint bool `json:"if_lost_hint,omitempty"`
 }

@@ -31,8 +31,14 @@ var (
 	ErrInternal = errors.New("internal error")
 )
 
+// ErrNameTaken reports a node that cannot join, because a running member has its name.
+var ErrNameTaken = errors.New("give this node a different name")
+
 // ErrForbidden reports a token whose role does not allow a request.
 var ErrForbidden = errors.New("forbidden")
+
+// CodeNameTaken is the code of ErrNameTaken.
+const CodeNameTaken = "name_taken"
 
 // errorTable is the only place where an error becomes a status and a code, and
 // a code becomes an error again. The first row that matches wins; an error with
@@ -86,6 +92,7 @@ var errorTable = []struct {
 	{ErrRefused, http.StatusConflict, "refused", ErrRefused},
 	{metadata.ErrRoleWithKeys, http.StatusConflict, "refused", ErrRefused},
 	{ErrNotFound, http.StatusNotFound, "not_found", ErrNotFound},
+	{ErrNameTaken, http.StatusServiceUnavailable, CodeNameTaken, ErrNotReady},
 	{ErrNotReady, http.StatusServiceUnavailable, "not_ready", ErrNotReady},
 	{metadata.ErrUnavailable, http.StatusServiceUnavailable, "unavailable", ErrUnavailable},
 	{ErrUnavailable, http.StatusServiceUnavailable, "unavailable", ErrUnavailable},

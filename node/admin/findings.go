@@ -27,6 +27,8 @@ type Reason struct {
 	Commands [][]string `json:"commands,omitempty"`
 	// LastResort has the destructive commands. It is absent while a node or drive has only recently gone offline.
 	LastResort *LastResort `json:"last_resort,omitempty"`
+	// Withheld says that there is more advice for a permanent loss.
+	Withheld bool `json:"-"`
 
 	Nodes []NodeRef  `json:"nodes,omitempty"` // the affected nodes
 	Since *time.Time `json:"since,omitempty"` // absent if it began under 30 seconds ago, or before the oldest event

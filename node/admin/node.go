@@ -79,6 +79,8 @@ type Node struct {
 	// mirror although a drive could hold one. Both are "" if other nodes have the registry.
 	Mirror      string `json:"mirror,omitempty"`
 	MirrorFault string `json:"mirror_fault,omitempty"`
+	// MirrorIOError says that MirrorFault is an I/O error of the mirror's drive.
+	MirrorIOError bool `json:"mirror_io_error,omitempty"`
 
 	// Outdated is why the node's registry needs a newer program than the node runs;
 	// "" unless the node waits for one.

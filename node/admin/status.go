@@ -53,9 +53,10 @@ type Status struct {
 	// IndexBuild is set while the registry's index is being built.
 	IndexBuild *IndexBuild `json:"registry_index_build,omitempty"`
 
-	// Mirror and MirrorFault are those of the only voter, as in Node.
-	Mirror      string `json:"registry_mirror,omitempty"`
-	MirrorFault string `json:"registry_mirror_fault,omitempty"`
+	// Mirror, MirrorFault and MirrorIOError are those of the only voter, as in Node.
+	Mirror        string `json:"registry_mirror,omitempty"`
+	MirrorFault   string `json:"registry_mirror_fault,omitempty"`
+	MirrorIOError bool   `json:"registry_mirror_io_error,omitempty"`
 
 	// Damaged are the nodes that discarded a damaged registry and have not resynced yet.
 	Damaged []NodeRef `json:"damaged,omitempty"`

@@ -18,6 +18,17 @@ const (
 	StoreFenced StoreState = "fenced"
 )
 
+// FaultKind classifies the fault of a drive. It is empty for any other fault, and in the reports of earlier releases.
+type FaultKind string
+
+// The values of FaultKind.
+const (
+	FaultMissing  FaultKind = "missing"   // the directory does not hold the drive
+	FaultFenced   FaultKind = "fenced"    // a write has failed
+	FaultReadOnly FaultKind = "read_only" // fenced, because the file system became read-only
+	FaultIO       FaultKind = "io_error"  // the disk returns errors
+)
+
 // DriveSetting is the setting that makes a node look for a drive.
 type DriveSetting string
 
@@ -36,10 +47,11 @@ type Store struct {
 	Full          bool           `json:"full"`       // has no free space for new chunks
 
 	// Only the drive's node knows these fields. They are empty if it could not be queried.
-	Dir   string  `json:"dir"`             // where it is, or was seen last
-	Fault string  `json:"fault,omitempty"` // why it is not open, or takes no writes
-	Freed *Amount `json:"freed"`           // since the node started
-	Scrub *Scrub  `json:"scrub"`
+	Dir       string    `json:"dir"`             // where it is, or was seen last
+	Fault     string    `json:"fault,omitempty"` // why it is not open, or takes no writes
+	FaultKind FaultKind `json:"fault_kind,omitempty"`
+	Freed     *Amount   `json:"freed"` // since the node started
+	Scrub     *Scrub    `json:"scrub"`
 
 	Chunks int `json:"chunks,omitempty"` // in the drive's index; only the node knows
 

@@ -169,7 +169,8 @@ func ExplainAccess(dir string, err error) error {
 		if account, unknown := user.LookupId(owner); unknown == nil {
 			owner = account.Username + ":"
 		}
-		return fmt.Errorf("%w; the node must own the directory, and be able to enter those above it. Run as root: chown %s %s", err, owner, terminal.Word(dir))
+		return OwnershipError{fmt.Errorf("%w; the node must own the directory, and be able to enter those above it. Run as root: chown %s %s",
+			err, owner, terminal.Word(dir))}
 	}
 	return err
 }

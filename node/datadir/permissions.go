@@ -12,6 +12,12 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// OwnershipError is a permission error that already says how to change the owner.
+type OwnershipError struct{ error }
+
+// Unwrap returns the permission error with its advice.
+func (e OwnershipError) Unwrap() error { return e.error }
+
 // explainPermission adds advice about the ownership of dir to err, if err is a permission error. It returns other
 // errors unchanged. Wrong ownership is the most common mistake in containers, and after a first start as root.
 func explainPermission(dir string, err error) error {
@@ -27,7 +33,8 @@ func explainPermission(dir string, err error) error {
 		return err
 	}
 	if owner == os.Geteuid() {
-		return fmt.Errorf("%w: if partd or partctl ran as root in this directory, restore the ownership of its files with \"chown -R %d %s\"", err, owner, dir)
+		return OwnershipError{fmt.Errorf("%w: if partd or partctl ran as root in this directory, "+
+			"restore the ownership of its files with \"chown -R %d %s\"", err, owner, dir)}
 	}
 	if mayBeShared(dir) {
 		return fmt.Errorf("%w: directory %s belongs to user %d, and has files that are not a node's. Use a dedicated directory, such as %s",
@@ -36,8 +43,10 @@ func explainPermission(dir string, err error) error {
 	if TracePath(dir) != "" && LacksIdentity(dir) && isMountPoint(dir) {
 		err = fmt.Errorf("%w (if this is a new disk, run as root: partd replace-drive %s)", err, terminal.Word(dir))
 	}
-	return fmt.Errorf("%w: directory %s belongs to user %d, but this process runs as user %d. Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
-		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner, os.Geteuid(), os.Getegid(), terminal.Word(dir))
+	return OwnershipError{fmt.Errorf("%w: directory %s belongs to user %d, but this process runs as user %d. "+
+		"Run as its owner, or change the owner with \"chown -R %[4]d:%d %s\". "+
+		"For a container's bind mount, run chown on the host directory, or use a named volume",
+		err, dir, owner, os.Geteuid(), os.Getegid(), terminal.Word(dir))}
 }
 
 // mayBeShared reports whether dir contains files but is not a node's data directory. Other programs may use such a

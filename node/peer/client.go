@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -294,6 +295,9 @@ func (c *Client) transportError(ctx context.Context, err error) error {
 		return fromPeer
 	}
 	c.log.DebugContext(ctx, "peer request was interrupted", "err", err)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return &peerError{text: ErrUnreachable.Error() + ": " + err.Error(), err: ErrNotListening}
+	}
 	return fmt.Errorf("%w: %s", ErrUnreachable, err.Error())
 }
 

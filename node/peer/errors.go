@@ -2,6 +2,7 @@ package peer
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -13,6 +14,8 @@ var (
 	// ErrUnreachable reports that a node could not be reached, or that its response was lost. The request may or
 	// may not have been executed.
 	ErrUnreachable = errors.New("node unreachable")
+	// ErrNotListening is the ErrUnreachable of an address that refuses connections.
+	ErrNotListening = fmt.Errorf("%w: nothing listens there", ErrUnreachable)
 	// ErrUnauthorized reports that the two nodes do not have the same cluster secret.
 	ErrUnauthorized = errors.New("cluster secret refused")
 	// ErrWrongCluster reports that the two nodes are in different clusters, or that one of them has not joined a

@@ -14,21 +14,30 @@ import (
 )
 
 // Error says why a document is not a valid policy, in words for the client.
-type Error struct{ Message string }
+type Error struct {
+	Message string
+	Reason  string // the Message without the number of the statement
+}
 
 func (e *Error) Error() string { return e.Message }
 
-func malformed(format string, args ...any) error { return &Error{fmt.Sprintf(format, args...)} }
+func malformed(format string, args ...any) error {
+	text := fmt.Sprintf(format, args...)
+	return &Error{Message: text, Reason: text}
+}
 
 // inStatement adds the number of a statement to an error in it.
 func inStatement(index int, err error) error {
-	if errors.Is(err, ErrTooCostly) {
-		return malformed("Policy has too many wildcards in its actions (statement %d)", index+1)
+	var reason string
+	switch own, isOwn := errors.AsType[*Error](err); {
+	case errors.Is(err, ErrTooCostly):
+		reason = "Policy has too many wildcards in its actions"
+	case isOwn:
+		reason = own.Message
+	default:
+		reason = "Invalid policy: " + strictjson.Field(err)
 	}
-	if own := new(Error); errors.As(err, &own) {
-		return malformed("%s (statement %d)", own.Message, index+1)
-	}
-	return malformed("Invalid policy: %s (statement %d)", strictjson.Field(err), index+1)
+	return &Error{Message: fmt.Sprintf("%s (statement %d)", reason, index+1), Reason: reason}
 }
 
 // Encode returns the stored form of a policy that passed Check. It needs cluster version 7.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer/gossip"
 )
@@ -139,7 +140,7 @@ func (f *formation) findCluster(ctx context.Context, members []gossip.Member) er
 	case namesake != nil && f.hostNamed:
 		return f.rename()
 	case namesake != nil:
-		f.wait("node %s already runs at %s with ID %s; give this node a different name", namesake.Name, namesake.PeerAddr(), namesake.ID)
+		f.wait("node %s already runs at %s with ID %s; %w", namesake.Name, namesake.PeerAddr(), namesake.ID, admin.ErrNameTaken)
 	case len(formed) > 0:
 		return f.joinOne(ctx, formed)
 	case !f.mayPropose(members) || promised && !f.isManual():
@@ -395,9 +396,16 @@ func CompareNodes(a, b layout.NodeID) int { return strings.Compare(string(a[:]),
 
 // wait describes what a starting node is waiting for. Agent.WhyStarting reports it.
 type wait struct {
-	text  string
+	cause error
 	since time.Time
 	space bool // true if the node already has a cluster, and is waiting for free disk space
+}
+
+func (w wait) text() string {
+	if w.cause == nil {
+		return ""
+	}
+	return w.cause.Error()
 }
 
 // waitLogDelay is how long a node must wait for the same reason before it logs a warning.
@@ -405,13 +413,13 @@ const waitLogDelay = 2 * time.Second
 
 // wait records why the node cannot join a cluster yet. It does not block.
 func (f *formation) wait(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
+	reason := fmt.Errorf(format, args...)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.waiting.text != text {
-		f.waiting = wait{text: text, since: time.Now()}
+	if f.waiting.text() != reason.Error() {
+		f.waiting = wait{cause: reason, since: time.Now()}
 	}
 	if time.Since(f.waiting.since) >= waitLogDelay {
-		f.log.Warn("this node has not joined a cluster yet", "because", text)
+		f.log.Warn("this node has not joined a cluster yet", "because", reason.Error())
 	}
 }

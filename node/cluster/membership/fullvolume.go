@@ -34,7 +34,7 @@ func (a *Agent) awaitFreeSpace(ctx context.Context, full error) error {
 		text := a.VolumeIsFull()
 		a.formation.mu.Lock()
 		first := !a.formation.waiting.space
-		a.formation.waiting = wait{text: text, space: true}
+		a.formation.waiting = wait{cause: errors.New(text), space: true}
 		a.formation.mu.Unlock()
 		if first {
 			a.cfg.Logger.Error("cannot start: "+text, "err", full)

@@ -71,7 +71,7 @@ func TestNodesThatMustNotBootstrap(t *testing.T) {
 			if formed := w.clusters(); len(formed) != 0 {
 				t.Errorf("bootstrapped %v", formed)
 			}
-			if got := w.nodes[0].f.waiting.text; !strings.Contains(got, tc.reason) {
+			if got := w.nodes[0].f.waiting.text(); !strings.Contains(got, tc.reason) {
 				t.Errorf("node1 %s; want %q", got, tc.reason)
 			}
 			// A manual bootstrap forms one cluster from all online nodes, but is refused if a node has already
@@ -150,7 +150,7 @@ func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
 		if back.disk.Formed {
 			t.Fatal("it joined while an offline node had its name")
 		}
-		if reason := back.f.waiting.text; !strings.Contains(reason, "is its drive mounted?") || !strings.Contains(reason, member.offlineNamesake.String()) {
+		if reason := back.f.waiting.text(); !strings.Contains(reason, "is its drive mounted?") || !strings.Contains(reason, member.offlineNamesake.String()) {
 			t.Errorf("it says %q", reason)
 		}
 		if back.disk.Node != fresh.Node || !back.disk.Cluster.IsZero() {
@@ -175,8 +175,8 @@ func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
 		}
 		namesake := w.add("node5", 0, "")
 		w.steps(t, 2)
-		if namesake.disk.Formed || !strings.Contains(namesake.f.waiting.text, "give this node a different name") {
-			t.Errorf("a second node5 joined, or says %q", namesake.f.waiting.text)
+		if namesake.disk.Formed || !strings.Contains(namesake.f.waiting.text(), "give this node a different name") {
+			t.Errorf("a second node5 joined, or says %q", namesake.f.waiting.text())
 		}
 	})
 }
@@ -190,7 +190,7 @@ func TestANodeThatSeesTwoClustersJoinsNeither(t *testing.T) {
 	}
 	late := w.add("node3", 0, "")
 	w.steps(t, 5)
-	if reason := late.f.waiting.text; late.disk.Formed || !strings.Contains(reason, "found two clusters") {
+	if reason := late.f.waiting.text(); late.disk.Formed || !strings.Contains(reason, "found two clusters") {
 		t.Errorf("node3 is in cluster %s and says %q", late.disk.Cluster, reason)
 	}
 }

@@ -75,8 +75,8 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 	} {
 		w := newReclaimWorld(t)
 		change(w)
-		if err := w.step(t.Context(), []gossip.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waiting.text, want) {
-			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waiting.text, want)
+		if err := w.step(t.Context(), []gossip.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waiting.text(), want) {
+			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waiting.text(), want)
 		}
 	}
 }

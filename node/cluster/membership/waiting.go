@@ -47,8 +47,8 @@ func (a *Agent) WhyStarting() error {
 	}
 	a.formation.mu.Lock()
 	defer a.formation.mu.Unlock()
-	if text := a.formation.waiting.text; text != "" && (!a.formation.id.Formed || a.formation.waiting.space) {
-		return fmt.Errorf("%w: %s", calls.ErrStarting, text)
+	if w := a.formation.waiting; w.cause != nil && (!a.formation.id.Formed || w.space) {
+		return fmt.Errorf("%w: %w", calls.ErrStarting, w.cause)
 	}
 	if a.Opening.Load() {
 		return fmt.Errorf("%w: it is opening its drives and its registry", calls.ErrStarting)

@@ -93,8 +93,7 @@ func (t translator) check(s statement) error {
 	}
 	if foreign := s.foreignActions(); len(foreign) > 0 {
 		if _, err := policy.ParseIdentity(encode(statement{Effect: s.Effect, Action: foreign, Resource: list{arn + "*"}})); err != nil {
-			reason, _, _ := strings.Cut(err.Error(), " (statement ")
-			return errors.New(reason)
+			return withoutPosition(err)
 		}
 	}
 	isS3 := func(action string) bool { return strings.HasPrefix(action, "s3:") }

@@ -172,10 +172,17 @@ func (t translator) statement(s statement) (_ []statement, err error) {
 		}
 	}
 	if _, err := policy.ParseIdentity(encode(translated...)); err != nil {
-		reason, _, _ := strings.Cut(err.Error(), " (statement ")
-		return nil, errors.New(reason)
+		return nil, withoutPosition(err)
 	}
 	return translated, nil
+}
+
+// withoutPosition drops the number of a translated statement from its error, because the original has another number.
+func withoutPosition(err error) error {
+	if invalid, ok := errors.AsType[*policy.Error](err); ok {
+		return errors.New(invalid.Reason)
+	}
+	return err
 }
 
 var userVariable = regexp.MustCompile(`\$\{aws:user(name|id)\}`)

@@ -23,6 +23,7 @@ type entry struct {
 	Labels   uint64 // the digest of its tags and lock, when they were last taken over
 	Presence presence
 	Outcome  outcome
+	Doubt    doubt
 	Conflict conflict
 	Reason   string // more about a finding
 
@@ -61,6 +62,17 @@ const (
 	dropped                   // nothing, because the operator gave up its stub
 	unverified                // a copy, but the original is unreadable or has other data
 	damaged                   // an unreadable copy of an intact original
+)
+
+// doubt says why a copy is unverified. It is noDoubt for other outcomes, and in the inventories of release 0.7.
+type doubt uint8
+
+const (
+	noDoubt doubt = iota
+	bothUnreadable
+	originalUnreadable
+	replacementUnreadable // a client has stored an object with the same ETag
+	dataDiffers
 )
 
 // conflict says what both sides have changed.
@@ -114,13 +126,19 @@ func (e entry) isFinding() bool {
 
 // setOutcome also forgets that a previous finding was reported, so that an agreement never covers another one.
 func (e *entry) setOutcome(o outcome, reason string) {
-	// For an unverified copy, the text before the colon says which side is readable.
-	before, _, _ := strings.Cut(e.Reason, ":")
-	now, _, _ := strings.Cut(reason, ":")
-	if o != e.Outcome && o != copied || o == unverified && now != before {
+	if o != e.Outcome && o != copied {
 		e.Report = 0
 	}
-	e.Outcome, e.Reason = o, reason
+	e.Outcome, e.Doubt, e.Reason = o, noDoubt, reason
+}
+
+// setUnverified is like setOutcome. An agreement covers only one kind of doubt.
+func (e *entry) setUnverified(d doubt, reason string) {
+	if d != e.Doubt {
+		e.Report = 0
+	}
+	e.setOutcome(unverified, reason)
+	e.Doubt = d
 }
 
 func (e *entry) setConflict(c conflict) {

@@ -137,11 +137,12 @@ func (s *survey) verifyCopy(ctx context.Context, e *entry, there miniovolume.Ver
 		case errCopy != nil && try == 1: // a client may have deleted the version, or the node may have moved its data
 			continue
 		case errCopy != nil && errOriginal != nil:
-			e.setOutcome(unverified, fmt.Sprintf("neither its copy nor MinIO's file can be read: %v", errOriginal))
+			e.setUnverified(bothUnreadable, fmt.Sprintf("neither its copy nor MinIO's file can be read: %v", errOriginal))
 		case errOriginal != nil:
-			e.setOutcome(unverified, fmt.Sprintf("its copy is readable, but MinIO's file is not: %v", errOriginal))
+			e.setUnverified(originalUnreadable, fmt.Sprintf("its copy is readable, but MinIO's file is not: %v", errOriginal))
 		case errCopy != nil && !e.Original.isImportedAs(&here):
-			e.setOutcome(unverified, fmt.Sprintf("a client has replaced it with an object of the same ETag, which cannot be read: %v", errCopy))
+			e.setUnverified(replacementUnreadable,
+				fmt.Sprintf("a client has replaced it with an object of the same ETag, which cannot be read: %v", errCopy))
 		case errCopy != nil && try == 2:
 			if err = s.copyAgain(ctx, here, errCopy); err == nil || errors.Is(err, metadata.ErrObjectChanged) {
 				continue
@@ -150,7 +151,7 @@ func (s *survey) verifyCopy(ctx context.Context, e *entry, there miniovolume.Ver
 		case errCopy != nil:
 			e.setOutcome(damaged, errCopy.Error())
 		case !bytes.Equal(got, want):
-			e.setOutcome(unverified, "its copy has different data")
+			e.setUnverified(dataDiffers, "its copy has different data")
 		default:
 			e.setOutcome(copied, "")
 			s.countVerified(there.Size)

@@ -21,7 +21,7 @@ var destructive = []struct{ command, effect string }{
 // effectOf returns the warning for a destructive command, and "" for any other.
 func effectOf(command []string) string {
 	for _, d := range destructive {
-		if strings.HasPrefix(strings.Join(command, " "), d.command) && !slices.Contains(command, "--dry-run") {
+		if words := strings.Fields(d.command); slices.Equal(command[:min(len(words), len(command))], words) && !slices.Contains(command, "--dry-run") {
 			return d.effect
 		}
 	}
@@ -32,7 +32,7 @@ const ifLostHint = "for the commands to use after a permanent loss, run partctl 
 
 // advise sets what r tells the operator to do. lost says that what is offline is not expected back.
 func advise(s *admin.Status, r *admin.Reason, f finding, lost bool) {
-	r.Do, r.Commands, r.LastResort = plain(f.do), nil, nil
+	r.Do, r.Commands, r.LastResort, r.Withheld = plain(f.do), nil, nil, false
 	if f.cure == nil {
 		return
 	}
@@ -54,7 +54,7 @@ func advise(s *admin.Status, r *admin.Reason, f finding, lost bool) {
 		}
 	}
 	if withheld {
-		r.Do += "; " + ifLostHint
+		r.Do, r.Withheld = r.Do+"; "+ifLostHint, true
 	}
 	r.LastResort = lastResortOf(s, last)
 }

@@ -19,9 +19,9 @@ func shareAdvice(s *admin.Status, lost bool) {
 		if lost {
 			assumeLost(c)
 		}
-		withheld := slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return causeExplains(c, r) && strings.HasSuffix(r.Do, ifLostHint) })
+		withheld := slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return causeExplains(c, r) && r.Withheld })
 		if len(c.IfLost) > 0 || withheld && len(c.Steps) > 0 && !c.Node.ID.IsZero() {
-			c.Steps = append(c.Steps, admin.Remedy{Text: ifLostHint})
+			c.Steps = append(c.Steps, admin.Remedy{Text: ifLostHint, IfLostHint: true})
 		}
 	}
 	for i := range s.Reasons {
@@ -46,7 +46,7 @@ func causeExplains(c *admin.Cause, r admin.Reason) bool { return slices.Contains
 func assumeLost(c *admin.Cause) {
 	c.Steps = slices.DeleteFunc(c.Steps, func(step admin.Remedy) bool {
 		repeated := slices.ContainsFunc(c.IfLost, func(later admin.Remedy) bool { return later.EmptyDrive == step.EmptyDrive })
-		return step.Text == ifLostHint || step.EmptyDrive != "" && repeated
+		return step.IfLostHint || step.EmptyDrive != "" && repeated
 	})
 	c.Steps = append(c.Steps, c.IfLost...)
 	c.IfLost = nil

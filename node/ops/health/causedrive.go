@@ -6,9 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
-	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -139,7 +137,7 @@ func (s causeSearch) describeDrive(d nodeDrive) admin.Cause {
 		return confinedDrive(d)
 	case d.Hung:
 		return s.ailingDrive(d, "is not responding")
-	case d.State == admin.StoreFenced || strings.Contains(d.Fault, chunkstore.ErrFenced.Error()):
+	case d.State == admin.StoreFenced || d.FaultKind == admin.FaultFenced || d.FaultKind == admin.FaultReadOnly:
 		return s.fencedDrive(d)
 	case d.MissingSeconds > 0 || d.State == admin.StoreDown && (d.Fault != "" || d.Dir == ""):
 		return s.absentDrive(d)
@@ -202,7 +200,7 @@ func (s causeSearch) fenceRisk() string {
 
 func (s causeSearch) fencedDrive(d nodeDrive) admin.Cause {
 	c := admin.Cause{Summary: "is fenced after a write error", Detail: d.Fault, Risk: s.fenceRisk()}
-	if strings.Contains(d.Fault, syscall.EROFS.Error()) {
+	if d.FaultKind == admin.FaultReadOnly {
 		c.Summary = "is fenced because its file system became read-only"
 	}
 	if d.Unfence.Failure != "" {
@@ -219,7 +217,7 @@ func (s causeSearch) fencedDrive(d nodeDrive) admin.Cause {
 // absentDrive describes a drive that its node cannot find or open.
 func (s causeSearch) absentDrive(d nodeDrive) admin.Cause {
 	c := admin.Cause{Summary: "is missing", Steps: []admin.Remedy{howToRemount(s.in, d.node.Name, cmp.Or(d.Dir, "its path"))}}
-	missing := d.Fault == "" || strings.Contains(d.Fault, chunkstore.ErrMissing.Error())
+	missing := d.Fault == "" || d.FaultKind == admin.FaultMissing
 	switch {
 	case d.DirEmpty && !d.superseded():
 		c.Summary = "is empty: its drive was replaced, erased or unmounted"

@@ -705,7 +705,7 @@ var findings = []finding{
 		risk:  "if this drive fails, all objects are lost, unless you have a backup of the registry and their chunks are on other drives",
 		do:    "[add a drive](../guides/drives.md#add-a-drive), which mirrors the registry automatically, or add a node. Until then, [back up the node](../guides/back-up-and-restore.md#back-up) with `partctl backup create DIR`, or at least the registry",
 		found: func(s *admin.Status) string {
-			return when(registryOnOneDrive(s) && s.Groups.Total > 0 && !mirrorHasIOError(s),
+			return when(registryOnOneDrive(s) && s.Groups.Total > 0 && !s.MirrorIOError,
 				"the registry is on only one drive, in the data directory of "+names(s.Voters)+
 					when(s.MirrorFault != "", ", and cannot be mirrored to another drive: "+s.MirrorFault))
 		},
@@ -914,7 +914,7 @@ var findings = []finding{
 		do: "check that drive and the kernel log (`dmesg`). If the error persists and your latest objects are listed, " +
 			"rename the `mirror` directory on that drive. The node then writes a new mirror, and you can delete the old one",
 		found: func(s *admin.Status) string {
-			return when(registryOnOneDrive(s) && mirrorHasIOError(s), "the registry cannot be mirrored to another drive: "+s.MirrorFault)
+			return when(registryOnOneDrive(s) && s.MirrorIOError, "the registry cannot be mirrored to another drive: "+s.MirrorFault)
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Voters },
 	},

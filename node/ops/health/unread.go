@@ -1,15 +1,6 @@
 package health
 
-import (
-	"strings"
-	"syscall"
-
-	"github.com/partstore/partstore/node/admin"
-)
-
-func mirrorHasIOError(s *admin.Status) bool {
-	return strings.Contains(s.MirrorFault, syscall.EIO.Error())
-}
+import "github.com/partstore/partstore/node/admin"
 
 // unreadDrive describes a drive with files that it cannot read.
 func (s causeSearch) unreadDrive(d nodeDrive) admin.Cause {

@@ -114,7 +114,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 			s.Damaged = append(s.Damaged, node.Ref())
 		}
 		if members.Quorum().Single() && members.Votes(node.ID) {
-			s.Mirror, s.MirrorFault = node.Mirror, node.MirrorFault
+			s.Mirror, s.MirrorFault, s.MirrorIOError = node.Mirror, node.MirrorFault, node.MirrorIOError
 		}
 		if node.Fault != "" {
 			s.Faulty = append(s.Faulty, node.Ref())

@@ -134,7 +134,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
 	node.OldKeys = s.OldKeys
-	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
+	node.Mirror, node.MirrorFault, node.MirrorIOError = s.Mirror, s.MirrorFault, s.MirrorIOError
 	node.OtherHistory = s.OtherHistory
 	node.Provisioning, node.KMSProblems = s.Provisioning, s.KMSProblems
 	node.VaultWarning = s.VaultWarning
@@ -163,7 +163,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
 		x.DirEmpty, x.SecretsLeft = reported.DirEmpty, reported.SecretsLeft
-		x.Sandbox = reported.Sandbox
+		x.FaultKind, x.Sandbox = reported.FaultKind, reported.Sandbox
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.Unfence = reported.Unfence
 		x.DamagedChunks = reported.DamagedChunks

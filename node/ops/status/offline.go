@@ -2,13 +2,13 @@ package status
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"strings"
-	"syscall"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
@@ -77,7 +77,7 @@ func (cl *Cluster) contact(ctx context.Context, id layout.NodeID) admin.Contact 
 	switch _, err := cl.Of(ctx, id); {
 	case err == nil:
 		return admin.ContactRunning
-	case strings.Contains(err.Error(), syscall.ECONNREFUSED.Error()): // package peer keeps only the text
+	case errors.Is(err, peer.ErrNotListening):
 		return admin.ContactStopped
 	}
 	return ""

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"syscall"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -83,6 +84,7 @@ type Report struct {
 	UntrustedProxies []netip.Addr `json:"untrusted_proxies,omitempty"`
 
 	RegistryStalled bool `json:"registry_stalled,omitempty"` // see admin.Node
+	MirrorIOError   bool `json:"mirror_io_error,omitempty"`  // see admin.Node
 
 	SlowPeers []layout.NodeID `json:"slow_peers,omitempty"`
 
@@ -114,7 +116,7 @@ func (cl *Cluster) Own() Report {
 	s := cl.Reporter.Own()
 	s.AppliedIndex, s.Room, s.StallSeconds, s.Alone, s.CutOff = reg.AppliedIndex, reg.Room, reg.Slow.Seconds(), reg.Alone, reg.CutOff
 	if s.Mirror = reg.Mirror; reg.MirrorFault != nil {
-		s.MirrorFault = reg.MirrorFault.Error()
+		s.MirrorFault, s.MirrorIOError = reg.MirrorFault.Error(), errors.Is(reg.MirrorFault, syscall.EIO)
 	}
 	s.RegistryStalled = reg.Appending >= metadata.StalledAfter
 	if reg.Appending >= view.OfflineAfter {

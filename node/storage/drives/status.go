@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -17,13 +18,14 @@ import (
 // Status is a node's report on one of its drives, or on a configured directory that holds no drive. Nodes exchange
 // it as JSON to serve the admin API.
 type Status struct {
-	ID        layout.DriveID `json:"id"` // zero if Dir holds no drive of this node
-	Dir       string         `json:"dir"`
-	FreeBytes int64          `json:"free_bytes"`
-	Fault     string         `json:"fault,omitempty"` // why the drive is closed or accepts no writes
-	Freed     admin.Amount   `json:"freed"`
-	Scrub     admin.Scrub    `json:"scrub"`
-	Chunks    int            `json:"chunks,omitempty"`
+	ID        layout.DriveID  `json:"id"` // zero if Dir holds no drive of this node
+	Dir       string          `json:"dir"`
+	FreeBytes int64           `json:"free_bytes"`
+	Fault     string          `json:"fault,omitempty"` // why the drive is closed or accepts no writes
+	FaultKind admin.FaultKind `json:"fault_kind,omitempty"`
+	Freed     admin.Amount    `json:"freed"`
+	Scrub     admin.Scrub     `json:"scrub"`
+	Chunks    int             `json:"chunks,omitempty"`
 
 	MissingSeconds float64 `json:"missing_seconds,omitempty"`
 	DirEmpty       bool    `json:"dir_empty,omitempty"`    // see admin.Store
@@ -72,10 +74,10 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.DriveID) {
 			s.Fault = errDriveHeldBack.Error()
 		}
 		if err := d.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
-			fenced, s.Fault = append(fenced, d.ID()), err.Error()
+			fenced, s.Fault, s.FaultKind = append(fenced, d.ID()), err.Error(), kindOf(err)
 		}
 		if err := d.absence(); err != nil {
-			s.Fault, s.MissingSeconds = err.Error(), d.absentFor().Seconds()
+			s.Fault, s.FaultKind, s.MissingSeconds = err.Error(), kindOf(err), d.absentFor().Seconds()
 			s.Hung = errors.Is(err, vfs.ErrPending)
 		}
 		if p := d.pace(); p.reportedSlow() {
@@ -93,7 +95,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.DriveID) {
 	}
 	for _, d := range drives.closed {
 		s := Status{ID: d.ID, Dir: d.Dir, FreeBytes: -1, Fault: d.Err.Error(), MissingSeconds: dm.cfg.Now().Sub(d.since).Seconds()}
-		s.Sandbox = dm.sandbox(d.Dir, d.Err)
+		s.FaultKind, s.Sandbox = kindOf(d.Err), dm.sandbox(d.Dir, d.Err)
 		_, s.SecretsLeft = dm.unerased.Load(d.Dir)
 		s.DirEmpty = dm.table.isEmpty(d.Dir)
 		s.Unfence = unlessOutdated(unfencing[d.ID], true)
@@ -103,6 +105,20 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.DriveID) {
 		all = append(all, s)
 	}
 	return all, fenced
+}
+
+func kindOf(fault error) admin.FaultKind {
+	switch fenced := errors.Is(fault, chunkstore.ErrFenced); {
+	case fenced && errors.Is(fault, syscall.EROFS):
+		return admin.FaultReadOnly
+	case fenced:
+		return admin.FaultFenced
+	case errors.Is(fault, syscall.EIO):
+		return admin.FaultIO
+	case errors.Is(fault, chunkstore.ErrMissing):
+		return admin.FaultMissing
+	}
+	return ""
 }
 
 func (dm *Manager) repairPaused() bool {
