@@ -53,6 +53,8 @@ func (c MembersChange) Judge(members safety.Members, leader layout.NodeID) ([]sa
 		return change.Simplified(members).Roles(), nil
 	case v.Answer == safety.Invalid:
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, v.Problem())
+	case v.Allows(true) && c.Verb != MembersPromote: // which has no such flag
+		return nil, fmt.Errorf("%w: %s; to accept that, add %s", ErrMembersUnsafe, v.Problem(), v.Override)
 	}
 	return nil, fmt.Errorf("%w: %s", ErrMembersUnsafe, v.Problem())
 }

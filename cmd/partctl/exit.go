@@ -33,6 +33,7 @@ var exitTable = []struct {
 	{admin.ErrNotReady, 4, "not_ready"},
 	{admin.ErrUnauthorized, 4, "unauthorized"},
 	{admin.ErrMargin, 4, "no_margin"},
+	{metadata.ErrMembersUnsafe, 4, "members_unsafe"},
 	{admin.ErrConflict, 1, "members_changed"},
 	{admin.ErrRefused, 1, "refused"},
 	{admin.ErrNotFound, 1, "not_found"},

@@ -52,8 +52,10 @@ func newDemote(e *env) *cobra.Command {
 	cmd := newMemberVerb(e, metadata.MembersDemote, "demote", "Make a node a non-voter",
 		`Make a node a non-voter until you promote it or run "partctl member reset". It
 keeps its copy of the registry. Another member that has caught up becomes a voter
-instead; if there is none, the cluster goes from 5 voters to 3. Fewer than 3
-voters requires --force.`)
+instead; if there is none, the cluster goes from 5 voters to 3.
+
+The exit status is 4 if the change is unsafe. --force accepts fewer than 3
+voters, and the loss of a working voter when none is spare.`)
 	cmd.Example = "  partctl node demote node3"
 	return cmd
 }
@@ -227,6 +229,9 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 	if by, err = unshared(ctx, c, by, currentNode); err != nil {
 		return err
 	}
+	if err := m.preview(ctx, c, node, by); err != nil {
+		return err
+	}
 	if err := m.approve(ctx, l, node, by); err != nil {
 		return err
 	}
@@ -247,6 +252,34 @@ func (m *memberChange) run(ctx context.Context, c *admin.Client, node, by string
 }
 
 const memberAttempts = 5
+
+// preview returns the error with which the leader would refuse a removal that is not approved yet.
+func (m *memberChange) preview(ctx context.Context, c *admin.Client, node, by string) (err error) {
+	if m.yes || !m.removes() {
+		return nil
+	}
+	l, err := c.Members(ctx)
+	if err != nil {
+		return err
+	}
+	change := metadata.MembersChange{Verb: m.verb, Force: m.force}
+	if change.Node, err = findMember(l, node, false); err != nil {
+		return nil // decide reports it, unless the node is already removed
+	}
+	if by != "" {
+		if by, err = unshared(ctx, c, by, currentNode); err != nil {
+			return err
+		}
+		if change.By, err = findMember(l, by, false); err != nil {
+			return err
+		}
+	}
+	list, err := c.AllNodes(ctx)
+	if err == nil {
+		_, err = change.Judge(l.Facts(list.Nodes))
+	}
+	return err
+}
 
 // subject returns a name or an ID that only the node to change has.
 func (m *memberChange) subject(ctx context.Context, c *admin.Client, l admin.MemberList, name string) (string, error) {

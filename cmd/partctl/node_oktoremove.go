@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -74,12 +75,9 @@ func evaluateRemoval(members []admin.Member, nodes []admin.Node, names []string)
 			if len(nodesNamed(nodes, name)) > 1 {
 				word = n.ID.String()
 			}
-			switch {
-			case n.Needed() > 0:
-				v.Problems = append(v.Problems, fmt.Sprintf("%d slots of node %s are still needed; run: partctl node drain %s", n.Needed(), word, word))
-			case slices.ContainsFunc(members, func(m admin.Member) bool { return m.ID == n.ID }):
-				v.Problems = append(v.Problems, fmt.Sprintf("node %s is still a member; run: partctl node decommission %s", word, word))
-			}
+			member := slices.ContainsFunc(members, func(m admin.Member) bool { return m.ID == n.ID })
+			verdict := safety.Judge(safety.Cluster{}, safety.Disposal{Name: word, Slots: n.Needed(), Member: member})
+			v.Problems = append(v.Problems, verdict.Reasons...)
 		}
 		if !known {
 			v.Unknown = append(v.Unknown, name)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
@@ -33,8 +34,11 @@ node drain" first. If the command is interrupted, run it again.`,
 		if err != nil {
 			return err
 		}
-		if left := node.Needed(); left > 0 {
-			return fmt.Errorf("%w: %d slots of node %s are still needed; drain it first with \"partctl node drain\"", admin.ErrMargin, left, args[0])
+		if v := safety.Judge(safety.Cluster{}, safety.Disposal{Name: terminal.Word(args[0]), Slots: node.Needed()}); v.Answer != safety.Safe {
+			return fmt.Errorf("%w: %s", admin.ErrMargin, v.Problem())
+		}
+		if err := m.preview(ctx, c, node.ID.String(), ""); err != nil {
+			return err
 		}
 		if err := m.approveRemoval(ctx, node, "They hold no data that is needed."); err != nil {
 			return err
@@ -78,6 +82,9 @@ run it again.`,
 		}
 		effect, err := planRebuild(ctx, c, d, old)
 		if err != nil {
+			return err
+		}
+		if err := m.preview(ctx, c, old.ID.String(), args[1]); err != nil {
 			return err
 		}
 		if err := m.approveRemoval(ctx, old, effect); err != nil {
@@ -167,7 +174,7 @@ func (m *memberChange) releaseVote(ctx context.Context, c *admin.Client, id layo
 		return err
 	}
 	votes := slices.ContainsFunc(l.Members, func(member admin.Member) bool {
-		return member.ID == id && member.Role != admin.RoleNonvoter && member.Wish != metadata.DesiredGone.String()
+		return member.ID == id && member.Role.Votes() && member.Wish != metadata.DesiredGone.String()
 	})
 	if outdated := m.version != 0 && m.version != l.Version; !votes && !outdated { // the cluster refuses an outdated version
 		return nil

@@ -26,7 +26,7 @@ type Cluster struct {
 	Searched []Result
 }
 
-// Change is one of Stop, Read, VoteChange, DriveChange, SchemeChange and Move.
+// Change is one of Stop, Read, VoteChange, DriveChange, SchemeChange, Move and Disposal.
 type Change interface {
 	judge(Cluster) Verdict
 }

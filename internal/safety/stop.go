@@ -55,6 +55,9 @@ func (x Stop) judge(c Cluster) Verdict {
 	return v
 }
 
+// StopsNeedDowntime reports whether a cluster of so many nodes has one whose stop can never be safe.
+func StopsNeedDowntime(nodes int) bool { return VotersFor(nodes) == 1 }
+
 // inMaintenance lists the nodes in maintenance, apart from the given ones.
 func (c Cluster) inMaintenance(except []layout.NodeID) string {
 	names := map[layout.NodeID]string{}

@@ -55,7 +55,7 @@ var errorTable = []struct {
 	{layout.ErrBadID, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{metadata.ErrInvalid, http.StatusBadRequest, "invalid_request", ErrInvalid},
 	{metadata.ErrMembersChanged, http.StatusConflict, "members_changed", ErrConflict},
-	{metadata.ErrMembersUnsafe, http.StatusConflict, "members_unsafe", ErrRefused},
+	{metadata.ErrMembersUnsafe, http.StatusConflict, "members_unsafe", ErrMargin},
 	{metadata.ErrBucketNotFound, http.StatusNotFound, "bucket_not_found", ErrNotFound},
 	{metadata.ErrUploadNotFound, http.StatusNotFound, "upload_not_found", ErrNotFound},
 	{metadata.ErrObjectNotFound, http.StatusNotFound, "object_not_found", ErrNotFound},

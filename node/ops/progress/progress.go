@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/plan"
@@ -99,10 +100,9 @@ func (c Cluster) Rebuilding() Rebuilding {
 // awaitsMaintenance reports whether the controller holds a step back, because it leads to a node in maintenance.
 func (c Cluster) awaitsMaintenance(fleet *layout.Fleet, s layout.Step) bool {
 	to := fleet.Places[s.To].Node
-	if s.Cause == layout.CauseLost || to == fleet.Places[s.From].Node {
-		return false
-	}
-	return slices.ContainsFunc(c.Nodes, func(n admin.Node) bool { return n.ID == to && !n.MaintenanceUntil.IsZero() })
+	move := safety.Move{From: fleet.Places[s.From].Node, To: to, Lost: s.Cause == layout.CauseLost}
+	move.InMaintenance = slices.ContainsFunc(c.Nodes, func(n admin.Node) bool { return n.ID == to && !n.MaintenanceUntil.IsZero() })
+	return safety.Judge(safety.Cluster{}, move).Answer != safety.Safe
 }
 
 // withNewDrivesUp counts a drive as up if its node has just opened it, and gossip does not show it yet. Otherwise the

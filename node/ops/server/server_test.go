@@ -300,7 +300,7 @@ func TestErrorsKeepTheirMeaningOverTheWire(t *testing.T) {
 		{"no leader is never 404", fmt.Errorf("read: %w", metadata.ErrUnavailable), admin.ErrUnavailable, 503, "unavailable"},
 		{"out of time is never 404", context.DeadlineExceeded, admin.ErrUnavailable, 503, "unavailable"},
 		{"an older membership", fmt.Errorf("change: %w", metadata.ErrMembersChanged), admin.ErrConflict, 409, "members_changed"},
-		{"too few voters", fmt.Errorf("change: %w", metadata.ErrMembersUnsafe), admin.ErrRefused, 409, "members_unsafe"},
+		{"too few voters", fmt.Errorf("change: %w", metadata.ErrMembersUnsafe), admin.ErrMargin, 409, "members_unsafe"},
 		{"anything else", errors.New("disk on fire"), admin.ErrInternal, 500, "internal_error"},
 	}
 	for _, tc := range tests {

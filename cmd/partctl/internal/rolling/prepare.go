@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
 
 const (
 	firstLookTime  = 5 * time.Second
-	minNodes       = 3 // for a restart without downtime
 	overrideAdvice = "to accept that, add --override allow-downtime"
 )
 
@@ -68,7 +68,7 @@ func (r *run) refusal(c cluster) error {
 			return fmt.Errorf(`%w: node %s is offline; first follow the advice of "partctl health"`, admin.ErrMargin, n.name())
 		}
 	}
-	if len(c.nodes) < minNodes && !r.AllowDowntime {
+	if safety.StopsNeedDowntime(len(c.nodes)) && !r.AllowDowntime {
 		return fmt.Errorf("%w: with one or two nodes, requests fail during a restart; %s", admin.ErrMargin, overrideAdvice)
 	}
 	return nil
