@@ -33,6 +33,8 @@ type Status struct {
 	Voters []NodeRef `json:"voters"`
 	// CannotVote are the voters that store no log entries, for example because they are offline or their disk is full.
 	CannotVote []NodeRef `json:"cannot_vote,omitempty"`
+	// Needed are the voters and offline members whose removal or demotion would be refused.
+	Needed []NodeRef `json:"needed_members,omitempty"`
 	// Copies are the non-voters that also have every acknowledged change.
 	Copies []NodeRef `json:"registry_copies,omitempty"`
 	// Alone says that client writes are refused, because one of two nodes is offline or its registry lags.
@@ -102,6 +104,14 @@ type Status struct {
 	Slow []NodeRef `json:"slow,omitempty"`
 
 	Upkeep Upkeep `json:"upkeep,omitzero"`
+
+	// UnsafeMaintenance says why requests would fail if the nodes in maintenance that still run were stopped now.
+	UnsafeMaintenance []string `json:"unsafe_maintenance,omitempty"`
+	// RepairPaused and SchemePaused say that an operator has paused healing, or re-encoding.
+	RepairPaused bool `json:"repair_paused,omitempty"`
+	SchemePaused bool `json:"scheme_paused,omitempty"`
+	// Removed says that the answering node was removed from the cluster, so the other fields are out of date.
+	Removed bool `json:"removed,omitempty"`
 
 	// LastBackup is absent below cluster version 10, which records no backups.
 	LastBackup *LastBackup `json:"last_backup,omitempty"`

@@ -13,7 +13,8 @@ import (
 type Facts struct {
 	Groups  []layout.Group
 	Nodes   []admin.Node
-	Members admin.MemberList
+	Members safety.Members
+	Leader  layout.NodeID
 	Tallies []layout.Tally
 	Uploads *layout.View // which drives accept writes
 	// Unresponsive are drives that Nodes lists as online, but that have just failed a test.
@@ -35,9 +36,8 @@ func (f Facts) Judge(ctx context.Context, change safety.Change) (safety.Verdict,
 	defer cancel()
 	c := safety.Cluster{
 		Drives: admin.DriveFacts(f.Nodes, f.Unresponsive), Groups: f.Groups, Tallies: f.Tallies,
-		ForgetsOrigins: f.ForgetsOrigins, Uploads: f.Uploads,
+		ForgetsOrigins: f.ForgetsOrigins, Uploads: f.Uploads, Members: f.Members, Leader: f.Leader,
 	}
-	c.Members, c.Leader = f.Members.Facts(f.Nodes)
 	for {
 		v := safety.Judge(c, change)
 		if v.Answer != safety.SearchFirst {

@@ -49,7 +49,8 @@ func newBench(changes ...change) *bench {
 	for _, apply := range changes {
 		apply(b)
 	}
-	b.Members.Members, b.Uploads = b.members(), b.view()
+	b.Members, b.Leader = admin.MemberList{Members: b.members()}.Facts(b.Nodes)
+	b.Uploads = b.view()
 	b.Tallies, b.Parts, b.Locate = []layout.Tally{layout.TallyOf(b.part.Layout)}, b, b.locate
 	return b
 }

@@ -47,7 +47,8 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	if err != nil {
 		return v, err
 	}
-	f.Members, f.Unresponsive = members, p.testDrives(ctx, nodes, stopping)
+	f.Members, f.Leader = members.Facts(nodes)
+	f.Unresponsive = p.testDrives(ctx, nodes, stopping)
 	return f.JudgeStop(ctx, stop)
 }
 

@@ -100,7 +100,7 @@ func removeIdle(s *admin.Status) (all [][]string) {
 		needed := slices.ContainsFunc(s.Lost, func(l admin.LostStore) bool { return l.Node == n && l.Needed })
 		switch {
 		case needed:
-		case slices.Contains(s.Voters, n) && s.Nodes.Up < 3:
+		case slices.Contains(s.Needed, n):
 			all = append(all, []string{"partctl", "node", "decommission", toRemove(s, n), "--force"})
 		default:
 			all = append(all, []string{"partctl", "node", "decommission", toRemove(s, n)})
@@ -145,4 +145,25 @@ func endMaintenance(s *admin.Status) (all [][]string) {
 
 func endMaintenanceOf(node string) []string {
 	return []string{"partctl", "node", "maintenance", node, "--end"}
+}
+
+// removeAbsentees removes the lost voters, or asks for a node to take their votes if that would be refused.
+func removeAbsentees(s *admin.Status) (all [][]string) {
+	for _, n := range s.Absentees {
+		if slices.Contains(s.Needed, n) {
+			return inviteNode(s)
+		}
+		all = append(all, []string{"partctl", "member", "remove", toRemove(s, n)})
+	}
+	return all
+}
+
+// demoteSlow demotes only one voter, because the verdict on the next one depends on that.
+func demoteSlow(s *admin.Status) [][]string {
+	for _, n := range s.Slow {
+		if !slices.Contains(s.Needed, n) {
+			return commands("partctl", "node", "demote", n.Name)
+		}
+	}
+	return nil
 }

@@ -347,16 +347,7 @@ var findings = []finding{
 			return when(len(s.Absentees) > 0, "permanently lost, but still a registry voter: "+labelsOf(s, s.Absentees))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Absentees },
-		cure: func(s *admin.Status) [][]string {
-			if len(s.Voters)-len(s.Absentees) < 3 { // "member remove" would be refused
-				return inviteNode(s)
-			}
-			var all [][]string
-			for _, n := range s.Absentees {
-				all = append(all, []string{"partctl", "member", "remove", toRemove(s, n)})
-			}
-			return all
-		},
+		cure:  removeAbsentees,
 	},
 	{
 		code: admin.ReasonDriveHung, health: admin.HealthDegraded, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
@@ -597,6 +588,19 @@ var findings = []finding{
 		},
 	},
 	{
+		code: admin.ReasonMaintenance, health: admin.HealthOK, severity: admin.SeverityWarning,
+		means: "the stop of the nodes in [maintenance](../guides/nodes.md#take-a-node-offline-for-maintenance) is not safe now, " +
+			"because something else has failed since it was announced, or because it was announced with an override",
+		risk: "requests fail while these nodes are stopped",
+		do:   "unless you accept that, leave them running until the other findings have ended, or end the maintenance",
+		found: func(s *admin.Status) string {
+			what := "in maintenance, but not safe to stop (" + strings.Join(s.UnsafeMaintenance, "; ") + ")"
+			return when(len(s.UnsafeMaintenance) > 0, lapsesMessage(s.Upkeep.Maintenance, what))
+		},
+		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.Maintenance) },
+		cure:  endMaintenance,
+	},
+	{
 		code: admin.ReasonMigrating, health: admin.HealthOK, severity: admin.SeverityInfo,
 		means: "a bucket has a [migration](migration.md) that is not finished, or a [MinIO volume](minio-server.md#a-minio-volume) is being copied",
 		risk:  "what is not copied yet depends on the source. The bucket's lifecycle rules and replication wait",
@@ -624,7 +628,9 @@ var findings = []finding{
 		means: "an operator announced [maintenance](../guides/nodes.md#take-a-node-offline-for-maintenance) of the named nodes. Until it ends, their drives are not marked out for being offline or missing",
 		risk:  "while such a node is offline, redundancy stays reduced, because its data is not rebuilt",
 		do:    "when the work is done, or if the node will not come back, end the maintenance",
-		found: func(s *admin.Status) string { return lapsesMessage(s.Upkeep.Maintenance, "in maintenance") },
+		found: func(s *admin.Status) string {
+			return when(len(s.UnsafeMaintenance) == 0, lapsesMessage(s.Upkeep.Maintenance, "in maintenance"))
+		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.Maintenance) },
 		cure:  endMaintenance,
 	},
@@ -745,12 +751,12 @@ var findings = []finding{
 		code: admin.ReasonSlow, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a voter repeatedly stalls for at least twice `election_timeout`. Its machine is overloaded, or the CPU limit of its container is too low. It votes late, and leadership is moved away from it",
 		risk:  "the registry may be briefly without a leader",
-		do:    "give the node more CPU time, or make it a non-voter with `partctl node demote`",
+		do:    "give the node more CPU time. If enough other nodes can vote, you can instead make it a non-voter with `partctl node demote`",
 		found: func(s *admin.Status) string {
 			return when(len(s.Slow) > 0, "repeated stalls delay the registry votes of: "+names(s.Slow))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return s.Slow },
-		cure:  func(s *admin.Status) [][]string { return forEach(s.Slow, "partctl", "node", "demote") },
+		cure:  demoteSlow,
 	},
 	{
 		code: admin.ReasonCertificateExpires, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: time.Hour,
@@ -988,14 +994,6 @@ func howMissing(s *admin.Status) string {
 func whoIsDown(s *admin.Status) string { return when(len(s.Down) > 0, "; down: "+names(s.Down)) }
 
 func commands(words ...string) [][]string { return [][]string{words} }
-
-// forEach is a command for each node, with its name at the end.
-func forEach(nodes []admin.NodeRef, words ...string) (all [][]string) {
-	for _, n := range nodes {
-		all = append(all, append(slices.Clone(words), n.Name))
-	}
-	return all
-}
 
 func askDoctor(*admin.Status) [][]string { return commands("partctl", "doctor") }
 

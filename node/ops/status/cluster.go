@@ -70,6 +70,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	for _, id := range members.FailedVoters() {
 		s.CannotVote = append(s.CannotVote, cl.open.View.Ref(id))
 	}
+	s.Needed, s.UnsafeMaintenance = cl.neededMembers(nodes, reg.Leader), cl.unsafeMaintenance(ctx, &s, view, nodes)
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
 	// `survives` is the largest kind of failure domain, such as a drive, node or zone, whose loss the stored
 	// chunks tolerate. The cluster also needs a Raft majority, so limit that value to the largest kind of domain
@@ -172,10 +173,7 @@ func (cl *Cluster) pendingVoters(nodes []admin.Node) (refs []admin.NodeRef) {
 	if !slices.ContainsFunc(cl.open.Registry.Status().Servers, func(s metadata.Server) bool { return s.Generation > 1 }) {
 		return nil
 	}
-	applied, _ := cl.open.Registry.LocalMembers() // an unreadable registry has its own finding
-	members := metadata.FactsOf(applied.Members)
-	admin.AddReports(members, nodes)
-	for _, id := range members.PendingVoters() {
+	for _, id := range cl.appliedMembers(nodes).PendingVoters() {
 		refs = append(refs, cl.open.View.Ref(id))
 	}
 	return refs

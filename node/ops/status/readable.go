@@ -7,7 +7,6 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/safety"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/plan"
 )
@@ -25,14 +24,9 @@ func (cl *Cluster) confirmUnreadable(ctx context.Context, s *admin.Status, view 
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	registry := cl.open.Registry
-	tallies, err := registry.PartTallies(ctx)
-	if err != nil || len(tallies) == 0 {
+	facts, err := cl.facts(ctx, view, nodes)
+	if err != nil || len(facts.Tallies) == 0 {
 		return
-	}
-	facts := plan.Facts{
-		Groups: view.Groups, Nodes: nodes, Tallies: tallies, ForgetsOrigins: !registry.Knows(metadata.Version9),
-		Parts: registry, Locate: cl.open.Background.Locate,
 	}
 	switch outlook, err := facts.Without(ctx, safety.Loss{}); {
 	case err != nil:
