@@ -42,6 +42,8 @@ func (n *Node) Ready(ctx context.Context) error {
 // ready performs the checks of Ready that need an open registry.
 func (c *core) ready(ctx context.Context) error {
 	switch {
+	case c.member.Removed():
+		return errors.New("node was removed from the cluster")
 	case !c.attempts.Begun() && c.registry.Status().Room == "none":
 		return errors.New(c.agent.VolumeIsFull())
 	case !c.attempts.Begun():

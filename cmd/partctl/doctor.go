@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,15 +32,14 @@ whether something is wrong with the cluster, start with "partctl health".`,
 		Args: exactly(),
 	}
 	all := cmd.Flags().Bool("all", false, "show the result of every node, including passed checks")
+	strict := strictFlag(cmd)
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 		d, err := c.Doctor(ctx)
 		if err != nil {
 			return err
 		}
-		if err := e.print(d, func(w io.Writer) { printChecks(w, d.Checks, *all) }); err != nil || d.OK {
-			return err
-		}
-		return errDegraded
+		warns := slices.ContainsFunc(d.Checks, func(c admin.Check) bool { return c.Warning })
+		return degradedIf(!d.OK || *strict && warns, e.print(d, func(w io.Writer) { printChecks(w, d.Checks, *all) }))
 	})
 	return cmd
 }

@@ -26,7 +26,8 @@ tolerance, and the age of its last complete backup.
 Then list each cause, such as a missing drive, worst first. Under it
 are the findings that follow from it, their impact, and the steps that fix it.
 Run the command again after each step.
-The exit status is 3 unless health is ok.
+The exit status is 3 unless health is ok. Warnings, such as a failed backup, make
+the first line "ok, but needs attention"; they count only with --strict.
 
 Commands that give up an offline node or a missing drive are listed only after
 out_grace (10 minutes by default), or once an empty drive is in its place. If you
@@ -36,11 +37,15 @@ docs/reference/health-codes.md explains every code. For more detail, "partctl
 overview" shows space and load, "partctl status" the leader and placement groups,
 and "partctl doctor" checks the machines.`,
 		Example: `  partctl health
+  partctl health --strict
   partctl health -o json`,
 		Args: exactly(),
 	}
 	ifLost := cmd.Flags().Bool("if-lost", false, "show the commands for a permanent loss of the offline nodes and drives; this changes nothing")
-	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.health(ctx, c, *ifLost) })
+	strict := strictFlag(cmd)
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+		return e.health(ctx, c, *ifLost, *strict)
+	})
 	return e.watched(cmd)
 }
 
@@ -58,7 +63,7 @@ type healthReport struct {
 	UploadLimits []admin.UploadLimit `json:"upload_limits,omitempty"`
 }
 
-func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
+func (e *env) health(ctx context.Context, c *admin.Client, ifLost, strict bool) error {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return err
@@ -70,14 +75,19 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost bool) error {
 	if err := e.print(result, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}
-	if s.Health != admin.HealthOK {
-		return errDegraded
-	}
-	return nil
+	return healthError(&s, strict)
+}
+
+func strictFlag(cmd *cobra.Command) *bool {
+	return cmd.Flags().Bool("strict", false, "exit with status 3 after a warning too, for example in a cron job")
+}
+
+func healthError(s *admin.Status, strict bool) error {
+	return degradedIf(s.Health != admin.HealthOK || strict && health.NeedsAttention(s), nil)
 }
 
 func printHealth(w io.Writer, s admin.Status) {
-	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", s.Health, health.FaultTolerance(&s))
+	fmt.Fprintf(w, "%s\nFault tolerance: %s\n", health.Headline(&s), health.FaultTolerance(&s))
 	if s.LastBackup != nil {
 		fmt.Fprintf(w, "Last complete backup: %s\n", terminal.Line(s.LastBackup.Describe()))
 	}
@@ -135,6 +145,19 @@ func findingLabel(r admin.Reason) string {
 	return fmt.Sprintf("%s (%s, for %s)", r.Code, r.Severity, units.Roughly(time.Since(*r.Since).Seconds()))
 }
 
+// holdLines lists every pause, hold and maintenance, with the commands that end it.
+func holdLines(s admin.Status) (lines []string) {
+	for _, r := range s.Reasons {
+		if len(r.Ends) > 0 {
+			lines = append(lines, findingLabel(r)+": "+r.Message)
+		}
+		for _, command := range r.Ends {
+			lines = append(lines, "  to end it: "+terminal.Command(command))
+		}
+	}
+	return lines
+}
+
 func printAdvised(w io.Writer, commands [][]string) {
 	for _, command := range commands {
 		fmt.Fprintf(w, "      %s\n", terminal.Command(command))
@@ -158,6 +181,9 @@ func offlineLines(nodes []admin.OfflineNode) (lines []string) {
 // causeLines is the short form of health: each cause, with its consequences indented under it.
 func causeLines(s admin.Status) (lines []string) {
 	for _, c := range s.Causes {
+		if slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == c.Code && len(r.Ends) > 0 }) {
+			continue // see holdLines
+		}
 		if c.Code != "" {
 			c.Summary = c.Code + ": " + c.Summary
 		}

@@ -251,7 +251,8 @@ func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wa
 	}
 	if e.output != formJSON {
 		p.end()
-		fmt.Fprintf(e.err, "Node %s is still draining. \"partctl status\" shows the progress.\n", name)
+		work := cmp.Or(currentWork(context.WithoutCancel(ctx), c), `"partctl status" shows the progress`)
+		fmt.Fprintf(e.err, "Node %s is still draining: %s.\n", name, terminal.Line(work))
 	}
 	return errDegraded
 }

@@ -30,7 +30,7 @@ To learn whether something is wrong and how to fix it, use "partctl health".`,
 
 func printOverview(w io.Writer, o admin.Overview) {
 	t := newTable(w)
-	t.AppendRow(row("health", fmt.Sprintf("%s: %s", o.Status.Health, terminal.Line(o.Summary))))
+	t.AppendRow(row("health", fmt.Sprintf("%s: %s", health.Headline(&o.Status), terminal.Line(o.Summary))))
 	for _, line := range causeLines(o.Status) {
 		t.AppendRow(row("", line))
 	}

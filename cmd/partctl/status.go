@@ -18,17 +18,17 @@ import (
 )
 
 func newStatus(e *env) *cobra.Command {
-	return e.watched(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show health, fault tolerance, capacity, traffic and rebuilding",
 		Long: `Show the cluster on one screen, as seen by the node you ask: health with its
-causes, fault tolerance, capacity, the traffic of the last one to two minutes,
-and how far rebuilding is. The nodes, drives and registry follow. The exit status
-is 3 unless health is ok.
+causes, every pause, hold and maintenance, fault tolerance, capacity, the traffic
+of the last one to two minutes, and how far rebuilding is. The nodes, drives and
+registry follow. The exit status is 3 unless health is ok.
 
 Fault tolerance is how many more drives or nodes can fail at the same time
-without losing data. A placement group is at risk while one of its drives is
-offline.
+without losing data. Only voters that can vote count towards it. A placement group
+is at risk while one of its drives is offline.
 
 Under load, "uploads wait for" names the link, drive or queue that limits them.
 
@@ -37,11 +37,13 @@ To learn how to fix what is wrong, use "partctl health".`,
   partctl status --watch
   partctl status -o json`,
 		Args: exactly(),
-		RunE: e.runs(e.status),
-	})
+	}
+	strict := strictFlag(cmd)
+	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.status(ctx, c, *strict) })
+	return e.watched(cmd)
 }
 
-func (e *env) status(ctx context.Context, c *admin.Client, _ []string) error {
+func (e *env) status(ctx context.Context, c *admin.Client, strict bool) error {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return err
@@ -49,17 +51,18 @@ func (e *env) status(ctx context.Context, c *admin.Client, _ []string) error {
 	if err := e.print(s, func(w io.Writer) { printStatus(w, s) }); err != nil {
 		return err
 	}
-	if s.Health != admin.HealthOK {
-		return errDegraded
-	}
-	return nil
+	return healthError(&s, strict)
 }
 
 func printStatus(w io.Writer, s admin.Status) {
-	printField(w, "health", string(s.Health))
+	printField(w, "health", health.Headline(&s))
 	printField(w, "", causeLines(s)...)
 	if slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
 		printField(w, "", `Run "partctl health" to see what to do.`)
+	}
+	printField(w, "paused or held", holdLines(s)...)
+	if s.Removed {
+		return
 	}
 	printField(w, "fault tolerance", health.FaultTolerance(&s))
 	if s.Usable != nil {

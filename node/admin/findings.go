@@ -27,6 +27,8 @@ type Reason struct {
 	Commands [][]string `json:"commands,omitempty"`
 	// LastResort has the destructive commands. It is absent while a node or drive has only recently gone offline.
 	LastResort *LastResort `json:"last_resort,omitempty"`
+	// Ends is set for a pause, a hold or a maintenance. It has the commands that end it.
+	Ends [][]string `json:"ends,omitempty"`
 	// Withheld says that there is more advice for a permanent loss.
 	Withheld bool `json:"-"`
 
@@ -37,6 +39,7 @@ type Reason struct {
 // Codes of Reason.
 const (
 	ReasonNoLeader      = "no_leader"
+	ReasonRemoved       = "node_removed"
 	ReasonNoGroups      = "no_groups"
 	ReasonNodeDown      = "node_down"
 	ReasonStoreDown     = "store_down"
@@ -89,6 +92,10 @@ const (
 	ReasonBackupOld           = "backup_old"
 	ReasonTaskOverdue         = "task_overdue"
 	ReasonRestoreHold         = "restore_hold"
+	ReasonRepairPaused        = "repair_paused"
+	ReasonSchemePaused        = "scheme_paused"
+	ReasonUpgradeHeld         = "upgrade_held"
+	ReasonMigrationPaused     = "migration_paused"
 	ReasonGCPaused            = "gc_paused"
 	ReasonDeletionBlocked     = "deletion_blocked"
 	ReasonKeyMissing          = "encryption_key_missing"

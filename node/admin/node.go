@@ -56,7 +56,8 @@ type Node struct {
 	// They are absent if the node does not report them.
 	Host       string      `json:"host,omitempty"`
 	DataVolume DriveVolume `json:"data_volume,omitzero"`
-	// MaintenanceUntil is absent unless the node is in maintenance.
+	// MaintenanceUntil is absent unless the node is in maintenance. MaintenanceSince needs cluster version 12.
+	MaintenanceSince time.Time `json:"maintenance_since,omitzero"`
 	MaintenanceUntil time.Time `json:"maintenance_until,omitzero"`
 	// Lifecycle is null if the node could not be asked.
 	Lifecycle *Lifecycle `json:"lifecycle"`
@@ -105,6 +106,8 @@ type Node struct {
 	// has applied. It is "" unless the node is quarantined for that reason.
 	OtherHistory string `json:"other_history,omitempty"`
 
+	// HoldsUpgrade says that the node keeps the cluster version from rising, after "partctl upgrade --hold".
+	HoldsUpgrade bool `json:"holds_upgrade,omitempty"`
 	// RestoreHold is true while the node frees no chunk because the registry was restored, and
 	// GCPausedUntil is the end of a pause of garbage collection.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`

@@ -21,6 +21,7 @@ type Upkeep struct {
 	RebuildWaits         Lapses `json:"rebuild_waits,omitempty"`
 	BackupsOld           Lapses `json:"backups_old,omitempty"`
 	RestoreHolds         Lapses `json:"restore_holds,omitempty"`
+	UpgradeHolds         Lapses `json:"upgrade_holds,omitempty"`
 	GCPauses             Lapses `json:"gc_pauses,omitempty"`
 	DeletionsBlocked     Lapses `json:"deletions_blocked,omitempty"`
 	KeysMissing          Lapses `json:"keys_missing,omitempty"`
@@ -59,6 +60,7 @@ func (u *Upkeep) Add(n Node) {
 		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
 	}
 	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
+	u.UpgradeHolds.addIf(n.HoldsUpgrade, n, "held")
 	u.GCPauses.addIf(!n.GCPausedUntil.IsZero(), n, "until "+n.GCPausedUntil.UTC().Format(time.RFC3339))
 	u.DeletionsBlocked.addIf(n.DeletionBlocked != "", n, n.DeletionBlocked)
 	u.KeysMissing.addIf(len(n.MissingKeys) > 0, n, "key ID "+strings.Join(n.MissingKeys, ", "))
@@ -69,7 +71,8 @@ func (u *Upkeep) Add(n Node) {
 	u.RebuildWaits.addIf(n.RebuildWait != "", n, n.RebuildWait+"; override: partctl node skip-wait "+terminal.Word(n.Name))
 	u.ProvisioningDiffers.addIf(n.Provisioning != "", n, n.Provisioning)
 	u.TasksOverdue.addIf(len(n.OverdueTasks) > 0, n, strings.Join(n.OverdueTasks, ", "))
-	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, "until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))
+	since := when(!n.MaintenanceSince.IsZero(), "since "+n.MaintenanceSince.UTC().Format(time.RFC3339)+", ")
+	u.Maintenance.addIf(!n.MaintenanceUntil.IsZero(), n, since+"until "+n.MaintenanceUntil.UTC().Format(time.RFC3339))
 	var internal, public []string
 	for _, a := range n.UntrustedProxies {
 		if front.IsInternal(a) {

@@ -24,6 +24,7 @@ type Member struct {
 	drives   func(context.Context) ([]metadata.Drive, error)
 
 	registered atomic.Uint32 // the first incarnation number that the registry gave this process; 0 until the node has registered
+	removed    atomic.Bool
 }
 
 // NewMember returns the Member for a registry that OpenRegistry has opened. The other two arguments are used when

@@ -67,9 +67,13 @@ func Certificate(c *admin.Certificate) admin.Check {
 	return newCheck("certificate", !c.Expired && !c.Expiring, found, cure)
 }
 
-// Backup checks the scheduled backups of a node. b is nil if none are scheduled.
-func Backup(b *admin.Backup) admin.Check {
-	if b == nil {
+// Backup checks the scheduled backups. b describes those of the node's registry, and is nil if none are scheduled. problem is what
+// health reports about the backups of the whole cluster.
+func Backup(b *admin.Backup, problem string) admin.Check {
+	switch {
+	case problem != "" && (b == nil || !b.Old):
+		return admin.Check{Check: "backups", OK: true, Warning: true, Found: problem, Cure: `follow the advice of "partctl health"`}
+	case b == nil:
 		return newCheck("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
 	}
 	return newCheck("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")

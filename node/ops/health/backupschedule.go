@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -28,4 +29,9 @@ func backupOverdue(s *admin.Status) string {
 		return ""
 	}
 	return fmt.Sprintf("the scheduled backup (%s) is overdue: none has completed since %s", b.Describe(), b.Since.UTC().Format(time.RFC3339))
+}
+
+// BackupProblem returns the worst finding about the backups of the cluster, or "".
+func BackupProblem(s *admin.Status) string {
+	return cmp.Or(backupExposed(s), backupFailed(s), backupOverdue(s))
 }

@@ -124,7 +124,7 @@ func (s causeSearch) describeDrive(d nodeDrive) admin.Cause {
 	case d.inDataDir() && d.node.Fault != "": // see nodeCause
 	case d.Unfence.Running():
 		c := admin.Cause{Summary: "is returning to service: " + d.Unfence.Progress(), Risk: s.fenceRisk()}
-		if s.repairPaused() {
+		if s.RepairPaused {
 			c.Steps = []admin.Remedy{resumeRepair()}
 		}
 		return c

@@ -21,7 +21,7 @@ func (s causeSearch) rebuildCause(faults []admin.Cause) []admin.Cause {
 		c.Findings = append(c.Findings, unexplained(faults, []string{admin.ReasonNarrowed})...)
 	}
 	switch {
-	case s.repairPaused():
+	case s.RepairPaused:
 		c.Steps = []admin.Remedy{resumeRepair()}
 	case s.Leader == nil || isUnreadable(s.Status) || slices.ContainsFunc(s.Rebuilds, isStalledByFault):
 		c.Steps = []admin.Remedy{{Text: "it cannot finish now; fix any other fault first, and see what holds it up", Commands: commands("partctl", "repair", "status")}}
@@ -41,11 +41,6 @@ func (s causeSearch) endAwaitedMaintenance() admin.Remedy {
 		}
 	}
 	return step
-}
-
-func (s causeSearch) repairPaused() bool {
-	return slices.ContainsFunc(s.Evidence.Nodes, func(n admin.Node) bool { return n.Heal != nil && n.Heal.LimitedBy == "paused" }) ||
-		slices.ContainsFunc(s.Rebuilds, func(r admin.Rebuild) bool { return r.Paused })
 }
 
 func isStalledByFault(r admin.Rebuild) bool {

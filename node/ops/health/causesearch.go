@@ -67,7 +67,7 @@ func hasReason(s *admin.Status, code string) bool {
 
 // faults describes the nodes, then the drives, and then the rebuild.
 func (s causeSearch) faults() []admin.Cause {
-	if len(s.Evidence.Nodes) == 0 {
+	if len(s.Evidence.Nodes) == 0 || s.Removed {
 		return nil
 	}
 	for _, n := range s.Evidence.Nodes {

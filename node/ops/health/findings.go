@@ -27,6 +27,7 @@ type finding struct {
 	found func(*admin.Status) string // returns the message, or "" if the condition does not hold
 	nodes func(*admin.Status) []admin.NodeRef
 	cure  func(*admin.Status) [][]string
+	ends  func(*admin.Status) [][]string // set for a pause, a hold or a maintenance
 }
 
 const startOrWait = "start the offline node or mount the missing drive, or wait if the node is restarting"
@@ -42,6 +43,16 @@ const (
 
 // findings is sorted by severity, worst first.
 var findings = []finding{
+	{
+		code: admin.ReasonRemoved, health: admin.HealthUnavailable, severity: admin.SeverityCritical,
+		means: "the node you asked was decommissioned, replaced or removed, and is no longer part of the cluster",
+		risk:  "this node serves no clients, and knows nothing about the cluster's health",
+		do: "ask another node for the health of the cluster. To retire this machine, check it with `partctl node ok-to-remove` " +
+			"on another node, and stop `partd` here. To let it rejoin instead, run `partctl member reset` with its ID on another node",
+		found: func(s *admin.Status) string {
+			return when(s.Removed, fmt.Sprintf("node %s (%s) was removed from the cluster", s.Node.Name, s.Node.ID))
+		},
+	},
 	{
 		code: admin.ReasonDamaged, health: admin.HealthUnavailable, severity: admin.SeverityCritical, alertAfter: time.Minute,
 		means: "the only voter's registry is damaged or outdated, and it cannot be rebuilt automatically without risking acknowledged writes",
@@ -518,6 +529,14 @@ var findings = []finding{
 		cure:  func(*admin.Status) [][]string { return commands("partctl", "repair", "status") },
 	},
 	{
+		code: admin.ReasonRepairPaused, health: admin.HealthOK, severity: admin.SeverityWarning,
+		means: "an operator paused [healing](background-work.md#healing). The pause has no time limit",
+		risk:  "lost redundancy is not restored, and drains do not finish",
+		do:    "resume healing as soon as you can",
+		found: func(s *admin.Status) string { return when(s.RepairPaused, "healing is paused") },
+		cure:  always("partctl", "repair", "resume"), ends: always("partctl", "repair", "resume"),
+	},
+	{
 		code: admin.ReasonFeedPaused, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "notifications and replication are paused, because the registry was restored or recovered",
 		risk:  "new changes are not delivered, and the change feeds fill up",
@@ -525,7 +544,7 @@ var findings = []finding{
 		found: func(s *admin.Status) string {
 			return feedConsumersMessage(s.Feeds.Paused, "delivery is paused after a registry restore")
 		},
-		cure: showFeeds,
+		cure: showFeeds, ends: always("partctl", "feed", "resume"),
 	},
 	{
 		code: admin.ReasonFeedFilling, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
@@ -586,6 +605,7 @@ var findings = []finding{
 			}
 			return commands("partctl", "registry", "release")
 		},
+		ends: always("partctl", "registry", "release"),
 	},
 	{
 		code: admin.ReasonMaintenance, health: admin.HealthOK, severity: admin.SeverityWarning,
@@ -598,7 +618,7 @@ var findings = []finding{
 			return when(len(s.UnsafeMaintenance) > 0, lapsesMessage(s.Upkeep.Maintenance, what))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.Maintenance) },
-		cure:  endMaintenance,
+		cure:  endMaintenance, ends: endMaintenance,
 	},
 	{
 		code: admin.ReasonMigrating, health: admin.HealthOK, severity: admin.SeverityInfo,
@@ -632,7 +652,7 @@ var findings = []finding{
 			return when(len(s.UnsafeMaintenance) == 0, lapsesMessage(s.Upkeep.Maintenance, "in maintenance"))
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.Maintenance) },
-		cure:  endMaintenance,
+		cure:  endMaintenance, ends: endMaintenance,
 	},
 	{
 		code: admin.ReasonGCPaused, health: admin.HealthOK, severity: admin.SeverityInfo,
@@ -641,7 +661,32 @@ var findings = []finding{
 		do:    "wait for the backup to finish, then resume garbage collection",
 		found: func(s *admin.Status) string { return lapsesMessage(s.Upkeep.GCPauses, "garbage collection is paused") },
 		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.GCPauses) },
-		cure:  func(*admin.Status) [][]string { return commands("partctl", "gc", "resume") },
+		cure:  always("partctl", "gc", "resume"), ends: always("partctl", "gc", "resume"),
+	},
+	{
+		code: admin.ReasonSchemePaused, health: admin.HealthOK, severity: admin.SeverityInfo,
+		means: "an operator paused the re-encoding of existing data",
+		risk:  "existing objects keep their scheme, and the cluster does not choose a wider one when drives are added",
+		do:    "resume re-encoding when the cluster can take the load",
+		found: func(s *admin.Status) string { return when(s.SchemePaused, "re-encoding is paused") },
+		cure:  always("partctl", "scheme", "resume"), ends: always("partctl", "scheme", "resume"),
+	},
+	{
+		code: admin.ReasonMigrationPaused, health: admin.HealthOK, severity: admin.SeverityInfo,
+		means: "an operator paused the [migration](migration.md) of the named buckets",
+		risk:  "what is not copied yet depends on the source",
+		do:    "resume the migration when the source can take the load",
+		found: pausedMigrations, cure: resumeMigrations, ends: resumeMigrations,
+	},
+	{
+		code: admin.ReasonUpgradeHeld, health: admin.HealthOK, severity: admin.SeverityInfo,
+		means: "an operator or `partctl cluster restart` holds the cluster version, so that you can [downgrade](../guides/upgrade.md)",
+		risk:  "features that need a newer cluster version stay unavailable",
+		do:    "once you want to keep the new release, release the hold. You cannot downgrade afterwards",
+		found: func(s *admin.Status) string {
+			return when(len(s.Upkeep.UpgradeHolds) > 0, "the cluster version is held")
+		},
+		cure: always("partctl", "upgrade", "--release"), ends: always("partctl", "upgrade", "--release"),
 	},
 	{
 		code: admin.ReasonVersionsUnexpired, health: admin.HealthOK, severity: admin.SeverityInfo,
@@ -994,6 +1039,10 @@ func howMissing(s *admin.Status) string {
 func whoIsDown(s *admin.Status) string { return when(len(s.Down) > 0, "; down: "+names(s.Down)) }
 
 func commands(words ...string) [][]string { return [][]string{words} }
+
+func always(words ...string) func(*admin.Status) [][]string {
+	return func(*admin.Status) [][]string { return commands(words...) }
+}
 
 func askDoctor(*admin.Status) [][]string { return commands("partctl", "doctor") }
 

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,11 +26,26 @@ func Assess(s *admin.Status) {
 		if f.nodes != nil {
 			r.Nodes = f.nodes(s)
 		}
+		if f.ends != nil {
+			r.Ends = f.ends(s)
+		}
 		advise(s, &r, f, s.LongOffline)
-		s.Reasons = append(s.Reasons, r)
+		if s.Reasons = append(s.Reasons, r); s.Removed { // all else that it knows is out of date
+			break
+		}
 	}
 	s.Causes = findCauses(s)
 	shareAdvice(s, s.LongOffline)
+}
+
+// NeedsAttention reports whether the health is not ok, or a finding is more than information.
+func NeedsAttention(s *admin.Status) bool {
+	return s.Health != admin.HealthOK || slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Severity != admin.SeverityInfo })
+}
+
+// Headline returns the health for a reader. It is a bare "ok" only if nothing needs attention.
+func Headline(s *admin.Status) string {
+	return string(s.Health) + when(s.Health == admin.HealthOK && NeedsAttention(s), ", but needs attention")
 }
 
 var link = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)

@@ -37,6 +37,9 @@ func Overview(l admin.Look, events []admin.Event, now time.Time) admin.Overview 
 
 // clusterSummary describes which nodes of an assessed status are down, and the effect on data.
 func clusterSummary(s *admin.Status) string {
+	if s.Removed {
+		return s.Node.Name + " was removed from the cluster; ask another node."
+	}
 	var who string
 	switch down := len(s.Down); {
 	case down == 1:

@@ -133,7 +133,7 @@ func sharedDisk(s *admin.Status) string {
 func describeTolerance(s *admin.Status) string {
 	t := s.Tolerance
 	switch {
-	case s.Survives == "" || t == nil:
+	case s.Survives == "" || t == nil || s.Removed:
 		return "unknown."
 	case inRestore(s):
 		return "none. Some data is still only in the backup."

@@ -6,7 +6,7 @@ import "github.com/partstore/partstore/node/admin"
 func (s causeSearch) unreadDrive(d nodeDrive) admin.Cause {
 	c := admin.Cause{Summary: "cannot read " + d.Unread.String(), Detail: d.Unread.Error}
 	c.Steps = []admin.Remedy{checkDisk(d.node.Name, "; the node keeps the files, reads them again, and rebuilds their chunks if it can")}
-	if s.repairPaused() {
+	if s.RepairPaused {
 		c.Steps = append(c.Steps, resumeRepair())
 	}
 	if d.MissingChunks > 0 || d.Leaving > 0 {

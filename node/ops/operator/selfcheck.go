@@ -20,11 +20,12 @@ import (
 // selfCheck holds those inputs of a node's own "partctl doctor" checks that differ between a starting node (Local)
 // and a node with an open registry (Operator).
 type selfCheck struct {
-	neighbors   []string                            // the addresses of other nodes that this node should be able to reach
-	clock       func(context.Context) []admin.Check // compares this node's clock with those of other nodes
-	drives      func(context.Context) []admin.Check
-	backup      *admin.Backup
-	missingKeys []string
+	neighbors     []string                            // the addresses of other nodes that this node should be able to reach
+	clock         func(context.Context) []admin.Check // compares this node's clock with those of other nodes
+	drives        func(context.Context) []admin.Check
+	backup        *admin.Backup
+	backupProblem string
+	missingKeys   []string
 }
 
 // HandleDoctor serves calls.Doctor, the request to run this node's own checks, on a node that is starting. The
@@ -42,6 +43,7 @@ func (l *Local) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (
 func (o *Operator) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
 	return o.examine(ctx, selfCheck{
 		neighbors: o.neighbors(), clock: o.examineClock, drives: o.examineDrives, backup: o.open.Status.Backup(), missingKeys: o.open.Keys.Missing(),
+		backupProblem: o.open.Status.BackupProblem(),
 	}), nil
 }
 
@@ -69,7 +71,8 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 		access = doctor.UnusableAdminToken(fault)
 	}
 	checks := slices.Concat([]admin.Check{serves}, clock, drives, boot, doctor.Limits(int64(settings.PayloadMemory)<<20),
-		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup), doctor.Keys(in.missingKeys), access})
+		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup, in.backupProblem)},
+		[]admin.Check{doctor.Keys(in.missingKeys), access})
 	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.shared()}
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/ops/health"
 )
 
 // backupSchedule returns nil unless this node knows that backups are expected.
@@ -20,4 +21,9 @@ func (cl *Cluster) backupSchedule() *admin.BackupSchedule {
 		Since:   s.Since,
 		Overdue: cl.cfg.Now().Sub(s.Since).Abs() > s.Every+grace, // a date far in the future must not hide missing backups
 	}
+}
+
+// BackupProblem returns what health reports about the backups of the cluster, or "".
+func (cl *Cluster) BackupProblem() string {
+	return health.BackupProblem(&admin.Status{BackupSchedule: cl.backupSchedule(), LastBackup: cl.lastBackup()})
 }

@@ -46,6 +46,9 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		s.Setting = &own
 	}
 	s.PendingVoters = pendingVoters
+	repair, _ := cl.open.Registry.RepairPolicy() // an unreadable registry has its own finding
+	s.RepairPaused, s.SchemePaused = repair.Paused, topology.Class(layout.StandardClass).Paused
+	s.Removed = reg.Leader.IsZero() && cl.open.Member.Removed()
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
 	s.AwaitingData = pending.awaitingData(topology)

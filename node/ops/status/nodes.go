@@ -36,7 +36,9 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 	nodes := fanout.Map(topology.Members, func(m metadata.Member) admin.Node {
 		member, alive := cl.cfg.Calls.Gossip.Member(m.ID)
 		node := admin.Node{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive, Role: role(reg, m.ID), Stores: []admin.Store{}}
-		node.MaintenanceUntil = topology.MaintenanceEnd(m.ID, now)
+		if m.InMaintenance(now) {
+			node.MaintenanceSince, node.MaintenanceUntil = m.MaintenanceSince, m.MaintenanceUntil
+		}
 		for _, s := range topology.Stores {
 			if s.Node == m.ID {
 				drive := plan.DescribeDrive(topology, s, slots[s.ID], driveState(alive, member, s.ID))
@@ -133,7 +135,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.DeletionBlocked = s.DeletionBlocked
 	node.UntrustedProxies = s.UntrustedProxies
 	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
-	node.OldKeys = s.OldKeys
+	node.OldKeys, node.HoldsUpgrade = s.OldKeys, s.Holds
 	node.Mirror, node.MirrorFault, node.MirrorIOError = s.Mirror, s.MirrorFault, s.MirrorIOError
 	node.OtherHistory = s.OtherHistory
 	node.Provisioning, node.KMSProblems = s.Provisioning, s.KMSProblems
