@@ -118,8 +118,3 @@ func (ms Members) Voters() (ids []layout.NodeID) {
 func (ms Members) HasOtherVoter(id layout.NodeID) bool {
 	return slices.ContainsFunc(ms, func(m Member) bool { return m.Voter && m.ID != id })
 }
-
-// FailedVoters returns the IDs of the voters that do not work.
-func (ms Members) FailedVoters() []layout.NodeID {
-	return slices.DeleteFunc(slices.Clone(ms), Member.Works).Voters()
-}

@@ -145,8 +145,10 @@ func (x VoteChange) judgeRisk(before Members, course []Members) Verdict {
 // describeFailed names the voters that do not work, as the end of a reason.
 func (ms Members) describeFailed() string {
 	var names []string
-	for _, id := range ms.FailedVoters() {
-		names = append(names, ms[ms.index(id)].name())
+	for _, m := range ms {
+		if m.Voter && !m.Works() {
+			names = append(names, m.name())
+		}
 	}
 	if len(names) == 0 {
 		return ""

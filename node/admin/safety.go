@@ -94,6 +94,20 @@ func DriveFacts(nodes []Node, unresponsive []layout.DriveID) map[layout.DriveID]
 // Incomplete reports whether the drive lacks chunks of a slot that it holds, or that is moving away from it.
 func (s Store) Incomplete() bool { return s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 }
 
+// SetVoters fills in Voters and CannotVote.
+func (s *Status) SetVoters(members safety.Members) {
+	s.Voters, s.CannotVote = []NodeRef{}, nil
+	for _, m := range members {
+		ref := NodeRef{ID: m.ID, Name: m.Name}
+		if m.Voter {
+			s.Voters = append(s.Voters, ref)
+		}
+		if m.Voter && !m.Works() {
+			s.CannotVote = append(s.CannotVote, ref)
+		}
+	}
+}
+
 // Voting describes the voters for package safety.
 func (s *Status) Voting() safety.Members {
 	members := make(safety.Members, len(s.Voters))

@@ -25,7 +25,7 @@ const maxNamedMigrations = 5
 func migrating(s *admin.Status, failing bool) string {
 	var all []string
 	for _, m := range s.Migrations {
-		if openMigrationFailing(m) != failing || waitsForSpace(s, m) || !failing && m.State == admin.MigrationPaused {
+		if openMigrationFailing(m) != failing || waitsForSpace(s, m) {
 			continue
 		}
 		text := fmt.Sprintf("the migration of bucket %q is in state %s, with %s left", m.Bucket, m.State, words.Count(int(m.Left), "version"))
@@ -67,7 +67,7 @@ func pausedMigrations(s *admin.Status) string {
 	var buckets []string
 	for _, m := range s.Migrations {
 		if m.State == admin.MigrationPaused && !waitsForSpace(s, m) {
-			buckets = append(buckets, fmt.Sprintf("bucket %q", m.Bucket)+when(!m.Indexed, " (closed to clients)"))
+			buckets = append(buckets, fmt.Sprintf("bucket %q", m.Bucket))
 		}
 	}
 	return when(len(buckets) > 0, "the migration is paused: "+words.First(buckets, maxNamedMigrations, ", "))

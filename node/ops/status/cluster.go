@@ -40,7 +40,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	needed.Groups = plan.NeededGroups(topology)
 	s := admin.Status{
 		Cluster: cl.cfg.Dir.Cluster(), Scheme: topology.Scheme(), Version: version.String(),
-		Node: cl.open.View.Ref(cl.cfg.Self), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(&needed), DataDir: cl.cfg.DataDir,
+		Node: cl.open.View.Ref(cl.cfg.Self), Term: reg.Term, Groups: admin.CountGroups(&needed), DataDir: cl.cfg.DataDir,
 	}
 	if own := cl.open.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
 		s.Setting = &own
@@ -63,16 +63,14 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	}
 	members := metadata.Voting(reg.Servers, nil)
 	admin.AddReports(members, nodes)
-	for _, server := range reg.Servers {
-		if members.Votes(server.Node) {
-			s.Voters = append(s.Voters, cl.open.View.Ref(server.Node))
-		} else if server.Backs || server.Node == cl.cfg.Self && cl.holdsSecondCopy(topology) {
-			s.Copies = append(s.Copies, cl.open.View.Ref(server.Node))
+	for i, server := range reg.Servers {
+		ref := cl.open.View.Ref(server.Node)
+		members[i].Name = ref.Name // the node may not have registered yet
+		if !members.Votes(server.Node) && (server.Backs || server.Node == cl.cfg.Self && cl.holdsSecondCopy(topology)) {
+			s.Copies = append(s.Copies, ref)
 		}
 	}
-	for _, id := range members.FailedVoters() {
-		s.CannotVote = append(s.CannotVote, cl.open.View.Ref(id))
-	}
+	s.SetVoters(members)
 	s.Needed, s.UnsafeMaintenance = cl.neededMembers(nodes, reg.Leader), cl.unsafeMaintenance(ctx, &s, view, nodes)
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
 	// `survives` is the largest kind of failure domain, such as a drive, node or zone, whose loss the stored
