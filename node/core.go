@@ -252,7 +252,7 @@ func (c *core) createManagement() {
 	c.planner = &plan.Planner{
 		Self: c.id, Registry: c.registry, GCGrace: c.pace.gcGrace, Now: c.clock.Now, View: c.view.Last, Unresponsive: c.view.Unresponsive,
 		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
-		Locate: c.background.Locate,
+		Locate: c.background.Locate, Lost: c.background.LostOn,
 	}
 	c.upgrade = upgrade.NewRaiser(upgrade.Config{
 		Registry: c.registry, Member: c.member, Ask: c.status.ForUpgrade, View: c.view, Gossip: c.gossip, Logger: c.log,

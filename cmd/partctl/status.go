@@ -57,7 +57,7 @@ func (e *env) status(ctx context.Context, c *admin.Client, strict bool) error {
 func printStatus(w io.Writer, s admin.Status) {
 	printField(w, "health", health.Headline(&s))
 	printField(w, "", causeLines(s)...)
-	if slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
+	if len(causeLines(s)) > 0 && slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return len(c.Steps) > 0 }) {
 		printField(w, "", `Run "partctl health" to see what to do.`)
 	}
 	printField(w, "paused or held", holdLines(s)...)

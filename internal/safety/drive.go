@@ -18,7 +18,8 @@ type Drive struct {
 	Fenced       bool // it accepts no writes
 	Dead         bool // it is marked dead, so it may be removed at any time
 	Unresponsive bool // it is listed as online, but has just failed a test
-	Unproven     bool // it may lack chunks, or have damaged ones
+	Unproven     bool // it may lack chunks, or have damaged ones, of parts that are not known to be lost
+	HasLostParts bool // it lacks intact chunks of lost parts, from which a stop takes nothing
 
 	InMaintenance bool // its node may stop at any time
 }

@@ -75,6 +75,8 @@ func (p parts) AllParts(*metadata.OwnedPart, int) ([]metadata.OwnedPart, error) 
 }
 func (parts) Garbage(*metadata.Garbage, int) ([]metadata.Garbage, error) { return nil, nil }
 
+func (parts) DiscardedParts([]metadata.OwnedPart) ([]bool, bool, error) { return nil, false, nil }
+
 func factsOf(w world) plan.Facts {
 	list, nodes := reports(w)
 	f := plan.Facts{Nodes: nodes, Groups: groupsOf(w)}
@@ -179,13 +181,10 @@ func TestThePrintedToleranceIsExact(t *testing.T) {
 	eachStore(func(w world) {
 		f := factsOf(w)
 		s := admin.Status{Groups: admin.CountGroups(f.Uploads), Survives: min(f.Uploads.Survives(), layout.LevelNode).String()}
-		s.SetVoters(f.Members)
 		if len(w.nodes) == 2 {
 			s.Copies = []admin.NodeRef{f.Nodes[1].Ref()}
-			if !f.Nodes[1].Alive {
-				s.Down = s.Copies
-			}
 		}
+		s.SetVoters(f.Members)
 		health.CountTolerance(&s, f.Uploads)
 		text, printed := health.FaultTolerance(&s), 0
 		if m := printedNodes.FindStringSubmatch(text); m != nil {

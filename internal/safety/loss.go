@@ -124,7 +124,7 @@ func (c Cluster) viewOf(loss Loss, selected func(Drive) bool) *layout.View {
 
 // Proven returns a view in which a drive is alive only if it remains, and is known to have all its chunks.
 func (c Cluster) Proven(loss Loss) *layout.View {
-	v := c.viewOf(loss, func(d Drive) bool { return !d.Unproven && !d.Unreliable(loss) })
+	v := c.viewOf(loss, func(d Drive) bool { return !d.Unproven && !d.Unreliable(loss) && !(d.HasLostParts && loss.Permanent) })
 	if c.ForgetsOrigins {
 		return WithoutMovingSlots(v)
 	}

@@ -77,13 +77,21 @@ func (n Node) duty() safety.Duty {
 func DriveFacts(nodes []Node, unresponsive []layout.DriveID) map[layout.DriveID]safety.Drive {
 	drives := map[layout.DriveID]safety.Drive{}
 	for _, n := range nodes {
-		unhealed := n.Heal != nil && n.Heal.Left > 0
+		unhealed, ofLostParts := 0, 0
+		if n.Heal != nil {
+			unhealed = n.Heal.Left
+		}
+		for _, s := range n.Stores {
+			ofLostParts += s.Lost.Total
+		}
 		for _, s := range n.Stores {
 			drives[s.ID] = safety.Drive{
 				ID: s.ID, Node: n.ID, NodeName: n.Name, Path: cmp.Or(s.Dir, s.ID.String()),
 				Offline: s.State != StoreUp && s.State != StoreFenced, Fenced: s.State == StoreFenced, Dead: s.Duty == "dead",
-				Unresponsive:  slices.Contains(unresponsive, s.ID),
-				Unproven:      unhealed || s.Incomplete() || s.AwaitsCheck() || s.DamagedChunks > 0,
+				Unresponsive: slices.Contains(unresponsive, s.ID),
+				Unproven: unhealed > ofLostParts || s.AwaitsCheck() || s.DamagedChunks > s.Lost.Damaged ||
+					s.Incomplete() && s.MissingChunks > s.Lost.Total,
+				HasLostParts:  s.Lost.Total > 0,
 				InMaintenance: !n.MaintenanceUntil.IsZero(),
 			}
 		}
@@ -94,16 +102,20 @@ func DriveFacts(nodes []Node, unresponsive []layout.DriveID) map[layout.DriveID]
 // Incomplete reports whether the drive lacks chunks of a slot that it holds, or that is moving away from it.
 func (s Store) Incomplete() bool { return s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 }
 
-// SetVoters fills in Voters and CannotVote.
+// SetVoters fills in Voters, CannotVote and, if Copies is set, FailedCopies.
 func (s *Status) SetVoters(members safety.Members) {
-	s.Voters, s.CannotVote = []NodeRef{}, nil
+	s.Voters = []NodeRef{}
 	for _, m := range members {
 		ref := NodeRef{ID: m.ID, Name: m.Name}
 		if m.Voter {
 			s.Voters = append(s.Voters, ref)
 		}
-		if m.Voter && !m.Works() {
+		switch {
+		case m.Works():
+		case m.Voter:
 			s.CannotVote = append(s.CannotVote, ref)
+		case slices.Contains(s.Copies, ref):
+			s.FailedCopies = append(s.FailedCopies, ref)
 		}
 	}
 }

@@ -37,6 +37,8 @@ type Status struct {
 	Needed []NodeRef `json:"needed_members,omitempty"`
 	// Copies are the non-voters that also have every acknowledged change.
 	Copies []NodeRef `json:"registry_copies,omitempty"`
+	// FailedCopies are those of the Copies that store no log entries.
+	FailedCopies []NodeRef `json:"failed_registry_copies,omitempty"`
 	// Alone says that client writes are refused, because one of two nodes is offline or its registry lags.
 	Alone bool `json:"registry_alone,omitempty"`
 

@@ -95,7 +95,8 @@ type Store struct {
 	// MissingChunks is at least how many chunks the drive was found to lack, and has not healed yet.
 	MissingChunks int `json:"missing_chunks,omitempty"`
 	// DamagedChunks is at least how many chunks on the drive have failed a check, and are not healed yet.
-	DamagedChunks int `json:"damaged_chunks,omitempty"`
+	DamagedChunks int        `json:"damaged_chunks,omitempty"`
+	Lost          LostChunks `json:"lost_chunks,omitzero"`
 	// Unread describes the files that the drive cannot read. Their chunks count as missing.
 	Unread UnreadFiles `json:"unread,omitzero"`
 
@@ -105,6 +106,12 @@ type Store struct {
 	Slots    int    `json:"slots"`            // of groups, that it holds
 	Arriving int    `json:"arriving"`         // of those, not known to have all chunks yet
 	Leaving  int    `json:"leaving"`          // former slots whose new drive may still need this one
+}
+
+// LostChunks counts the chunks of a drive that its last healing pass could not heal, because their parts are lost.
+type LostChunks struct {
+	Total   int `json:"total"`
+	Damaged int `json:"damaged"` // the others are absent
 }
 
 // MaxDriveChunks is the most chunks that a drive should hold, because its index is in memory and

@@ -133,6 +133,11 @@ func (mb *Member) List(ctx context.Context) (m metadata.Members, err error) {
 			return m, err
 		}
 	}
+	return mb.askForMembers(ctx, err)
+}
+
+// askForMembers asks the other nodes in turn. err is why this node does not know, or nil.
+func (mb *Member) askForMembers(ctx context.Context, err error) (m metadata.Members, _ error) {
 	for _, other := range mb.cfg.Calls.Gossip.Members() {
 		if other.ID == mb.cfg.Dir.self || other.Cluster != mb.cfg.Dir.Cluster() {
 			continue

@@ -18,23 +18,32 @@ const removalCheckInterval = 2 * time.Second
 func (mb *Member) RejoinIfRemoved(ctx context.Context) error {
 	isSelf := func(m metadata.RaftMember) bool { return m.Node == mb.cfg.Dir.self }
 	for tick.Sleep(ctx, removalCheckInterval) == nil {
-		registered := mb.registered.Load() != 0
-		if registered && !mb.registry.Status().Leader.IsZero() {
-			mb.removed.Store(false)
+		mb.CheckRemoved(ctx)
+		if mb.registered.Load() != 0 || !mb.isMember() { // if it is no member, Join is asking
 			continue
 		}
-		members, err := mb.List(ctx)
-		if err != nil {
-			continue
-		}
-		mb.removed.Store(slices.Contains(members.Removed, mb.cfg.Dir.self))
-		if !registered && mb.isMember() && !slices.ContainsFunc(members.Members, isSelf) { // otherwise Join is asking
+		if members, err := mb.List(ctx); err == nil && !slices.ContainsFunc(members.Members, isSelf) {
 			mb.joinAs(ctx, mb.cfg.Dir.Identity().CurrentGeneration(), func(accepted bool) bool { return accepted })
-			mb.removed.Store(false)
 		}
 	}
 	return nil
 }
 
-// Removed reports whether the other nodes have said that this one was removed from the cluster.
-func (mb *Member) Removed() bool { return mb.removed.Load() }
+// removalCheckTimeout is short, because the other nodes do not respond at all without a quorum.
+const removalCheckTimeout = time.Second
+
+// CheckRemoved asks the other nodes whether this one was removed from the cluster, unless it has a leader.
+func (mb *Member) CheckRemoved(ctx context.Context) {
+	if !mb.registry.Status().Leader.IsZero() {
+		mb.removed.Store(false)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, removalCheckTimeout)
+	defer cancel()
+	if members, err := mb.askForMembers(ctx, nil); err == nil {
+		mb.removed.Store(slices.Contains(members.Removed, mb.cfg.Dir.self))
+	}
+}
+
+// Removed returns what CheckRemoved last found out. It is false while the node has a leader.
+func (mb *Member) Removed() bool { return mb.removed.Load() && mb.registry.Status().Leader.IsZero() }

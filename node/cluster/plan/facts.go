@@ -24,6 +24,7 @@ type Facts struct {
 
 	Parts  PartLister
 	Locate Locator
+	Lost   LostLister // may be nil
 }
 
 // searchTimeout limits how long a verdict looks for a part that would be unreadable.
@@ -47,11 +48,31 @@ func (f Facts) Judge(ctx context.Context, change safety.Change) (safety.Verdict,
 			Cluster: c, Parts: f.Parts, Locate: f.Locate, loss: v.Search,
 			now: c.Proven(safety.Loss{Permanent: v.Search.Permanent}), left: c.Proven(v.Search), mayBeWorse: c.MayHarm(v.Search),
 		}
+		if !v.Search.Permanent {
+			search.lostUploads = f.lostUploads(ctx)
+		}
 		if err := search.run(ctx); err != nil {
 			return v, err
 		}
 		c.Searched = append(c.Searched, safety.Result{Loss: v.Search, Outlook: search.outlook()})
 	}
+}
+
+// LostLister returns the uploads of the parts that a node has recorded as lost.
+type LostLister func(context.Context, layout.NodeID) ([]layout.UploadID, error)
+
+func (f Facts) lostUploads(ctx context.Context) map[layout.UploadID]bool {
+	uploads := map[layout.UploadID]bool{}
+	for _, n := range f.Nodes {
+		if f.Lost == nil || n.Heal == nil || n.Heal.LostParts == 0 {
+			continue
+		}
+		lost, _ := f.Lost(ctx, n.ID) // without the list, its parts count as needed
+		for _, id := range lost {
+			uploads[id] = true
+		}
+	}
+	return uploads
 }
 
 // Without says what would remain after a loss.

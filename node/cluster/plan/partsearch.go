@@ -40,11 +40,12 @@ type PartLister interface {
 // chunk, it asks the drives.
 type partSearch struct {
 	safety.Cluster
-	Parts      PartLister
-	Locate     Locator
-	loss       safety.Loss
-	now, left  *layout.View // the proven drives before and after the loss
-	mayBeWorse bool         // according to the tallies
+	Parts       PartLister
+	Locate      Locator
+	loss        safety.Loss
+	now, left   *layout.View             // the proven drives before and after the loss
+	lostUploads map[layout.UploadID]bool // have a part that a node has failed to read
+	mayBeWorse  bool                     // according to the tallies
 
 	complete    bool // every part was examined
 	unreadable  int64
@@ -77,7 +78,7 @@ func (s *partSearch) run(ctx context.Context) error {
 		}
 		located := s.locate(ctx, doubtful)
 		for _, p := range doubtful {
-			s.examine(p.Layout, located)
+			s.examine(p, located)
 		}
 	}
 	return nil
@@ -163,11 +164,12 @@ func (s *partSearch) presence(id layout.DriveID, chunk layout.ChunkID, located l
 
 // chunkCount sorts the chunks of one part.
 type chunkCount struct {
-	left    int  // on a drive that remains
-	unknown int  // perhaps on a drive that remains
-	gone    int  // not known to remain, and perhaps on a lost drive
-	away    int  // perhaps on another drive that is offline
-	damaged bool // one of the unknown chunks lacks a block
+	left       int  // on a drive that remains
+	unknown    int  // perhaps on a drive that remains
+	gone       int  // not known to remain, and perhaps on a lost drive
+	goneIntact int  // those of the gone chunks that are known to be intact
+	away       int  // perhaps on another drive that is offline
+	damaged    bool // one of the unknown chunks lacks a block
 
 	offline, unconfirmed []string // names of drives
 	receiving            []string // for each chunk in left that is moving to a lost drive, the name of that drive
@@ -181,6 +183,7 @@ func (s *partSearch) count(l layout.Layout, located locations) (c chunkCount) {
 			c.left++
 		case proven:
 			c.gone++
+			c.goneIntact++
 		default:
 			s.countLocated(&c, l.Chunk(i), s.holders(l, i), located)
 		}
@@ -190,11 +193,11 @@ func (s *partSearch) count(l layout.Layout, located locations) (c chunkCount) {
 
 func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders []layout.DriveID, located locations) {
 	var offline, unconfirmed []string
-	gone, away, damaged := false, false, 0
+	gone, intact, away, damaged := false, false, false, 0
 	for _, id := range holders {
 		switch d, p := s.Drive(id), s.presence(id, chunk, located); {
 		case s.loss.Has(id):
-			gone = gone || p != Absent
+			gone, intact = gone || p != Absent, intact || p == Present
 		case p == Present:
 			c.left++
 			if target := s.Drive(holders[len(holders)-1]); s.loss.Has(target.ID) && !target.Offline && !target.Fenced {
@@ -223,12 +226,15 @@ func (s *partSearch) countLocated(c *chunkCount, chunk layout.ChunkID, holders [
 	if gone {
 		c.gone++
 	}
+	if intact {
+		c.goneIntact++
+	}
 	c.unhealed = c.unhealed || !gone && len(holders) > 0 && len(offline)+len(unconfirmed) == 0
 	c.offline, c.unconfirmed = append(c.offline, offline...), append(c.unconfirmed, unconfirmed...)
 }
 
-func (s *partSearch) examine(l layout.Layout, located locations) {
-	c, needed := s.count(l, located), int(l.Scheme.Data)
+func (s *partSearch) examine(p metadata.OwnedPart, located locations) {
+	c, needed := s.count(p.Layout, located), int(p.Layout.Scheme.Data)
 	// `most` is how many shards of the worst stripe can remain. Damage to several chunks may be in different stripes.
 	most := c.left + c.unknown
 	if c.damaged {
@@ -239,6 +245,8 @@ func (s *partSearch) examine(l layout.Layout, located locations) {
 	depends := c.gone > 0 && (most+c.gone >= needed || s.loss.Permanent && recoverable)
 	switch {
 	case c.left-len(c.receiving) >= needed: // a move can end between the verdict and the loss
+	case s.lostUploads[p.Upload] && len(s.loss.Drives) > 0 && c.left+c.goneIntact < needed:
+		s.unreadable++
 	case most >= needed:
 		s.undecided++
 		addAll(s.receiving, c.receiving)

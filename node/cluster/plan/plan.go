@@ -34,6 +34,7 @@ type Planner struct {
 	// Unresponsive tests the given drives, and returns those that fail or do not respond.
 	Unresponsive func(context.Context, []layout.DriveID) []layout.DriveID
 	Locate       Locator
+	Lost         LostLister
 }
 
 // facts returns the present state of the cluster, without the members of the registry.
@@ -41,7 +42,7 @@ func (p *Planner) facts(ctx context.Context, t metadata.Topology, nodes []admin.
 	tallies, err := count(ctx)
 	return Facts{
 		Groups: t.Groups, Nodes: nodes, Tallies: tallies, Uploads: AsReported(p.View(), nodes),
-		ForgetsOrigins: !p.Registry.Knows(metadata.Version9), Parts: p.Registry, Locate: p.Locate,
+		ForgetsOrigins: !p.Registry.Knows(metadata.Version9), Parts: p.Registry, Locate: p.Locate, Lost: p.Lost,
 	}, err
 }
 

@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/safety"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -58,6 +60,9 @@ func TestEvaluateStop(t *testing.T) {
 		{"two, during a rebalance", []change{moving(4, 6)}, []int{0, 1}, 0, 3, ""},
 		{"two, during a rebuild", []change{moving(4, 6), down(4)}, []int{0, 1}, -1, 3, "unreadable"},
 		{"two, and a drive takes no writes", []change{fenced(4)}, []int{0, 1}, 0, 3, "refused"},
+		{"one, and the part may be lost", []change{corrupt(3), corrupt(4), corrupt(5)}, []int{3}, 0, 4, "checked"},
+		{"one, and the part is lost", []change{corrupt(3), corrupt(4), corrupt(5), recordedLost}, []int{3}, -1, 4, ""},
+		{"three, and another part of the upload is lost", []change{recordedLost}, []int{0, 1, 5}, -1, 3, "unreadable refused"},
 		{"two of a full cluster", []change{full(0, 1, 2, 3, 4, 5)}, []int{0, 1}, 0, 3, ""},
 	} {
 		b := newBench(tc.state...)
@@ -70,5 +75,29 @@ func TestEvaluateStop(t *testing.T) {
 			!slices.EqualFunc(got.Problems, strings.Fields(tc.problems), strings.Contains) {
 			t.Errorf("%s: %+v, %v; want margin %d, voters %d, problems %q", tc.name, got, err, tc.tolerance, tc.voters, tc.problems)
 		}
+	}
+}
+
+func recordedLost(b *bench) {
+	b.Nodes[7].Heal = &admin.Heal{LostParts: 1}
+	b.Lost = func(context.Context, layout.NodeID) ([]layout.UploadID, error) {
+		return []layout.UploadID{b.part.Upload}, nil
+	}
+}
+
+// A large cluster has too many parts for a search.
+func TestALostPartAloneNeedsNoSearchBeforeAStop(t *testing.T) {
+	b := newBench(corrupt(3), corrupt(4), corrupt(5), func(b *bench) {
+		for i := 3; i < 6; i++ {
+			b.Nodes[i].Heal, b.Nodes[i].Stores[0].Lost = &admin.Heal{Left: 1, LostParts: 1}, admin.LostChunks{Total: 1, Damaged: 1}
+		}
+	})
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	if v, err := b.JudgeStop(expired, []layout.NodeID{nodeID(0)}); err != nil || len(v.Problems) > 0 {
+		t.Errorf("a stop: %+v, %v", v, err)
+	}
+	if o, err := b.Without(expired, safety.Loss{Drives: []layout.DriveID{driveID(0)}, Permanent: true}); err != nil || !o.Unchecked {
+		t.Errorf("a permanent loss: %+v, %v", o, err)
 	}
 }

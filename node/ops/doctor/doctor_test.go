@@ -103,7 +103,7 @@ func TestEachCheckPassesAndFails(t *testing.T) {
 		{Clock(0, nil), Clock(0, no)},
 		{Certificate(nil), Certificate(&admin.Certificate{Fault: "no key"})},
 		{Certificate(&admin.Certificate{}), Certificate(&admin.Certificate{Expiring: true})},
-		{Backup(&admin.Backup{}), Backup(&admin.Backup{Old: true})},
+		{Backup(&admin.Backup{}, ""), Backup(&admin.Backup{Old: true}, "")},
 		{Names(ctx, lookup, []string{"node1:7072"}), Names(ctx, lookup, []string{"node1", "node2:7072"})},
 		{Reach(ctx, new(net.Dialer).DialContext, taken), Reach(ctx, refuse, taken)},
 		{Free([]string{"127.0.0.1:0"}), Free(taken)},

@@ -73,7 +73,10 @@ func toleranceOn(s *admin.Status, v *layout.View, h hardware) admin.Tolerance {
 // registryTolerance returns how many disks or hosts can fail and leave the registry on another node,
 // given that of each node.
 func registryTolerance(s *admin.Status, domains map[layout.NodeID]string) int {
-	if s.Quorum().Single() && !OthersDown(s) && spansDomains(slices.Concat(s.Voters, s.Copies), domains) {
+	working := slices.DeleteFunc(slices.Concat(s.Voters, s.Copies), func(n admin.NodeRef) bool {
+		return slices.Contains(s.CannotVote, n) || slices.Contains(s.FailedCopies, n)
+	})
+	if s.Quorum().Single() && spansDomains(working, domains) {
 		return 1
 	}
 	return s.Voting().Tolerance(domains)

@@ -23,6 +23,7 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	var pending pendingWork
 	var counted sync.WaitGroup
 	counted.Go(func() { pending = cl.pending(ctx) })
+	counted.Go(func() { cl.open.Member.CheckRemoved(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
 	nodes := cl.nodesIn(ctx, topology)
 	counted.Wait()
@@ -48,7 +49,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 	s.PendingVoters = pendingVoters
 	repair, _ := cl.open.Registry.RepairPolicy() // an unreadable registry has its own finding
 	s.RepairPaused, s.SchemePaused = repair.Paused, topology.Class(layout.StandardClass).Paused
-	s.Removed = reg.Leader.IsZero() && cl.open.Member.Removed()
+	s.Removed = cl.open.Member.Removed()
 	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
 	s.NarrowParts, s.PartsUncounted = pending.Narrow, !pending.current
 	s.AwaitingData = pending.awaitingData(topology)

@@ -127,7 +127,7 @@ func (cl *Cluster) findings() []admin.Reason {
 	switch s, found := cl.open.Registry.Status(), cl.leaderFindings.Load(); {
 	case s.CutOff: // this node is a follower that cannot connect to the leader
 		return []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
-	case s.Leader.IsZero() && cl.open.Member.Removed():
+	case cl.open.Member.Removed():
 		return []admin.Reason{{Code: admin.ReasonRemoved, Severity: admin.SeverityCritical}}
 	case s.Leader.IsZero():
 		return []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}

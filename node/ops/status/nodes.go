@@ -168,7 +168,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.FaultKind, x.Sandbox = reported.FaultKind, reported.Sandbox
 		x.Hung, x.SlowLatencySeconds = reported.Hung, reported.SlowLatencySeconds
 		x.Unfence = reported.Unfence
-		x.DamagedChunks = reported.DamagedChunks
+		x.DamagedChunks, x.Lost = reported.DamagedChunks, reported.Lost
 		x.Unread = reported.Unread
 		x.UncompactedBytes = reported.UncompactedBytes
 		// A missing drive may have been unmounted. The reported FreeBytes then describes the file system that

@@ -60,6 +60,6 @@ func (cl *Cluster) facts(ctx context.Context, view *layout.View, nodes []admin.N
 	tallies, err := registry.PartTallies(ctx)
 	return plan.Facts{
 		Groups: view.Groups, Nodes: nodes, Tallies: tallies, Uploads: view, ForgetsOrigins: !registry.Knows(metadata.Version9),
-		Parts: registry, Locate: cl.open.Background.Locate,
+		Parts: registry, Locate: cl.open.Background.Locate, Lost: cl.open.Background.LostOn,
 	}, err
 }

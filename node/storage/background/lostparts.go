@@ -6,6 +6,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/peer/calls"
 	"github.com/partstore/partstore/node/storage/lost"
 	"github.com/partstore/partstore/node/storage/statefile"
 )
@@ -36,6 +37,12 @@ func (w *Work) retryHealing() {
 // returns the ID of the upload that created the part. The caller uses those IDs to find the affected objects.
 func (w *Work) HandleLost(context.Context, layout.NodeID, struct{}) ([]layout.UploadID, error) {
 	return w.lostParts.Uploads(), nil
+}
+
+// LostOn asks this or another node for its lost parts. It is a plan.LostLister.
+func (w *Work) LostOn(ctx context.Context, node layout.NodeID) ([]layout.UploadID, error) {
+	ask := calls.Question[struct{}, []layout.UploadID]{Service: calls.Lost, Local: w.HandleLost, Timeout: calls.StatusTimeout}
+	return ask.AskOne(ctx, w.cfg.Calls, node, struct{}{})
 }
 
 // Readable reads a whole part, and reports whether that succeeded.

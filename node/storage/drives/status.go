@@ -49,7 +49,8 @@ type Status struct {
 	Unchecked     bool `json:"unchecked,omitempty"`
 	MissingChunks int  `json:"missing_chunks,omitempty"`
 
-	DamagedChunks int `json:"damaged_chunks,omitempty"` // as in admin.Store
+	DamagedChunks int              `json:"damaged_chunks,omitempty"` // as in admin.Store
+	Lost          admin.LostChunks `json:"lost_chunks,omitzero"`
 
 	Unread admin.UnreadFiles `json:"unread,omitzero"`
 
@@ -87,6 +88,8 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.DriveID) {
 		s.Sandbox = dm.sandbox(d.Dir, d.Fenced())
 		check := d.Workers().Healer.Check()
 		s.Unchecked, s.MissingChunks = check.Unchecked, check.Missing
+		last, _ := d.Workers().Healer.Last()
+		s.Lost = admin.LostChunks{Total: last.Lost, Damaged: last.LostDamaged}
 		damaged, _ := d.Workers().Healer.Damaged()
 		if s.DamagedChunks = len(damaged); s.DamagedChunks > 0 && dm.repairPaused() { // no pass heals or reports them
 			s.MissingChunks = max(s.MissingChunks, s.DamagedChunks)

@@ -94,9 +94,16 @@ func (p *Parts) all() []Part {
 	return slices.Collect(maps.Keys(p.parts))
 }
 
-// Check reads a part that could not be healed, and records it if it is lost.
-func (p *Parts) Check(ctx context.Context, part metadata.OwnedPart) {
+// Check reads a part that could not be healed, records it if it is lost, and reports whether it is recorded.
+func (p *Parts) Check(ctx context.Context, part metadata.OwnedPart) bool {
 	id := Part{part.Upload, part.Number, part.Layout.Attempt}
+	p.check(ctx, id, part)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.parts[id]
+}
+
+func (p *Parts) check(ctx context.Context, id Part, part metadata.OwnedPart) {
 	p.mu.Lock()
 	skip := p.parts[id] || len(p.parts) >= MaxParts
 	p.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -79,8 +80,8 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 		if l.IsDurable(s.index) {
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
-		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) {
-			h.cfg.Unhealed(ctx, s.part)
+		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) && h.cfg.Unhealed(ctx, s.part) {
+			err = fmt.Errorf("%w: %w", errPartLost, err)
 		}
 		if h.cfg.Lost != nil && errors.Is(err, erasure.ErrTooFewShards) && h.holdersRespond(ctx, l) {
 			err = errors.Join(err, h.cfg.Lost(ctx, s.part.Upload))
@@ -254,3 +255,5 @@ func (h *Healer) record(ctx context.Context, s healItem) error {
 	}
 	return err
 }
+
+var errPartLost = errors.New("the part is lost")

@@ -53,7 +53,8 @@ type HealerConfig struct {
 	Lost func(context.Context, layout.UploadID) error
 	// Unhealed, if not nil, is called when a chunk cannot be rebuilt because too few other chunks of its part
 	// could be read. Unlike Lost, it is also called if drives are unreachable.
-	Unhealed func(context.Context, metadata.OwnedPart)
+	// It reports whether the part is lost.
+	Unhealed func(context.Context, metadata.OwnedPart) bool
 
 	// Prefer says which chunks of a part to read for a rebuild. If it is nil, the data chunks are preferred.
 	Prefer func(layout.Layout) erasure.Preference
@@ -164,6 +165,9 @@ type Healed struct {
 	LetGo    int `json:"let_go"`  // chunks that were deleted because they have moved to another drive
 	Narrow   int `json:"narrow"`  // narrow parts that still await re-encoding by this Healer
 	Widened  int `json:"widened"` // narrow parts that were re-encoded
+
+	Lost        int `json:"lost,omitempty"`         // chunks among Left whose parts are lost
+	LostDamaged int `json:"lost_damaged,omitempty"` // chunks among Lost that exist, but are damaged
 }
 
 // NewHealer returns a Healer. It does nothing until Run or Sweep is called.

@@ -127,6 +127,7 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 				a.incomplete(s.slot())
 			case err != nil:
 				healed.Left++
+				h.countLost(healed, s, err)
 				if wanted {
 					a.incomplete(s.slot())
 				}
@@ -153,4 +154,15 @@ const largeChunkWeight = 16
 // on a spinning drive, where syncs are slow.
 func weightOf(l layout.Layout) int64 {
 	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), largeChunkWeight)
+}
+
+// countLost counts a chunk that could not be healed, if that is because its part is lost.
+func (h *Healer) countLost(healed *Healed, s healItem, err error) {
+	if !errors.Is(err, errPartLost) {
+		return
+	}
+	healed.Lost++
+	if _, exists := h.cfg.Store.Size(s.part.Layout.Chunk(s.index)); exists {
+		healed.LostDamaged++
+	}
 }

@@ -291,7 +291,10 @@ func TestAPartIsNotLostBecauseItsSlotMovedBack(t *testing.T) {
 		b.move(2)
 		clear(b.formers) // as after the move back
 		h := b.healer(2)
-		h.cfg.Unhealed = func(context.Context, metadata.OwnedPart) { t.Error("the part is reported as unreadable") }
+		h.cfg.Unhealed = func(context.Context, metadata.OwnedPart) bool {
+			t.Error("the part is reported as unreadable")
+			return false
+		}
 		h.cfg.Prefer = func(layout.Layout) (none erasure.Preference) { // called when the rebuild begins
 			b.setGroups(before)
 			return none

@@ -51,8 +51,8 @@ func (r *run) look(ctx context.Context) (c cluster, _ error) {
 	if err != nil {
 		return c, err
 	}
+	c.through, c.held, c.findings = progress.Through, upgrade.Held(), health.UntilRestartable(&status, list.Nodes)
 	c.nodes = describe(list.Nodes, progress)
-	c.through, c.held, c.findings = progress.Through, upgrade.Held(), health.UntilRestartable(&status)
 	c.holdUnknown, c.uncounted = upgrade.Common() == 0, status.PartsUncounted
 	return c, nil
 }
