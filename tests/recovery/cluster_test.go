@@ -99,7 +99,13 @@ func (m *machine) join(joinToken string) {
 
 func (c *cluster) node(i int) *machine { return c.machines[i-1] }
 
-func (c *cluster) spare() *machine { return c.machines[len(c.machines)-1] }
+// spare returns the first machine that has never run, or else the last one.
+func (c *cluster) spare() *machine {
+	if i := slices.IndexFunc(c.machines, func(m *machine) bool { return m.gone && m.partd == nil }); i >= 0 {
+		return c.machines[i]
+	}
+	return c.machines[len(c.machines)-1]
+}
 
 // members are the machines that should serve.
 func (c *cluster) members() []*machine {

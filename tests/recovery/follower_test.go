@@ -62,9 +62,15 @@ type follower struct {
 // followHealth returns when health is ok and has no step left that can be taken.
 func (c *cluster) followHealth(in incident) {
 	c.t.Helper()
+	c.awaitCause(in.cause)
+	c.follow(in)
+}
+
+// follow is like followHealth, but does not wait for a cause first.
+func (c *cluster) follow(in incident) {
+	c.t.Helper()
 	in.lost = in.lost || len(in.repairs) == 0
 	f := follower{cluster: c, incident: in, health: []string{"partctl", "health"}, done: map[string]bool{}, supplied: map[string]bool{}}
-	c.awaitCause(in.cause)
 	var before []step
 	for acted := time.Now(); ; time.Sleep(time.Second) {
 		text, status := c.node(1).run(f.health...)
@@ -123,7 +129,7 @@ func (f *follower) canTake(s step) bool {
 	case !f.lost, strings.Contains(s.text, "if you have fixed"), strings.Contains(commands, "allow-data-loss"), readOnly.MatchString(commands):
 		return false
 	case strings.Contains(commands, "node invite"):
-		return f.spare().gone
+		return f.spare().gone && f.spare().partd == nil
 	}
 	return len(s.commands) > 0 || asksForDrive.MatchString(s.text) || strings.HasSuffix(s.text, "--if-lost")
 }

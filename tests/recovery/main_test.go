@@ -78,7 +78,7 @@ func spawn(t *testing.T, task string, flags ...string) {
 		t.Fatal(err)
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := exec.Command(self, append(flags, "-test.v", "-test.run="+pattern, fmt.Sprint("-test.timeout=", 4*waitTimeout))...)
+	cmd := exec.Command(self, append([]string{"-test.v", "-test.run=" + pattern, fmt.Sprint("-test.timeout=", 4*waitTimeout)}, flags...)...)
 	cmd.Env = append(os.Environ(), rootEnv+"="+root, taskEnv+"="+task)
 	out, err := cmd.CombinedOutput()
 	t.Logf("\n%s", regexp.MustCompile(`(?m)^ *(=== |--- |PASS$|FAIL$).*\n`).ReplaceAll(out, nil))

@@ -156,3 +156,9 @@ func TestMemoryFindsTheLimitOfNestedGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedBackupOfTheClusterIsAWarning(t *testing.T) {
+	if c := Backup(&admin.Backup{}, "the scheduled backup failed"); c.Verdict() != "WARN" {
+		t.Errorf("%+v", c)
+	}
+}

@@ -50,7 +50,7 @@ func (s *scene) assess() {
 
 func (s *scene) missing() {
 	s.drive.State = admin.StoreDown
-	s.drive.Fault = chunkstore.ErrMissing.Error()
+	s.drive.Fault, s.drive.FaultKind = chunkstore.ErrMissing.Error(), admin.FaultMissing
 	s.Groups.WithoutMargin = 6
 }
 
@@ -64,7 +64,7 @@ func (s *scene) replaced() {
 func (s *scene) unfencingWhilePaused() {
 	s.drive.State = admin.StoreFenced
 	s.drive.Unfence.Step = admin.UnfenceHealing
-	s.node.Heal = &admin.Heal{LimitedBy: "paused"}
+	s.RepairPaused = true
 }
 
 func (s *scene) movingToMaintenance() {
@@ -131,7 +131,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"its backup": {(*scene).deadNode, "n3 is down", "backup repair /backup", "decommission"},
 		"restored":   {(*scene).replacedAfterBackup, "n3: /mnt/d is missing", "drive replace n3:/mnt/d", "--with"},
 		"replaced":   {(*scene).replaced, "Rebuilding n3:/mnt/d: ", "Nothing to do", "mount"},
-		"paused":     {func(s *scene) { s.replaced(); s.Rebuilds[0].Paused = true }, "Rebuilding", "repair resume", "Nothing to do"},
+		"paused":     {func(s *scene) { s.replaced(); s.RepairPaused = true }, "Rebuilding", "repair resume", "Nothing to do"},
 		"stalled":    {func(s *scene) { s.replaced(); s.Rebuilds[0].Stalled = true }, "Rebuilding", "repair status", "Nothing to do"},
 		"deferred":   {(*scene).movingToMaintenance, "Moving data to n3:/mnt/d", "maintenance n3 --end", "repair status"},
 		"blocked":    {(*scene).stalledDuringMaintenance, "Moving data to n3:/mnt/d", "repair status", "this move waits"},
@@ -234,5 +234,43 @@ func TestAWaitingMoveNamesTheMaintenanceThatHoldsItUp(t *testing.T) {
 		if i < 0 || fmt.Sprint(s.Causes[i].Steps[0].Commands) != "[[partctl node maintenance n3 --end]]" {
 			t.Errorf("%s: the first step must end the maintenance of n3 only: %+v", summary, s.Causes)
 		}
+	}
+}
+
+func TestADeadDiskIsOneCause(t *testing.T) {
+	ioError := func(s *scene) {
+		s.missing()
+		s.drive.Fault, s.drive.FaultKind = "open /mnt/d: input/output error", admin.FaultIO
+	}
+	for name, fault := range map[string]func(*scene){
+		"closed": ioError,
+		"fenced, and uploads have skipped it": func(s *scene) {
+			s.drive.State, s.Groups.Degraded = admin.StoreFenced, 6
+			s.Upkeep.DrivesIncomplete = admin.Lapses{{NodeRef: s.node.Ref()}}
+		},
+		"with the data directory": func(s *scene) {
+			ioError(s)
+			s.node.DataDir, s.node.Fault, s.Faulty = "/mnt", "input/output error", []admin.NodeRef{s.node.Ref()}
+		},
+		"with the mirror": func(s *scene) {
+			ioError(s)
+			s.Voters, s.MirrorIOError = []admin.NodeRef{s.node.Ref()}, true
+		},
+	} {
+		s := newScene()
+		fault(s)
+		s.assess()
+		if len(s.Reasons) < 2 || len(s.Causes) != 1 || strings.Contains(fmt.Sprint(s.Causes[0].Steps), "mount it again") {
+			t.Errorf("%s: want one cause for %d findings, without advice to mount it: %+v", name, len(s.Reasons), s.Causes)
+		}
+	}
+}
+
+func TestAPathDoesNotChangeTheFault(t *testing.T) {
+	s := newScene()
+	s.missing()
+	s.drive.Fault = "/mnt/" + chunkstore.ErrFenced.Error() + " " + s.drive.Fault
+	if s.assess(); s.Causes[0].Summary != "n3: /mnt/d is missing" {
+		t.Errorf("%+v", s.Causes)
 	}
 }

@@ -54,25 +54,26 @@ func (d nodeDrive) givenUp() bool {
 	return d.Duty == "dead" || d.Retiring
 }
 
-// codes returns the findings that the drive contributes to.
-func (d nodeDrive) codes() (codes []string) {
-	if d.Hung {
-		codes = append(codes, admin.ReasonDriveHung)
+// codes returns the findings that a faulty drive contributes to.
+func (s causeSearch) codes(d nodeDrive) (codes []string) {
+	add := func(is bool, more ...string) {
+		if is {
+			codes = append(codes, more...)
+		}
 	}
-	switch {
-	case d.Retired():
-	case d.State == admin.StoreFenced:
-		codes = append(codes, admin.ReasonStoreFenced)
-	case d.State == admin.StoreDown:
-		codes = append(codes, admin.ReasonStoreDown)
-	case d.Unread.Count > 0:
-		codes = append(codes, admin.ReasonDriveUnreadable, admin.ReasonDriveIncomplete)
-	case d.SlowLatencySeconds > 0:
-		codes = append(codes, admin.ReasonDriveSlow)
+	add(d.Hung, admin.ReasonDriveHung)
+	if !d.Retired() {
+		add(d.State == admin.StoreFenced, admin.ReasonStoreFenced)
+		add(d.State == admin.StoreDown, admin.ReasonStoreDown)
+		add(d.Unread.Count > 0, admin.ReasonDriveUnreadable, admin.ReasonDriveIncomplete)
+		add(d.SlowLatencySeconds > 0, admin.ReasonDriveSlow)
 	}
-	if d.needed() && (d.State != admin.StoreUp || d.Duty == "out" || d.Duty == "dead") {
-		codes = append(codes, outageCodes...)
+	if failed := d.State != admin.StoreUp || d.FaultKind != ""; failed {
+		add(slices.Contains(lapsesNodes(s.Upkeep.DrivesIncomplete), d.node.Ref()), admin.ReasonDriveIncomplete, admin.ReasonChunksMissing)
+		add(d.AwaitsCheck(), admin.ReasonDriveUnchecked)
+		add(!d.Retired() && s.Quorum().Single() && s.Voters[0].ID == d.node.ID, admin.ReasonOneDrive) // it may have had the mirror
 	}
+	add(d.needed() && (d.State != admin.StoreUp || d.Duty == "out" || d.Duty == "dead"), outageCodes...)
 	return codes
 }
 
@@ -89,7 +90,7 @@ func (s causeSearch) driveCauses(n admin.Node) (causes []admin.Cause) {
 		}
 		c.Summary = d.title() + " " + c.Summary
 		c.Drives = append(c.Drives, d.ID)
-		c.Findings = d.codes()
+		c.Findings = s.codes(d)
 		if d.Serial != "" {
 			c.Detail = strings.TrimSpace("disk "+d.Model) + ", serial number " + d.Serial + when(c.Detail != "", ": "+c.Detail)
 		}
@@ -222,7 +223,7 @@ func (s causeSearch) absentDrive(d nodeDrive) admin.Cause {
 	case d.DirEmpty && !d.superseded():
 		c.Summary = "is empty: its drive was replaced, erased or unmounted"
 	case !missing:
-		c.Summary = "cannot be opened"
+		c.Summary = "cannot be opened" + when(d.FaultKind == admin.FaultIO, ", because its disk returns I/O errors")
 		c.Detail = d.Fault
 		c.Steps = []admin.Remedy{checkDisk(d.node.Name, "; the drive is opened automatically once the error is fixed")}
 	}

@@ -64,8 +64,10 @@ func (s causeSearch) describeDataDiskFault(c *admin.Cause, n admin.Node) {
 	c.Detail = n.Fault
 	c.Findings = append([]string{admin.ReasonDisk, admin.ReasonNoLeader}, outageCodes...)
 	c.Steps = []admin.Remedy{checkDisk(n.Name, "; the node resumes when the disk works again"), replaceDataDisk}
-	if slices.ContainsFunc(n.Stores, func(d admin.Store) bool { return d.State == admin.StoreFenced && nodeDrive{d, n}.inDataDir() }) {
-		c.Findings = append(c.Findings, admin.ReasonStoreFenced)
+	for _, drive := range n.Stores {
+		if d := (nodeDrive{drive, n}); d.inDataDir() {
+			c.Findings = append(c.Findings, s.codes(d)...)
+		}
 	}
 	// Without its registry, the responding node cannot tell whether the others have a leader.
 	if n.ID == s.Node.ID && s.Leader == nil && s.Nodes.Up > 2 {

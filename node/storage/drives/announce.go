@@ -109,7 +109,9 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 func (ds *Set) reportMissing(d *Drive) {
 	why, message := chunkstore.ErrMissing, "drive is missing; check that it is mounted"
 	if gone := d.gone.Load(); gone != nil {
-		why = *gone
+		if why = *gone; !errors.Is(why, chunkstore.ErrMissing) {
+			message = "drive cannot be used; check the kernel log"
+		}
 	} else if d.absentFor() > 0 {
 		why, message = vfs.ErrPending, "drive is not responding; check the kernel log"
 	}
