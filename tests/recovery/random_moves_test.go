@@ -20,41 +20,41 @@ func drained(n admin.Node) bool { return n.Needed() == 0 }
 func inService(d admin.Store) bool { return d.Duty == "in" }
 func notUp(d admin.Store) bool     { return d.State != admin.StoreUp }
 
-func command(line string) func(*operator) {
-	return func(op *operator) { op.do(strings.Fields(line)...) }
+func command(line string) func(*randomOperator) {
+	return func(op *randomOperator) { op.do(strings.Fields(line)...) }
 }
 
-func onNode(fits func(admin.Node) bool, line string) func(*operator) {
-	return func(op *operator) {
+func onNode(fits func(admin.Node) bool, line string) func(*randomOperator) {
+	return func(op *randomOperator) {
 		op.onNode(fits, func(m *machine) { op.do(append(strings.Fields(line), m.name)...) })
 	}
 }
 
-func onDrive(fits func(admin.Store) bool, line string) func(*operator) {
-	return func(op *operator) { op.do(append(strings.Fields(line), op.anyDrive(fits))...) }
+func onDrive(fits func(admin.Store) bool, line string) func(*randomOperator) {
+	return func(op *randomOperator) { op.do(append(strings.Fields(line), op.anyDrive(fits))...) }
 }
 
 // moves are what the random operator does, by command.
-var moves = map[string]func(*operator){
-	"node invite":     (*operator).addNode,
+var moves = map[string]func(*randomOperator){
+	"node invite":     (*randomOperator).addNode,
 	"node promote":    onNode(func(n admin.Node) bool { return !n.Role.Votes() }, "node promote --wait 5s"),
 	"node demote":     onNode(online, "node demote --wait 5s"),
 	"node drain":      onNode(online, "node drain --wait 5s"),
-	"node ok-to-stop": (*operator).stopIfSafe,
-	"node maintenance": func(op *operator) {
+	"node ok-to-stop": (*randomOperator).stopIfSafe,
+	"node maintenance": func(op *randomOperator) {
 		op.onNode(online, func(m *machine) { op.do("node", "maintenance", m.name, "--for", pick(op, "10s", "1h")) })
 	},
 	"end maintenance": onNode(func(n admin.Node) bool { return !n.MaintenanceUntil.IsZero() }, "node maintenance --end"),
-	"announced stop":  (*operator).stopAnnounced,
-	"node decommission": func(op *operator) {
+	"announced stop":  (*randomOperator).stopAnnounced,
+	"node decommission": func(op *randomOperator) {
 		op.onNode(drained, func(m *machine) { op.retire(m, "node", "decommission", m.name, "--wait", "10s") })
 	},
-	"node replace": func(op *operator) {
+	"node replace": func(op *randomOperator) {
 		op.onNode(offline, func(old *machine) {
 			op.onNode(online, func(by *machine) { op.retire(old, "node", "replace", old.name, by.name, "--wait", "10s") })
 		})
 	},
-	"member remove": func(op *operator) {
+	"member remove": func(op *randomOperator) {
 		op.onNode(drained, func(m *machine) {
 			if op.remove(m, "member", "remove", m.name, "--wait", "10s") && op.do("member", "reset", m.name, "--yes") && m.running() {
 				op.rejoin(m)
@@ -63,24 +63,26 @@ var moves = map[string]func(*operator){
 	},
 	"member reset":      onNode(online, "member reset --yes --wait 5s"),
 	"registry transfer": onNode(online, "registry transfer"),
-	"cluster restart":   (*operator).restartAll,
+	"cluster restart":   (*randomOperator).restartAll,
 
-	"drive add": func(op *operator) {
+	"drive add": func(op *randomOperator) {
 		op.onNode(online, func(m *machine) { op.do("drive", "add", m.name+":"+op.emptyDrive()) })
 	},
-	"drive drain":   onDrive(inService, "drive drain"),
-	"drive out":     onDrive(notUp, "drive out --yes"),
-	"drive in":      onDrive(func(d admin.Store) bool { return !inService(d) }, "drive in"),
-	"drive remove":  onDrive(inService, "drive remove --yes"),
-	"drive replace": func(op *operator) { op.do("drive", "replace", op.anyDrive(notUp), "--with", op.emptyDrive(), "--yes") },
-	"mark dead":     onDrive(notUp, "drive replace --yes"),
+	"drive drain":  onDrive(inService, "drive drain"),
+	"drive out":    onDrive(notUp, "drive out --yes"),
+	"drive in":     onDrive(func(d admin.Store) bool { return !inService(d) }, "drive in"),
+	"drive remove": onDrive(inService, "drive remove --yes"),
+	"drive replace": func(op *randomOperator) {
+		op.do("drive", "replace", op.anyDrive(notUp), "--with", op.emptyDrive(), "--yes")
+	},
+	"mark dead": onDrive(notUp, "drive replace --yes"),
 
-	"scheme set": func(op *operator) {
+	"scheme set": func(op *randomOperator) {
 		op.do("scheme", "set", pick(op, "2+1", "2+2", "3+2", "4+1", "4+2", "6+2"), "--yes")
 	},
 	"scheme pause":  command("scheme pause"),
 	"scheme resume": command("scheme resume"),
-	"config set": func(op *operator) {
+	"config set": func(op *randomOperator) {
 		op.do("config", "set", pick(op, "rebalance=false", "heal_bandwidth=50MiB/s"), "--yes")
 	},
 	"config unset": command("config unset rebalance --yes"),
@@ -94,7 +96,7 @@ var moves = map[string]func(*operator){
 	"gc resume":           command("gc resume"),
 	"gc run":              command("gc run"),
 	"scrub run":           command("scrub run"),
-	"upgrade":             func(op *operator) { op.do("upgrade", pick(op, "--hold", "--release")) },
+	"upgrade":             func(op *randomOperator) { op.do("upgrade", pick(op, "--hold", "--release")) },
 
 	"backup create":    command("backup create /mnt/backup --keep 1"),
 	"backup repair":    command("backup repair /mnt/backup"),
@@ -103,9 +105,9 @@ var moves = map[string]func(*operator){
 	"registry reindex": command("registry reindex"),
 	"registry release": command("registry release --yes"),
 
-	"kill":  (*operator).killIfTolerated,
-	"pull":  (*operator).pullIfTolerated,
-	"start": func(op *operator) { op.onNode(offline, op.bringUp) },
+	"kill":  (*randomOperator).killIfTolerated,
+	"pull":  (*randomOperator).pullIfTolerated,
+	"start": func(op *randomOperator) { op.onNode(offline, op.bringUp) },
 }
 
 // notDrawn are the other commands of the same groups. They change nothing, or need a stopped node, a new cluster, a pod, an
@@ -129,14 +131,14 @@ func TestTheRandomOperatorDrawsEveryCommand(t *testing.T) {
 	}
 }
 
-func (op *operator) addNode() {
+func (op *randomOperator) addNode() {
 	if m := op.spare(); m.partd == nil {
 		m.join(op.node(1).must("partctl node invite"))
 		op.awaitReady(m)
 	}
 }
 
-func (op *operator) stopIfSafe() {
+func (op *randomOperator) stopIfSafe() {
 	op.onNode(online, func(m *machine) {
 		if op.do("node", "ok-to-stop", m.name) {
 			op.takeDown(m, m.stop)
@@ -145,7 +147,7 @@ func (op *operator) stopIfSafe() {
 }
 
 // stopAnnounced stops all nodes in maintenance without asking again, unless health warns.
-func (op *operator) stopAnnounced() {
+func (op *randomOperator) stopAnnounced() {
 	s, err := op.node(1).status()
 	op.must(err)
 	for _, n := range s.Upkeep.Maintenance {
@@ -157,7 +159,7 @@ func (op *operator) stopAnnounced() {
 }
 
 // retire removes a node, and switches its machine off once that is called safe.
-func (op *operator) retire(m *machine, words ...string) {
+func (op *randomOperator) retire(m *machine, words ...string) {
 	if op.remove(m, words...) && (!m.running() || op.do("node", "ok-to-remove", m.name)) {
 		delete(op.repairs, "start partd on "+m.name)
 		m.lose()
@@ -165,7 +167,7 @@ func (op *operator) retire(m *machine, words ...string) {
 }
 
 // rejoin restarts a node that was removed and reset. It still serves chunks, so its stop needs a check.
-func (op *operator) rejoin(m *machine) {
+func (op *randomOperator) rejoin(m *machine) {
 	if op.do("node", "ok-to-stop", m.name) {
 		m.stop()
 		m.start()
@@ -173,7 +175,7 @@ func (op *operator) rejoin(m *machine) {
 	}
 }
 
-func (op *operator) restartAll() {
+func (op *randomOperator) restartAll() {
 	op.traffic.change(func() { op.traffic.restarts = true })
 	op.do("cluster", "restart", "--timeout", "20s")
 	for _, m := range op.members() {
@@ -184,7 +186,7 @@ func (op *operator) restartAll() {
 	op.traffic.change(func() { op.traffic.restarts = false })
 }
 
-func (op *operator) killIfTolerated() {
+func (op *randomOperator) killIfTolerated() {
 	op.onNode(online, func(m *machine) {
 		if op.tolerance().Nodes == 0 {
 			return
@@ -197,7 +199,7 @@ func (op *operator) killIfTolerated() {
 	})
 }
 
-func (op *operator) pullIfTolerated() {
+func (op *randomOperator) pullIfTolerated() {
 	op.onNode(online, func(m *machine) {
 		d := m.drives[1]
 		if !m.running() || d.unmount == nil || op.tolerance().Drives == 0 {

@@ -35,8 +35,8 @@ func TestARandomOperator(t *testing.T) {
 	}
 }
 
-// operator works at the first node, which therefore neither fails nor leaves.
-type operator struct {
+// randomOperator works at the first node, which therefore neither fails nor leaves.
+type randomOperator struct {
 	*site
 	rnd     *rand.Rand
 	traffic *traffic
@@ -53,7 +53,7 @@ func operateAtRandom(t *testing.T, seed uint64) {
 	}
 	_, err := lan.Mount("/mnt", 4*driveSize)
 	c.must(err)
-	op := &operator{site: &site{cluster: c}, rnd: rand.New(rand.NewPCG(seed, 1<<32)), repairs: map[string]func(){}}
+	op := &randomOperator{site: &site{cluster: c}, rnd: rand.New(rand.NewPCG(seed, 1<<32)), repairs: map[string]func(){}}
 	op.bootstrap()
 	op.store(smallObjects(10)...)
 	op.node(1).must("partctl config set out_grace=8s gc_grace=5s --yes")
@@ -76,7 +76,7 @@ func operateAtRandom(t *testing.T, seed uint64) {
 }
 
 // do runs partctl, and reports whether it has accepted the command.
-func (op *operator) do(words ...string) bool {
+func (op *randomOperator) do(words ...string) bool {
 	op.t.Helper()
 	out, status := op.node(1).run(append([]string{"partctl"}, words...)...)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -89,21 +89,21 @@ func (op *operator) do(words ...string) bool {
 
 const exitUsage = 2
 
-func pick[T any](op *operator, all ...T) (one T) {
+func pick[T any](op *randomOperator, all ...T) (one T) {
 	if len(all) > 0 {
 		one = all[op.rnd.IntN(len(all))]
 	}
 	return one
 }
 
-func (op *operator) nodes() []admin.Node {
+func (op *randomOperator) nodes() []admin.Node {
 	var list admin.NodeList
 	op.await("the nodes are listed", func() error { return op.node(1).ask(&list, "node", "list") })
 	return list.Nodes
 }
 
 // onNode acts on a random member other than the first node, preferably on one that fits.
-func (op *operator) onNode(fits func(admin.Node) bool, act func(*machine)) {
+func (op *randomOperator) onNode(fits func(admin.Node) bool, act func(*machine)) {
 	var all, fitting []*machine
 	for _, n := range op.nodes() {
 		m := op.machines[slices.IndexFunc(op.machines, func(m *machine) bool { return m.name == n.Name })]
@@ -119,7 +119,7 @@ func (op *operator) onNode(fits func(admin.Node) bool, act func(*machine)) {
 	}
 }
 
-func (op *operator) anyDrive(fits func(admin.Store) bool) string {
+func (op *randomOperator) anyDrive(fits func(admin.Store) bool) string {
 	var all, fitting []string
 	for _, n := range op.nodes() {
 		for _, d := range n.Stores {
@@ -131,7 +131,7 @@ func (op *operator) anyDrive(fits func(admin.Store) bool) string {
 	return cmp.Or(pick(op, fitting...), pick(op, all...))
 }
 
-func (op *operator) emptyDrive() string {
+func (op *randomOperator) emptyDrive() string {
 	op.paths++
 	dir := fmt.Sprint("/mnt/new", op.paths)
 	_, err := lan.Mount(dir, driveSize)
@@ -139,13 +139,13 @@ func (op *operator) emptyDrive() string {
 	return dir
 }
 
-func (op *operator) awaitReady(m *machine) {
+func (op *randomOperator) awaitReady(m *machine) {
 	op.await(m.name+" is ready", func() error { return m.succeeds("partd", "healthcheck") })
 	op.traffic.add(m)
 }
 
 // takeDown ends a node, and waits until the status shows that.
-func (op *operator) takeDown(m *machine, end func()) {
+func (op *randomOperator) takeDown(m *machine, end func()) {
 	if !m.running() {
 		return
 	}
@@ -161,7 +161,7 @@ func (op *operator) takeDown(m *machine, end func()) {
 	})
 }
 
-func (op *operator) bringUp(m *machine) {
+func (op *randomOperator) bringUp(m *machine) {
 	if delete(op.repairs, "start partd on "+m.name); !m.running() && !m.gone && op.isMember(m) {
 		op.t.Logf("%s starts", m.name)
 		m.start()
@@ -169,12 +169,12 @@ func (op *operator) bringUp(m *machine) {
 	}
 }
 
-func (op *operator) isMember(m *machine) bool {
+func (op *randomOperator) isMember(m *machine) bool {
 	return slices.ContainsFunc(op.nodes(), func(n admin.Node) bool { return n.Name == m.name && n.Role != admin.RoleUnknown })
 }
 
 // remove runs a command that may end the membership of a node, first as a preview.
-func (op *operator) remove(m *machine, words ...string) bool {
+func (op *randomOperator) remove(m *machine, words ...string) bool {
 	op.traffic.drop(m)
 	accepted := op.do(words...) && op.do(append(words, "--yes")...)
 	if !accepted && m.running() && op.isMember(m) {
@@ -183,7 +183,7 @@ func (op *operator) remove(m *machine, words ...string) bool {
 	return accepted
 }
 
-func (op *operator) tolerance() admin.Tolerance {
+func (op *randomOperator) tolerance() admin.Tolerance {
 	s, err := op.node(1).status()
 	op.must(err)
 	op.t.Log("fault tolerance:", health.FaultTolerance(&s))
@@ -194,7 +194,7 @@ func (op *operator) tolerance() admin.Tolerance {
 }
 
 // cleanUp follows health, and ends what the status lists as paused or held.
-func (op *operator) cleanUp() {
+func (op *randomOperator) cleanUp() {
 	for range 2 {
 		s, err := op.node(1).status()
 		op.must(err)
