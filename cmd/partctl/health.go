@@ -51,9 +51,10 @@ and "partctl doctor" checks the machines.`,
 
 // healthReport is the answer to "health".
 type healthReport struct {
-	Health   admin.Health   `json:"health"`
-	Findings []admin.Reason `json:"findings"`
-	Causes   []admin.Cause  `json:"causes,omitempty"`
+	Health         admin.Health   `json:"health"`
+	Findings       []admin.Reason `json:"findings"`
+	Causes         []admin.Cause  `json:"causes,omitempty"`
+	NeedsAttention bool           `json:"needs_attention"`
 
 	Tolerance *admin.Tolerance    `json:"fault_tolerance,omitempty"`
 	Offline   []admin.OfflineNode `json:"offline,omitempty"`
@@ -71,7 +72,7 @@ func (e *env) health(ctx context.Context, c *admin.Client, ifLost, strict bool) 
 	if ifLost {
 		health.AssumeLost(&s)
 	}
-	result := healthReport{s.Health, s.Reasons, s.Causes, s.Tolerance, s.Offline, s.LastBackup, s.UploadLimits}
+	result := healthReport{s.Health, s.Reasons, s.Causes, health.NeedsAttention(&s), s.Tolerance, s.Offline, s.LastBackup, s.UploadLimits}
 	if err := e.print(result, func(w io.Writer) { printHealth(w, s) }); err != nil {
 		return err
 	}

@@ -234,7 +234,7 @@ groups:
           severity: warning
         annotations:
           summary: "The named nodes are low on disk space for the registry."
-          description: "Impact: uploads will be refused when most voters are low on space. Fix: free up space on the drive that holds data_dir, or move data_dir to a dedicated drive."
+          description: "Impact: uploads will be refused when most voters are low on space. A voter without any space cannot vote, so fewer other voters can fail before all reads and writes are refused. Fix: free up space on the drive that holds data_dir, or move data_dir to a dedicated drive."
           runbook: docs/reference/health-codes.md#registry_room
       - alert: PartstoreRegistryVote
         expr: max by (job) (max_over_time(partstore_finding{code="registry_vote",severity="warning"}[2m])) > 0
@@ -441,7 +441,7 @@ groups:
           severity: warning
         annotations:
           summary: "A voter repeatedly stalls for at least twice election_timeout. Its machine is overloaded, or the CPU limit of its container is too low. It votes late, and leadership is moved away from it."
-          description: "Impact: the registry may be briefly without a leader. Fix: give the node more CPU time, or make it a non-voter with partctl node demote."
+          description: "Impact: the registry may be briefly without a leader. Fix: give the node more CPU time. If enough other nodes can vote, you can instead make it a non-voter with partctl node demote."
           runbook: docs/reference/health-codes.md#node_slow
       - alert: PartstoreCertificateExpires
         expr: max by (job) (max_over_time(partstore_finding{code="certificate_expires",severity="warning"}[2m])) > 0

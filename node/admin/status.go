@@ -20,6 +20,8 @@ const (
 type Status struct {
 	Health  Health   `json:"health"`
 	Reasons []Reason `json:"reasons"`
+	// NeedsAttention is true unless Health is ok and there is no warning. Earlier releases omit it.
+	NeedsAttention bool `json:"needs_attention,omitempty"`
 	// Causes has the same findings, sorted under what causes them, worst first. Earlier releases omit it.
 	Causes []Cause `json:"causes,omitempty"`
 

@@ -32,7 +32,7 @@ The worst finding sets the health of the cluster:
 
 | Health | Meaning | Exit status |
 |---|---|---|
-| 'ok' | All requests are served. There may still be warnings, for example that there is no redundancy. | 0 |
+| 'ok' | All requests are served. If there is a warning, the first line says that it needs attention, and --strict exits with 3. | 0 |
 | 'degraded' | Data can be read and written, but something has failed or redundancy is reduced. | 3 |
 | 'unavailable' | Some reads or writes fail. | 3 |
 
@@ -46,7 +46,7 @@ failure can lose data.
 
 The figure is that of the worst placement group or part. It also counts the registry: three voters tolerate one failure,
 five tolerate two, and one node with a mirrored data directory tolerates one drive failure. Offline drives count as
-already failed, and a moving slot needs both its old and its new drive. [Drives on one disk](../guides/drives.md#drives-that-share-a-disk)
+already failed, as do voters that are offline or cannot write to disk, and a moving slot needs both its old and its new drive. [Drives on one disk](../guides/drives.md#drives-that-share-a-disk)
 count as one drive, and nodes on one host as one node. Uploads may be refused before the limit is reached. In JSON, the field is
 'fault_tolerance'.
 

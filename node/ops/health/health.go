@@ -36,11 +36,15 @@ func Assess(s *admin.Status) {
 	}
 	s.Causes = findCauses(s)
 	shareAdvice(s, s.LongOffline)
+	s.NeedsAttention = NeedsAttention(s)
 }
 
-// NeedsAttention reports whether the health is not ok, or a finding is more than information.
+// NeedsAttention reports whether the health is not ok, or there is a warning. A failed drive or node is one even after its data
+// was rebuilt, until an operator has dealt with it.
 func NeedsAttention(s *admin.Status) bool {
-	return s.Health != admin.HealthOK || slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Severity != admin.SeverityInfo })
+	return s.Health != admin.HealthOK || slices.ContainsFunc(s.Causes, func(c admin.Cause) bool {
+		return c.Severity != admin.SeverityInfo || len(c.Steps) > 0 && (len(c.Drives) > 0 || !c.Node.ID.IsZero())
+	})
 }
 
 // Headline returns the health for a reader. It is a bare "ok" only if nothing needs attention.

@@ -107,3 +107,12 @@ func TestARestartDoesNotWaitForTheChunksOfALostObject(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedDriveNeedsAttentionAfterItsRebuild(t *testing.T) {
+	s := newScene()
+	s.missing()
+	s.Groups.WithoutMargin, s.drive.Slots, s.drive.Duty = 0, 0, "out"
+	if s.assess(); Headline(&s.Status) != "ok, but needs attention" || !s.NeedsAttention {
+		t.Errorf("%q above %+v", Headline(&s.Status), s.Causes)
+	}
+}

@@ -85,11 +85,11 @@ function say(tone, verdict, sentence) {
   fill('sentence', mark(tone), el(`strong.${tone}`, `${verdict}.`), ` ${sentence}`);
 }
 
-function verdict({health, reasons}) {
+function verdict({health, reasons, needs_attention: needsAttention}) {
   const has = severity => reasons.some(reason => reason.severity === severity);
   if (health === 'unavailable') return ['bad', 'Unavailable'];
   if (health === 'degraded') return [has('critical') ? 'bad' : 'warn', 'Degraded'];
-  return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
+  return needsAttention ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
 }
 
 // The worst cause is open, and the others are a line each.

@@ -9,11 +9,11 @@ import {capital, job, shorten} from './cards.js';
 const severityTones = {critical: 'bad', warning: 'warn', info: 'info'};
 const toneIcons = {good: 'check', warn: 'warning', bad: 'error'};
 
-function verdict({health, reasons}) {
+function verdict({health, reasons, needs_attention: needsAttention}) {
   const has = severity => reasons.some(reason => reason.severity === severity);
   if (health === 'unavailable') return ['bad', 'Unavailable'];
   if (health === 'degraded') return [has('critical') ? 'bad' : 'warn', 'Degraded'];
-  return has('warning') || has('critical') ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
+  return needsAttention ? ['warn', 'Needs attention'] : ['good', 'Healthy'];
 }
 
 const commands = advice => (advice?.commands ?? []).slice(0, 3).map(words => words.map(shellWord).join(' '));
