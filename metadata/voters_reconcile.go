@@ -96,7 +96,7 @@ func (r *Raft) moveOneMember() bool {
 	change, i := step.Kind, step.At
 	if change == safety.NoStep {
 		r.handOverIfBetter(servers)
-		r.lead.allWell = !slices.ContainsFunc(servers, func(s serverState) bool { return !s.CaughtUp || s.CannotLead || s.freeSpace != spaceEnough })
+		r.lead.allWell = !slices.ContainsFunc(servers, func(s serverState) bool { return !s.CaughtUp || s.CannotLead || s.LowSpace })
 		return false
 	}
 	if err := r.takeStep(change, servers[i]); err != nil {

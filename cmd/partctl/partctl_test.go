@@ -398,7 +398,7 @@ func TestExitStatusAndWhatIsShown(t *testing.T) {
 		{"members without a leader", down, "member list", 4, []string{"registry unavailable"}},
 		{"promote a stranger", sound, "node promote node9", 1, []string{`"node9" is not a member`}},
 		{"promote one of two of a name", sound, "node promote twin", 2, []string{"use the ID"}},
-		{"demote too many", sound, "node demote node3", 1, []string{"it would leave 1 of 3 voters"}},
+		{"demote too many", sound, "node demote node3", 4, []string{"it would leave 1 of 3 voters"}},
 		{"decide on an old version", sound, "node promote node2 --version 3", 1, []string{"changed by another request"}},
 		{"force has no place in promote", sound, "node promote node2 --force", 2, []string{"usage"}},
 		{"force has no place in reset", sound, "member reset node2 --force", 2, []string{"usage"}},

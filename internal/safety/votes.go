@@ -114,8 +114,12 @@ func (ms Members) after(s Step) Members {
 // course returns the members as they are now, and after each of the leader's steps.
 func (ms Members) course(leader layout.NodeID) []Members {
 	states := []Members{ms}
-	for step := ms.NextStep(leader); step.Kind != NoStep; step = ms.NextStep(leader) {
-		if step.Kind == StepHandOver {
+	for range 4 * len(ms) { // each member takes part in at most one step of each kind
+		step := ms.NextStep(leader)
+		switch step.Kind {
+		case NoStep:
+			return states
+		case StepHandOver:
 			leader = ms[step.At].ID
 		}
 		ms = ms.after(step)

@@ -121,7 +121,9 @@ func eachWorld(f func(world)) {
 }
 
 func schemesFor(nodes int) []layout.Scheme {
-	all := []layout.Scheme{{Data: 1}, {Data: 1, Parity: 1}, {Data: 2, Parity: 1}, {Data: 2, Parity: 2}, {Data: 3, Parity: 2}, {Data: 4, Parity: 2}}
+	all := []layout.Scheme{
+		{Data: 1}, {Data: 1, Parity: 1}, {Data: 2, Parity: 1}, {Data: 2, Parity: 2}, {Data: 3, Parity: 2}, {Data: 4, Parity: 2},
+	}
 	if nodes < 5 {
 		return all[nodes-1 : nodes]
 	}

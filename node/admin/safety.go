@@ -16,7 +16,7 @@ func (r Role) Votes() bool { return r == RoleLeader || r == RoleVoter }
 // Facts describes the members for package safety, and returns the leader among them.
 func (l MemberList) Facts(nodes []Node) (members safety.Members, leader layout.NodeID) {
 	for _, m := range l.Members {
-		facts := safety.Member{ID: m.ID, Name: m.Name, Voter: m.Role.Votes()}
+		facts := safety.Member{ID: m.ID, Name: m.Name, Voter: m.Role.Votes(), Online: m.Alive, CaughtUp: m.Alive}
 		for role := range safety.RoleGone + 1 {
 			if role.String() == m.Wish {
 				facts.Role = role
@@ -37,7 +37,6 @@ func AddReports(members safety.Members, nodes []Node) {
 		m := &members[i]
 		at := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == m.ID })
 		if at < 0 {
-			m.Online = false
 			continue
 		}
 		n := nodes[at]

@@ -55,7 +55,7 @@ func TestARemovedNodeThatStartsAgainSaysSo(t *testing.T) {
 	c.Must(c.Stop(4))
 	decide(t, c, 1, metadata.MembersRemove, "node4", "")
 	c.Must(c.Start(4))
-	if s := c.AwaitStatus(4, "it was removed", hasFinding(admin.ReasonRemoved, admin.SeverityCritical)); len(s.Reasons) > 1 {
+	if s := c.AwaitStatus(4, "it was removed", hasFinding(admin.ReasonRemoved, admin.SeverityWarning)); len(s.Reasons) > 1 {
 		t.Errorf("it also reports %+v", s.Reasons[1:])
 	}
 }

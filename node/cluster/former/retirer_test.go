@@ -115,13 +115,13 @@ func TestEachConditionPreventsRetirement(t *testing.T) {
 
 func TestRetirementNeverForcesAVote(t *testing.T) {
 	for _, tc := range []struct {
-		members      int
-		votes, force bool
-	}{{4, false, false}, {4, true, false}, {3, true, false}, {3, false, true}} {
+		members int
+		votes   bool
+	}{{4, false}, {4, true}, {3, true}, {3, false}} {
 		f := newFakeCluster()
 		f.members = f.members[:tc.members]
 		f.members[0].Voter = tc.votes
-		want := metadata.MembersChange{Verb: metadata.MembersRemove, Node: old, Version: 7, Force: tc.force}
+		want := metadata.MembersChange{Verb: metadata.MembersRemove, Node: old, Version: 7}
 		if err := f.retire(t.Context()); err != nil || len(f.changes) != 1 || f.changes[0] != want || f.events != 1 {
 			t.Errorf("%+v: %v, changes %+v, %d events", tc, err, f.changes, f.events)
 		}

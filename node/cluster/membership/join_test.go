@@ -150,7 +150,8 @@ func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
 		if back.disk.Formed {
 			t.Fatal("it joined while an offline node had its name")
 		}
-		if reason := back.f.waiting.text(); !strings.Contains(reason, "is its drive mounted?") || !strings.Contains(reason, member.offlineNamesake.String()) {
+		if reason := back.f.waiting.text(); !strings.Contains(reason, "is its drive mounted?") ||
+			!strings.Contains(reason, member.offlineNamesake.String()) {
 			t.Errorf("it says %q", reason)
 		}
 		if back.disk.Node != fresh.Node || !back.disk.Cluster.IsZero() {

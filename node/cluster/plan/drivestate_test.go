@@ -87,7 +87,8 @@ func TestEvaluateDriveChange(t *testing.T) {
 		{"rebuilt, and three others are down", []change{down(1, 3, 4, 5), moving(1, 6), stores(6, 1, Present)}, replace, -2, ""},
 	} {
 		b := newBench(tc.state...)
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, tc.to)
+		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, topology, decision, tc.to)
 		if err != nil || plan.Margin != tc.tolerance || plan.Bytes != int64(plan.Slots)*benchPartSize/4 || !hasProblem(plan.Problem, tc.problem) {
 			t.Errorf("%s, to %s: %+v, %v; want margin %d and problem %q", tc.name, tc.to, plan, err, tc.tolerance, tc.problem)
 		}
@@ -112,7 +113,8 @@ func TestADrainDoesNotTakeASilentNodeForAFullOne(t *testing.T) {
 func TestAPlanSaysIfTheRebuildCannotFinish(t *testing.T) {
 	for want, state := range []change{down(1), down(1, 6, 7)} {
 		b := newBench(state)
-		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}, metadata.DriveDead)
+		topology, decision := metadata.Topology{Groups: b.Groups}, admin.StoreDecision{Store: driveID(1)}
+		plan, _, err := EvaluateDriveChange(t.Context(), b.Facts, topology, decision, metadata.DriveDead)
 		if err != nil || plan.Waiting != want {
 			t.Errorf("%+v, %v; want %d slots waiting", plan, err, want)
 		}

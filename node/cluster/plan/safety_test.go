@@ -225,7 +225,8 @@ func TestAnUnfinishedSearchIsNeitherSafeNorUnreadable(t *testing.T) {
 		t.Errorf("with enough time: %+v, %v", got, err)
 	}
 	b.Parts = &longList{b, 3, cancel}
-	if got, err := b.Without(ctx, loss); err != nil || !got.Unchecked || got.AllReadable || got.Spare != 0 || !strings.HasPrefix(got.Problem, safety.NotChecked) {
+	if got, err := b.Without(ctx, loss); err != nil || !got.Unchecked || got.AllReadable || got.Spare != 0 ||
+		!strings.HasPrefix(got.Problem, safety.NotChecked) {
 		t.Errorf("with time for one page: %+v, %v", got, err)
 	}
 }

@@ -72,11 +72,11 @@ func TestAnIOErrorDoesNotProveThatADroppedOriginalIsWorthless(t *testing.T) {
 
 func TestAnAgreementEndsWhenTheCopyBecomesUnreadableToo(t *testing.T) {
 	run := &freeRun{FreeRequest: admin.FreeRequest{DiscardUncopied: true}, reports: 1}
-	e := entry{Outcome: unverified, Reason: "its copy is readable, but MinIO's file is not: part 1", Report: 1}
-	if e.setOutcome(unverified, "its copy is readable, but MinIO's file is not: part 2"); !run.mayDelete(e) {
+	e := entry{Outcome: unverified, Doubt: originalUnreadable, Reason: "one: wording", Report: 1}
+	if e.setUnverified(originalUnreadable, "another wording"); !run.mayDelete(e) {
 		t.Error("the same finding needs a new agreement")
 	}
-	if e.setOutcome(unverified, "neither its copy nor MinIO's file can be read: part 2"); run.mayDelete(e) {
+	if e.setUnverified(bothUnreadable, "another wording"); run.mayDelete(e) {
 		t.Error("the agreement covers the last copy")
 	}
 }

@@ -21,7 +21,8 @@ var destructive = []struct{ command, effect string }{
 // effectOf returns the warning for a destructive command, and "" for any other.
 func effectOf(command []string) string {
 	for _, d := range destructive {
-		if words := strings.Fields(d.command); slices.Equal(command[:min(len(words), len(command))], words) && !slices.Contains(command, "--dry-run") {
+		prefix := strings.Fields(d.command)
+		if slices.Equal(command[:min(len(prefix), len(command))], prefix) && !slices.Contains(command, "--dry-run") {
 			return d.effect
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // harmless are all the commands that a finding may suggest without a warning. "registry release"
 // is the regular end of a restore, and its finding says what it deletes.
 var harmless = regexp.MustCompile(`^partctl (doctor|node invite|\w+ (list|status)\b.*|object lost|support bundle|.* --dry-run|` +
-	`node demote .*|node maintenance .* --end|feed acknowledge|gc resume|registry (backup .*|reindex|release))$`)
+	`node demote .*|node maintenance .* --end|feed acknowledge|(gc|repair|scheme) resume|` +
+	`registry (backup .*|reindex|release))$`)
 
 // outages returns clusters in which every finding that can suggest a destructive command does so.
 func outages() (all []admin.Status) {

@@ -113,7 +113,7 @@ func TestNoCureIsACommandThatWouldBeRefused(t *testing.T) {
 		s    admin.Status
 		want string
 	}{
-		{admin.Status{Voters: make([]admin.NodeRef, 3), Absentees: lost}, "node invite"},
+		{admin.Status{Voters: make([]admin.NodeRef, 3), Absentees: lost, Needed: lost}, "node invite"},
 		{admin.Status{Voters: make([]admin.NodeRef, 5), Absentees: lost}, "member remove lost"},
 	} {
 		s := tc.s

@@ -44,7 +44,7 @@ const (
 // findings is sorted by severity, worst first.
 var findings = []finding{
 	{
-		code: admin.ReasonRemoved, health: admin.HealthUnavailable, severity: admin.SeverityCritical,
+		code: admin.ReasonRemoved, health: admin.HealthUnavailable, severity: admin.SeverityWarning,
 		means: "the node you asked was decommissioned, replaced or removed, and is no longer part of the cluster",
 		risk:  "this node serves no clients, and knows nothing about the cluster's health",
 		do: "ask another node for the health of the cluster. To retire this machine, check it with `partctl node ok-to-remove` " +
@@ -332,7 +332,8 @@ var findings = []finding{
 		means: "the named nodes are low on disk space for the registry",
 		risk: "uploads will be refused when most voters are low on space. A voter without any space cannot vote, " +
 			"so fewer other voters can fail before all reads and writes are refused",
-		do: "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), or move `data_dir` to a dedicated drive",
+		do: "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), " +
+			"or move `data_dir` to a dedicated drive",
 		found: func(s *admin.Status) string {
 			return when(s.Quorum().MayGrow() && (len(s.Tight) > 0 || admin.LittleRoom(s.Room)),
 				"low disk space for the registry on: "+cmp.Or(names(s.Tight), s.Node.Name)+quorumWarning(s, s.Tight))
@@ -682,11 +683,11 @@ var findings = []finding{
 		code: admin.ReasonUpgradeHeld, health: admin.HealthOK, severity: admin.SeverityInfo,
 		means: "an operator or `partctl cluster restart` holds the cluster version, so that you can [downgrade](../guides/upgrade.md)",
 		risk:  "features that need a newer cluster version stay unavailable",
-		do:    "once you want to keep the new release, release the hold. You cannot downgrade afterwards",
+		do:    "once you want to keep the new release, run `partctl upgrade --release`. You cannot downgrade afterwards",
 		found: func(s *admin.Status) string {
 			return when(len(s.Upkeep.UpgradeHolds) > 0, "the cluster version is held")
 		},
-		cure: always("partctl", "upgrade", "--release"), ends: always("partctl", "upgrade", "--release"),
+		ends: always("partctl", "upgrade", "--release"),
 	},
 	{
 		code: admin.ReasonVersionsUnexpired, health: admin.HealthOK, severity: admin.SeverityInfo,

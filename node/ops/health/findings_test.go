@@ -46,7 +46,8 @@ failure can lose data.
 
 The figure is that of the worst placement group or part. It also counts the registry: three voters tolerate one failure,
 five tolerate two, and one node with a mirrored data directory tolerates one drive failure. Offline drives count as
-already failed, as do voters that are offline or cannot write to disk, and a moving slot needs both its old and its new drive. [Drives on one disk](../guides/drives.md#drives-that-share-a-disk)
+already failed, as do voters that are offline or cannot write to disk, and a moving slot needs both its old and its new drive.
+[Drives on one disk](../guides/drives.md#drives-that-share-a-disk)
 count as one drive, and nodes on one host as one node. Uploads may be refused before the limit is reached. In JSON, the field is
 'fault_tolerance'.
 

@@ -23,7 +23,7 @@ func TestAFormerIdentitySharesNoHardwareWithItsSuccessor(t *testing.T) {
 
 func TestAFormerIdentityCountsAsAMissingVoter(t *testing.T) {
 	voters := []admin.NodeRef{{ID: layout.NodeID{1}}, {ID: layout.NodeID{2}}, {ID: layout.NodeID{3}}}
-	s := admin.Status{Voters: voters, Former: voters[:1], DataDir: "/data"}
+	s := admin.Status{Voters: voters, Former: voters[:1], CannotVote: voters[:1], DataDir: "/data"}
 	if got := registryTolerance(&s, nil); got != 0 {
 		t.Errorf("the registry tolerates %d failures", got)
 	}

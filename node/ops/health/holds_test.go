@@ -12,13 +12,15 @@ import (
 
 func TestEveryPauseHoldAndMaintenanceSaysHowToEndIt(t *testing.T) {
 	for want, hold := range map[string]func(*scene){
-		"repair resume":                 func(s *scene) { s.RepairPaused = true },
-		"scheme resume":                 func(s *scene) { s.SchemePaused = true },
-		"gc resume":                     func(s *scene) { s.node.GCPausedUntil = time.Unix(1, 0) },
-		"upgrade --release":             func(s *scene) { s.node.HoldsUpgrade = true },
-		"registry release":              func(s *scene) { s.node.RestoreHold = true },
-		"node maintenance n3 --end":     func(s *scene) { s.node.MaintenanceUntil = time.Unix(1, 0) },
-		"migrate start --bucket photos": func(s *scene) { s.Migrations = []admin.OpenMigration{{Bucket: "photos", State: admin.MigrationPaused}} },
+		"repair resume":             func(s *scene) { s.RepairPaused = true },
+		"scheme resume":             func(s *scene) { s.SchemePaused = true },
+		"gc resume":                 func(s *scene) { s.node.GCPausedUntil = time.Unix(1, 0) },
+		"upgrade --release":         func(s *scene) { s.node.HoldsUpgrade = true },
+		"registry release":          func(s *scene) { s.node.RestoreHold = true },
+		"node maintenance n3 --end": func(s *scene) { s.node.MaintenanceUntil = time.Unix(1, 0) },
+		"migrate start --bucket photos": func(s *scene) {
+			s.Migrations = []admin.OpenMigration{{Bucket: "photos", State: admin.MigrationPaused}}
+		},
 	} {
 		s := newScene()
 		hold(s)
@@ -52,7 +54,8 @@ func TestTheHeadlineIsABareOKOnlyWithoutWarnings(t *testing.T) {
 func TestAnUnsafeMaintenanceIsAWarning(t *testing.T) {
 	s := newScene()
 	s.node.MaintenanceUntil, s.UnsafeMaintenance = time.Unix(1, 0), []string{"the registry needs 2 voters"}
-	if s.assess(); len(s.Reasons) != 1 || s.Reasons[0].Severity != admin.SeverityWarning || !strings.Contains(s.Reasons[0].Message, "2 voters") {
+	s.assess()
+	if len(s.Reasons) != 1 || s.Reasons[0].Severity != admin.SeverityWarning || !strings.Contains(s.Reasons[0].Message, "2 voters") {
 		t.Errorf("%+v", s.Reasons)
 	}
 }

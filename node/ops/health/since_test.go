@@ -12,9 +12,9 @@ import (
 func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 	day := time.Unix(1700000000, 0)
 	l := NewLasting(Begun([]admin.Event{
-		{Kind: metadata.EventFindingBegins, Reason: "group_degraded: 3 groups", Time: day},
-		{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: node2 1h ahead", Time: day},
-		{Kind: metadata.EventFindingEnds, Reason: "clock_wrong", Time: day},
+		{Kind: metadata.EventFindingBegins, Subject: "group_degraded", Time: day},
+		{Kind: metadata.EventFindingBegins, Subject: "clock_wrong", Time: day},
+		{Kind: metadata.EventFindingEnds, Subject: "clock_wrong", Time: day},
 	}))
 	var told []string
 	for look, codes := range [][]string{
@@ -47,7 +47,10 @@ func TestWhatLastsBeginsAndEndsOnce(t *testing.T) {
 func TestReasonsSaySinceWhen(t *testing.T) {
 	at := time.Unix(1700000000, 0)
 	s := admin.Status{Reasons: []admin.Reason{{Code: admin.ReasonClock}, {Code: admin.ReasonSlow}}}
-	SetStartTimes(&s, []admin.Event{{Kind: metadata.EventFindingBegins, Reason: "clock_wrong: x: y", Time: at}, {Kind: metadata.EventDriveState, Reason: "node_slow", Time: at}})
+	SetStartTimes(&s, []admin.Event{
+		{Kind: metadata.EventFindingBegins, Subject: "clock_wrong", Time: at},
+		{Kind: metadata.EventDriveState, Subject: "node_slow", Time: at},
+	})
 	if got := s.Reasons[0].Since; got == nil || !got.Equal(at) || s.Reasons[1].Since != nil {
 		t.Errorf("since %v and %v, want %v and nothing", got, s.Reasons[1].Since, at)
 	}

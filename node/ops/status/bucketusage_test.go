@@ -32,8 +32,8 @@ func TestQuotaWarningsDoNotRepeat(t *testing.T) {
 
 func TestANewLeaderDoesNotRepeatQuotaWarnings(t *testing.T) {
 	events := []metadata.Event{
-		{Kind: metadata.EventQuota, Reason: quotaWarning(quotaAt("still", 80))},
-		{Kind: metadata.EventQuota, Reason: quotaWarning(quotaAt("freed", 80))},
+		{Kind: metadata.EventQuota, Subject: quotaLabel(quotaAt("still", 80))},
+		{Kind: metadata.EventQuota, Subject: quotaLabel(quotaAt("freed", 80))},
 	}
 	warned := recordedWarnings([]admin.QuotaStatus{quotaAt("still", 90), quotaAt("freed", 75), quotaAt("new", 90)}, events)
 	if len(warned) != 1 || !warned[admin.QuotaSubject{Bucket: "still"}] {

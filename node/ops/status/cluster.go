@@ -62,7 +62,7 @@ func (cl *Cluster) status(ctx context.Context, topology metadata.Topology, nodes
 		leader := cl.open.View.Ref(reg.Leader)
 		s.Leader = &leader
 	}
-	members := metadata.Voting(reg.Servers, nil)
+	members := metadata.Voting(reg.Servers, func(int) bool { return false })
 	admin.AddReports(members, nodes)
 	for i, server := range reg.Servers {
 		ref := cl.open.View.Ref(server.Node)

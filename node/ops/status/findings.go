@@ -128,7 +128,7 @@ func (cl *Cluster) findings() []admin.Reason {
 	case s.CutOff: // this node is a follower that cannot connect to the leader
 		return []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
 	case cl.open.Member.Removed():
-		return []admin.Reason{{Code: admin.ReasonRemoved, Severity: admin.SeverityCritical}}
+		return []admin.Reason{{Code: admin.ReasonRemoved, Severity: admin.SeverityWarning}}
 	case s.Leader.IsZero():
 		return []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}
 	case found != nil:
