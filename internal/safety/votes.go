@@ -131,9 +131,10 @@ func (ms Members) course(leader layout.NodeID) []Members {
 // replacementCatchingUp reports whether demotions must wait for a new voter. That is so if a non-voter that may vote is
 // still catching up, and a demotion would leave fewer voters than the target.
 func (ms Members) replacementCatchingUp() bool {
-	coming := slices.ContainsFunc(ms, func(m Member) bool { return m.mayVote() && !m.Voter && m.Works() && !m.CaughtUp })
-	return coming && ms.Quorum().voters <= ms.target()
+	return slices.ContainsFunc(ms, Member.isCatchingUp) && ms.Quorum().voters <= ms.target()
 }
+
+func (m Member) isCatchingUp() bool { return m.mayVote() && !m.Voter && m.Works() && !m.CaughtUp }
 
 // isCandidate reports whether the member can keep or take a vote.
 func (m Member) isCandidate() bool { return m.mayVote() && (m.Voter || m.CaughtUp && m.Works()) }
@@ -147,8 +148,9 @@ func (m Member) dependable() bool {
 func (ms Members) wanted(leader layout.NodeID) []bool {
 	target, able := ms.target(), ms.count(Member.isCandidate)
 	votes := min(target, able-(able+1)%2)
-	if able == 2 && target > 2 {
-		votes = 2 // until a third has caught up, because a single voter commits entries that are on only one drive
+	// Neither of two voters can continue alone, so a single voter gets a second only while a third is catching up.
+	if able == 2 && target > 2 && (!ms.Quorum().Single() || slices.ContainsFunc(ms, Member.isCatchingUp)) {
+		votes = 2
 	}
 	wanted := make([]bool, len(ms))
 	for _, i := range ms.inOrder(func(m Member) int { return m.claim(leader) }) {

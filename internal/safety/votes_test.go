@@ -365,6 +365,7 @@ func TestLostMembersGiveUpTheirVotes(t *testing.T) {
 		"one of five":           {"VVVVv", nil, []int{1, 2, 3, 4, 5}},
 		"one of three":          {"VVv", nil, []int{1, 2, 3}},
 		"a third of five":       {"VVvnn", nil, []int{1, 2, 3}},
+		"one of two nodes":      {"VNn", nil, []int{1}},
 		"one of two returns":    {"VVVNn", nil, []int{1, 2, 3}},
 		"a short absence":       {"VVVvv", func(ms Members) { ms[4].LongOffline = false }, []int{1, 2, 3, 4, 5}},
 		"a maintenance":         {"VVVvv", func(ms Members) { ms[4].InMaintenance = true }, []int{1, 2, 3, 4, 5}},
