@@ -119,3 +119,22 @@ func TestAFailedDriveNeedsAttentionAfterItsRebuild(t *testing.T) {
 		t.Errorf("%q above %+v", Headline(&s.Status), s.Causes)
 	}
 }
+
+func TestARestartDoesNotWaitForARebuildThatOnlyLostObjectsHoldUp(t *testing.T) {
+	for name, change := range map[string]func(*scene){
+		"":                      func(*scene) {},
+		"a rebuild that runs":   func(s *scene) { s.Rebuilds[0].Stalled = false },
+		"another chunk to heal": func(s *scene) { s.Evidence.Nodes[0].Heal.Left++ },
+		"another offline drive": func(s *scene) { s.Evidence.Nodes[1].Stores[0].State = admin.StoreDown },
+	} {
+		s := newScene()
+		s.replaced()
+		s.Groups.Unreadable, s.Rebuilds[0].Stalled, s.drive.Slots, s.drive.Leaving = 2, true, 0, 6
+		s.Evidence.Nodes[0].Heal, s.Evidence.Nodes[0].Stores[0].Lost.Total = &admin.Heal{Left: 1, LostParts: 1}, 1
+		change(s)
+		s.assess()
+		if waits := UntilRestartable(&s.Status, s.Evidence.Nodes); len(waits) > 0 != (name != "") {
+			t.Errorf("with %q, it waits for %q", name, waits)
+		}
+	}
+}

@@ -18,17 +18,36 @@ func UntilRestartable(s *admin.Status, nodes []admin.Node) (waits []string) {
 	if s.Health == admin.HealthOK {
 		return nil
 	}
-	for _, r := range s.Reasons {
-		harmless := slices.Contains(unrelatedToRestart, r.Code) ||
-			r.Code == admin.ReasonDriveIncomplete && len(s.Upkeep.PartsLost) > 0 && !slices.ContainsFunc(nodes, mayHeal)
-		for _, f := range findings {
-			harmless = harmless || f.code == r.Code && f.health == admin.HealthOK
+	ignored := slices.Concat(unrelatedToRestart, leftByLostParts(s, nodes))
+	for _, f := range findings {
+		if f.health == admin.HealthOK {
+			ignored = append(ignored, f.code)
 		}
-		if !harmless {
+	}
+	for _, r := range s.Reasons {
+		if !slices.Contains(ignored, r.Code) {
 			waits = append(waits, r.Code+": "+r.Message)
 		}
 	}
 	return waits
+}
+
+// leftByLostParts returns the findings that only lost parts keep from ending. A slot with such a part never finishes its move.
+// Each stop is still judged.
+func leftByLostParts(s *admin.Status, nodes []admin.Node) []string {
+	if len(s.Upkeep.PartsLost) == 0 || slices.ContainsFunc(nodes, mayHeal) {
+		return nil
+	}
+	codes := []string{admin.ReasonDriveIncomplete}
+	if len(s.Rebuilds) == 0 || slices.ContainsFunc(s.Rebuilds, func(r admin.Rebuild) bool { return !isStalledByFault(r) }) {
+		return codes
+	}
+	for _, d := range admin.DriveFacts(nodes, nil) {
+		if !d.Dead && (d.Offline || d.Fenced || d.Unproven) {
+			return codes
+		}
+	}
+	return slices.Concat(codes, outageCodes, []string{admin.ReasonMoving, admin.ReasonStoreDown})
 }
 
 // mayHeal reports whether a node lacks chunks that it may still heal. One with lost parts keeps lacking what its last pass left.

@@ -86,7 +86,7 @@ func (cl *Cluster) addForecast(ctx context.Context, s *admin.Status, t metadata.
 	policy, _ := cl.open.Registry.RepairPolicy()
 	leaderless := s.Leader == nil
 	var seconds float64
-	if r.Total.Left > 0 && !r.Total.Stalled && !policy.Paused && !leaderless {
+	if r.Total.Left > 0 && !r.Total.Stalled && !policy.Paused && !leaderless && s.Groups.Unreadable == 0 {
 		speed := cl.open.Load.Speed(ctx, policy, max(cl.open.View.Current().Holding(), 1))
 		speed.Measured = c.Rates()
 		seconds = r.Forecast.Seconds(speed)
