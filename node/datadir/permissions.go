@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/vfs"
@@ -66,6 +67,9 @@ func mayBeShared(dir string) (shared bool) {
 
 // Make creates a data directory if it is missing.
 func Make(dir string) error {
+	if _, err := os.Stat(dir); errors.Is(err, syscall.EIO) { // MkdirAll would report that its parent exists
+		return fmt.Errorf("the disk of the data directory has failed; check the kernel log: %w", err)
+	}
 	err := os.MkdirAll(dir, 0o700)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w: create it for this user with \"sudo install -d -o %d -g %d %s\". For a container's bind mount, do that on the host",
