@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func hasFinding(code string, severity admin.Severity) func(admin.Status) bool {
+func reportsFinding(code string, severity admin.Severity) func(admin.Status) bool {
 	return func(s admin.Status) bool {
 		return slices.ContainsFunc(s.Reasons, func(r admin.Reason) bool { return r.Code == code && r.Severity == severity })
 	}
@@ -43,9 +43,9 @@ func TestHealthSaysThatAnAnnouncedStopBecameUnsafe(t *testing.T) {
 		_, err := admin.StartMaintenance.Call(t.Context(), c.Admin(1), admin.MaintenanceRequest{Node: member(t, l, "node2").ID, For: time.Hour})
 		return err
 	})
-	c.AwaitStatus(1, "the stop is safe", hasFinding(admin.ReasonMaintenance, admin.SeverityInfo))
+	c.AwaitStatus(1, "the stop is safe", reportsFinding(admin.ReasonMaintenance, admin.SeverityInfo))
 	c.Must(c.Stop(3))
-	c.AwaitStatus(1, "the stop is unsafe", hasFinding(admin.ReasonMaintenance, admin.SeverityWarning))
+	c.AwaitStatus(1, "the stop is unsafe", reportsFinding(admin.ReasonMaintenance, admin.SeverityWarning))
 }
 
 func TestARemovedNodeThatStartsAgainSaysSo(t *testing.T) {
@@ -55,7 +55,7 @@ func TestARemovedNodeThatStartsAgainSaysSo(t *testing.T) {
 	c.Must(c.Stop(4))
 	decide(t, c, 1, metadata.MembersRemove, "node4", "")
 	c.Must(c.Start(4))
-	if s := c.AwaitStatus(4, "it was removed", hasFinding(admin.ReasonRemoved, admin.SeverityWarning)); len(s.Reasons) > 1 {
+	if s := c.AwaitStatus(4, "it was removed", reportsFinding(admin.ReasonRemoved, admin.SeverityWarning)); len(s.Reasons) > 1 {
 		t.Errorf("it also reports %+v", s.Reasons[1:])
 	}
 }
