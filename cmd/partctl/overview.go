@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,7 +32,7 @@ To learn whether something is wrong and how to fix it, use "partctl health".`,
 func printOverview(w io.Writer, o admin.Overview) {
 	t := newTable(w)
 	t.AppendRow(row("health", fmt.Sprintf("%s: %s", health.Headline(&o.Status), terminal.Line(o.Summary))))
-	for _, line := range causeLines(o.Status) {
+	for _, line := range slices.Concat(causeLines(o.Status), holdLines(o.Status)) {
 		t.AppendRow(row("", line))
 	}
 	for _, line := range offlineLines(o.Status.Offline) {

@@ -48,7 +48,8 @@ var findings = []finding{
 		means: "the node you asked was decommissioned, replaced or removed, and is no longer part of the cluster",
 		risk:  "this node serves no clients, and knows nothing about the cluster's health",
 		do: "ask another node for the health of the cluster. To retire this machine, check it with `partctl node ok-to-remove` " +
-			"on another node, and stop `partd` here. To let it rejoin instead, run `partctl member reset` with its ID on another node",
+			"on another node, and stop `partd` here. To let it rejoin instead, run `partctl member reset` with its ID on another node, " +
+			"and `partctl drive in` for each drive that it should use again",
 		found: func(s *admin.Status) string {
 			return when(s.Removed, fmt.Sprintf("node %s (%s) was removed from the cluster", s.Node.Name, s.Node.ID))
 		},
