@@ -31,7 +31,7 @@ func TestFiveVotersShrinkOnceTwoAreLost(t *testing.T) {
 	}
 	c.AwaitStatus(1, "three voters tolerate a failure", func(s admin.Status) bool { return len(s.Voters) == 3 && s.Tolerance.Nodes == 1 })
 	c.Must(c.Stop(3))
-	c.Await("a write without the third node", func() error { return c.Client(1).CreateBucket(t.Context(), "more") })
+	c.Await("a write without the third node", func() error { return c.Client(1).CreateBucket(t.Context(), "reports") })
 }
 
 func TestHealthSaysThatAnAnnouncedStopBecameUnsafe(t *testing.T) {
