@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -33,8 +34,9 @@ var errNoGain = errors.New("the file system does not free deleted segments; dele
 // elsewhere, so that the files can be deleted. See "Compaction" in DESIGN.md.
 type round struct {
 	disk     *Disk
-	yields   bool // the round pauses while clients use the drive
-	asIfFull bool // compact as aggressively as on a full drive
+	yields   bool    // the round pauses while clients use the drive
+	asIfFull bool    // compact as aggressively as on a full drive
+	shrinks  float64 // if set, it replaces the share, and the round ends once the files are short enough; see Shrink
 
 	share   float64                     // a segment is compacted if at least this fraction of it is unused; see deadShare
 	left    []candidate                 // segments still to compact, starting with the current one
@@ -87,6 +89,9 @@ func (r *round) compactAll() error {
 	}
 	r.resumed, r.written = time.Now(), d.compactor.written.Load()
 	for r.left, r.unfinished = d.candidates(r.share); len(r.left) > 0; r.left = r.left[1:] {
+		if r.shrinks > 0 && !d.isTooLong() {
+			break
+		}
 		if err := r.compact(r.left[0]); err != nil {
 			return err
 		}
@@ -96,7 +101,7 @@ func (r *round) compactAll() error {
 
 // urgent reports whether the drive is short of free space, and only compaction can free more. round.space sets
 // r.share below maxShare only in that case.
-func (r *round) urgent() bool { return r.share < maxShare }
+func (r *round) urgent() bool { return r.share < maxShare && r.shrinks == 0 }
 
 // space returns the file system's free space, and sets r.share from it: the less space is free, the lower the
 // share. A copy-on-write file system frees deleted data only after a delay. If such a file system is nearly full,
@@ -107,6 +112,7 @@ func (r *round) space() (vfs.Space, error) {
 	if r.share = d.deadShare(space); r.asIfFull && !d.can.holesFree {
 		r.share = minShare
 	}
+	r.share = cmp.Or(r.shrinks, r.share)
 	if err != nil || !r.urgent() || !d.can.copyOnWrite || !d.compactor.freed.Swap(false) {
 		return space, err
 	}

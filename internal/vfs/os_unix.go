@@ -52,7 +52,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 		return nil, err
 	}
 	if err := TryLock(f.Fd()); err != nil {
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if isHeld(err) {
 			err = ErrLocked
 		}
 		return nil, errors.Join(&os.PathError{Op: "lock", Path: name, Err: err}, f.Close())
