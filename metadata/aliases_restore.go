@@ -9,5 +9,15 @@ type (
 	Awaiting        = maintenance.Awaiting
 	CompletedBackup = maintenance.CompletedBackup
 	BackupSchedule  = maintenance.BackupSchedule
+	BackupRun       = maintenance.BackupRun
+	BackupRuns      = maintenance.BackupRuns
+	RunStage        = maintenance.RunStage
 	RestoredPart    = maintenance.RestoredPart
+)
+
+// The values of RunStage.
+const (
+	RunsPlanned = maintenance.RunsPlanned
+	RunAlive    = maintenance.RunAlive
+	RunEnded    = maintenance.RunEnded
 )

@@ -170,7 +170,8 @@ var kinds = [256]struct {
 	txn.KindRestorePart:  {empty: func() txn.Command { return &maintenance.RestorePart{} }, since: txn.Version10, grows: true},
 	txn.KindRecordBackup: {empty: func() txn.Command { return &maintenance.RecordBackup{} }, since: txn.Version10, allowOneCopy: true},
 
-	txn.KindExpectBackups: {empty: func() txn.Command { return &maintenance.ExpectBackups{} }, since: txn.Version11, allowOneCopy: true},
+	txn.KindExpectBackups:   {empty: func() txn.Command { return &maintenance.ExpectBackups{} }, since: txn.Version11, allowOneCopy: true},
+	txn.KindReportBackupRun: {empty: func() txn.Command { return &maintenance.ReportBackupRun{} }, since: txn.Version12, allowOneCopy: true},
 
 	txn.KindConfirmDate: {empty: func() txn.Command { return &maintenance.ConfirmDate{} }, since: txn.Version12, allowOneCopy: true},
 

@@ -175,6 +175,10 @@ func samples() []txn.Command {
 		&maintenance.ExpectBackups{Request: testRequest(215), Schedule: maintenance.BackupSchedule{
 			Every: time.Hour, Machine: "node1", Directory: "/backup", Since: time.Unix(1700000000, 0).UTC(), Failure: "full",
 		}},
+		&maintenance.ReportBackupRun{Request: testRequest(216), Now: time.Unix(1700000060, 0).UTC(), Run: maintenance.BackupRun{
+			Stage: maintenance.RunEnded, Began: time.Unix(1700000000, 0).UTC(), OffSite: true, Complete: true, Copied: true, Damaged: []uint64{2},
+			Backup: maintenance.CompletedBackup{Instant: time.Unix(1700000001, 0).UTC(), Directory: "/backup", Number: 300},
+		}},
 		&maintenance.RecordBackup{
 			Request: testRequest(201), Now: time.Unix(1700000060, 0).UTC(),
 			Backup: maintenance.CompletedBackup{Instant: time.Unix(1700000000, 0).UTC(), Directory: "/backup", Number: 300},

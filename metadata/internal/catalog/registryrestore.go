@@ -60,7 +60,7 @@ func LeaveMachines(db *pebble.DB) error {
 	}
 	m.Begin()
 	err = errors.Join(m.raiseVersion(txn.Version10), topology.ForgetMachines(m.Machine.Machine.Machine), m.DeleteKind(txn.RowLastBackup))
-	err = errors.Join(err, m.DeleteKind(txn.RowBackupSchedule)) // its timer stays behind
+	err = errors.Join(err, m.DeleteKind(txn.RowBackupSchedule), m.DeleteKind(txn.RowBackupRuns)) // its timer stays behind
 	if err != nil {
 		return errors.Join(err, m.Abandon())
 	}

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -18,7 +19,7 @@ type BackupSchedule struct {
 	Every     time.Duration // 0 if no backups are expected
 	Machine   string        // the host name of the machine that makes them
 	Directory string
-	Since     time.Time // when the last complete backup ended, or else when the schedule began
+	Since     time.Time // when the last successful run ended, or else when the schedule began
 	Failure   string    // the error of the last run that has failed since then
 }
 
@@ -48,7 +49,7 @@ func (x *ExpectBackups) Apply(m *objects.Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		next := x.Schedule
 		if next.Every == 0 {
-			return txn.Result{}, m.Delete(backupScheduleKey())
+			return txn.Result{}, errors.Join(m.Delete(backupScheduleKey()), forgetRuns(m))
 		}
 		if !txn.ValidDate(next.Since) {
 			return txn.Refuse(txn.ErrInvalid), nil
@@ -68,18 +69,25 @@ func (x *ExpectBackups) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// satisfySchedule begins the next interval of the schedule, if there is one for that directory.
+// satisfySchedule begins the next interval of the schedule, if there is one for that directory that expects no off-site copy.
 func satisfySchedule(m *objects.Machine, directory string, now time.Time) error {
 	var s BackupSchedule
 	if found, err := m.Get(backupScheduleKey(), s.Code); err != nil || !found || s.Directory != directory {
 		return err
+	}
+	var runs BackupRuns
+	switch found, err := m.Get(backupRunsKey(), runs.Code); {
+	case err != nil || runs.OffSite:
+		return err
+	case found:
+		return beginInterval(m, s, runs, now)
 	}
 	s.Since, s.Failure = now, ""
 	return m.Put(backupScheduleKey(), s.Code)
 }
 
 // ExpectBackups records the schedule, or removes it if s.Every is 0. It neither advances Since nor clears a failure;
-// only RecordBackup does. Long texts are truncated. ExpectBackups needs cluster version 11.
+// only a successful run does. Long texts are truncated. ExpectBackups needs cluster version 11.
 func (r *Catalog) ExpectBackups(ctx context.Context, s BackupSchedule) error {
 	s.Machine = txn.TruncateText(s.Machine, txn.MaxNameSize)
 	s.Directory = txn.TruncateText(s.Directory, maxBackupDirectory)

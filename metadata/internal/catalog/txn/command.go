@@ -173,7 +173,8 @@ const (
 
 	KindReplaceClusterSettings Kind = 210
 
-	KindExpectBackups Kind = 215
+	KindExpectBackups   Kind = 215
+	KindReportBackupRun Kind = 216
 
 	KindSignOut     Kind = 220
 	KindConfirmDate Kind = 240

@@ -98,6 +98,7 @@ const (
 	RowClusterSettings = '7' // single row: the values of the cluster settings
 
 	RowBackupSchedule = '8' // single row: how often a backup is expected, and the last failure
+	RowBackupRuns     = '9' // single row: the state of the last backup runs, the last off-site copy, and known damage
 
 	// The next four kinds belong to the index, which lets background tasks find their work without a scan; see
 	// objects/indexrows.go.

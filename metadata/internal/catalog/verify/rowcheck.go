@@ -289,6 +289,9 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowBackupSchedule: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.BackupSchedule).Code)
 	},
+	txn.RowBackupRuns: func(_ *rowCheck, _, value []byte) error {
+		return codec.Decode(value, new(maintenance.BackupRuns).Code)
+	},
 	txn.RowLastBackup: func(_ *rowCheck, _, value []byte) error {
 		return codec.Decode(value, new(maintenance.CompletedBackup).Code)
 	},
