@@ -117,6 +117,7 @@
       unit: s
       lines:
         "all data": 'time() - (max(partstore_last_complete_backup_timestamp_seconds{job="$job"}) > 0)'
+        "off-site copy": 'time() - (max(partstore_last_off_site_backup_timestamp_seconds{job="$job"}) > 0)'
         "registry on {{instance}}": 'time() - (partstore_backup_timestamp_seconds{job="$job"} > 0)'
     - title: Replication lag in log entries
       unit: short

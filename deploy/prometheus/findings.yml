@@ -431,7 +431,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup."
+          summary: "The registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer registry backup."
           description: "Impact: deleted and overwritten objects keep using space, and drives fill up. Lifecycle rules are paused. No version in a bucket with object lock can be deleted. Fix: check that the objects you expect are there, then release the hold, which permanently deletes the data that the restored registry does not reference."
           runbook: docs/reference/health-codes.md#restore_hold
       - alert: PartstoreNodeSlow
@@ -494,8 +494,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A scheduled backup failed or is incomplete, or the command that follows it failed."
-          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          summary: "A scheduled backup failed, is incomplete or was killed, or its off-site copy failed or was left out."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding, if any off-site copy succeeds too. To stop expecting that copy, run partctl backup schedule DIR --then ''. If you no longer want scheduled backups, run partctl backup schedule --off."
           runbook: docs/reference/health-codes.md#backup_failed
       - alert: PartstoreBackupOverdue
         expr: max by (job) (max_over_time(partstore_finding{code="backup_overdue",severity="warning"}[2m])) > 0
@@ -503,9 +503,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "No backup has completed for 1.5 times the scheduled interval. The job does not start, fails, hangs or is still copying."
-          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding. If you no longer want scheduled backups, run partctl backup schedule --off."
+          summary: "No run has succeeded for the scheduled interval and 45 minutes. The limit is 1.5 intervals if that is shorter, or while a run is working. The job does not start, fails, hangs or is still copying."
+          description: "Impact: if the cluster is lost, you lose all writes since the last complete backup. Fix: check the backup drive and the log of the job. With the package, run journalctl -u partstore-backup on its machine, and retry with systemctl restart partstore-backup. A complete backup to its directory ends this finding, if any off-site copy succeeds too. To stop expecting that copy, run partctl backup schedule DIR --then ''. If you no longer want scheduled backups, run partctl backup schedule --off."
           runbook: docs/reference/health-codes.md#backup_overdue
+      - alert: PartstoreBackupDamaged
+        expr: max by (job) (max_over_time(partstore_finding{code="backup_damaged",severity="warning"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last backup run knew of damage in backups that it has kept, and could not repair it."
+          description: "Impact: a restore from one of those backups fails, or lacks objects. Fix: check the backup drive. partctl backup verify DIR --backup NUMBER lists the objects. The finding ends with the first run after those backups have expired or you have deleted them."
+          runbook: docs/reference/health-codes.md#backup_damaged
       - alert: PartstoreBackupOld
         expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
         for: 60m
@@ -513,7 +522,7 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled registry backup failed on the named nodes, or is an hour overdue. Earlier backups are kept."
-          description: "Impact: if every copy of the registry is lost, you lose all writes since the newest backup. Fix: check that backup_dir is mounted, writable and has free space. The node retries within 15 minutes. Until then, back up the registry manually."
+          description: "Impact: if every copy of the registry is lost, you lose all writes since the newest registry backup. Fix: check that backup_dir is mounted, writable and has free space. The node retries within 15 minutes. Until then, back up the registry manually."
           runbook: docs/reference/health-codes.md#backup_old
       - alert: PartstoreTaskOverdue
         expr: max by (job) (max_over_time(partstore_finding{code="task_overdue",severity="warning"}[2m])) > 0

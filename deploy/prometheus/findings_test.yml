@@ -1010,6 +1010,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PartstoreBackupOverdue",severity="warning",alertstate="firing"}) or vector(0)'
         eval_time: 6m
         exp_samples: [{value: 0}]
+  - name: backup_damaged, warning, lasts
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_damaged",severity="warning",job="partstore",instance="node1"}'
+        values: '1x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupDamaged",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 1}]
+  - name: backup_damaged, warning, was there once
+    interval: 1m
+    input_series:
+      - series: 'partstore_finding{code="backup_damaged",severity="warning",job="partstore",instance="node1"}'
+        values: '_ 1 stale _x6'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="PartstoreBackupDamaged",severity="warning",alertstate="firing"}) or vector(0)'
+        eval_time: 6m
+        exp_samples: [{value: 0}]
   - name: backup_old, warning, lasts
     interval: 1m
     input_series:

@@ -119,6 +119,7 @@ const (
 	ReasonBackupFailed  = "backup_failed"
 	ReasonBackupOverdue = "backup_overdue"
 	ReasonBackupExposed = "backup_exposed"
+	ReasonBackupDamaged = "backup_damaged"
 
 	ReasonReplicaDiverged = "replica_diverged"
 

@@ -74,9 +74,9 @@ func Backup(b *admin.Backup, problem string) admin.Check {
 	case problem != "" && (b == nil || !b.Old):
 		return admin.Check{Check: "backups", OK: true, Warning: true, Found: problem, Cure: `follow the advice of "partctl health"`}
 	case b == nil:
-		return newCheck("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
+		return newCheck("backups", true, "no registry backups are scheduled on this node; unless it is still starting, backup_dir is off", "")
 	}
-	return newCheck("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
+	return newCheck("backups", !b.Old, "registry backups in "+b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
 }
 
 // Keys checks that a node lacks no key-encryption key. missing holds the IDs of the keys that it lacks.

@@ -593,7 +593,7 @@ var findings = []finding{
 	},
 	{
 		code: admin.ReasonRestoreHold, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 12 * time.Hour,
-		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup",
+		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer registry backup",
 		risk:  "deleted and overwritten objects keep using space, and drives fill up. Lifecycle rules are paused. No version in a bucket with object lock can be deleted",
 		do:    "check that the objects you expect are there, then [release the hold](../guides/back-up-and-restore.md#release-the-hold), which permanently deletes the data that the restored registry does not reference",
 		found: func(s *admin.Status) string {
@@ -904,22 +904,31 @@ var findings = []finding{
 	},
 	{
 		code: admin.ReasonBackupFailed, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
-		means: "a scheduled backup failed or is incomplete, or the command that follows it failed",
+		means: "a scheduled backup failed, is incomplete or was killed, or its off-site copy failed or was left out",
 		risk:  backupRisk,
 		do:    backupAdvice,
 		found: backupFailed,
 	},
 	{
 		code: admin.ReasonBackupOverdue, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
-		means: "no backup has completed for 1.5 times the scheduled interval. The job does not start, fails, hangs or is still copying",
+		means: "no run has succeeded for the scheduled interval and 45 minutes. The limit is 1.5 intervals if that is shorter, " +
+			"or while a run is working. The job does not start, fails, hangs or is still copying",
 		risk:  backupRisk,
 		do:    backupAdvice,
 		found: backupOverdue,
 	},
 	{
+		code: admin.ReasonBackupDamaged, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
+		means: "the last backup run knew of damage in backups that it has kept, and could not repair it",
+		risk:  "a restore from one of those backups fails, or lacks objects",
+		do: "check the backup drive. `partctl backup verify DIR --backup NUMBER` lists the objects. " +
+			"The finding ends with the first run after those backups have expired or you have deleted them",
+		found: backupDamaged,
+	},
+	{
 		code: admin.ReasonBackupOld, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: time.Hour,
 		means: "a scheduled registry backup failed on the named nodes, or is an hour overdue. Earlier backups are kept",
-		risk:  "if every copy of the registry is lost, you lose all writes since the newest backup",
+		risk:  "if every copy of the registry is lost, you lose all writes since the newest registry backup",
 		do:    "check that `backup_dir` is mounted, writable and has free space. The node retries within 15 minutes. Until then, [back up the registry manually](registry-backups.md#back-up-the-registry)",
 		found: func(s *admin.Status) string {
 			return lapsesMessage(s.Upkeep.BackupsOld, "scheduled registry backups are failing or overdue")

@@ -2,7 +2,9 @@ package health
 
 import (
 	"fmt"
+	"strconv"
 
+	"github.com/partstore/partstore/internal/words"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -15,4 +17,15 @@ func backupExposed(s *admin.Status) string {
 		return ""
 	}
 	return fmt.Sprintf("other accounts can read the secrets in the backup directory %q", s.LastBackup.ExposedDir)
+}
+
+func backupDamaged(s *admin.Status) string {
+	if s.LastBackup == nil || len(s.LastBackup.Damaged) == 0 {
+		return ""
+	}
+	var numbers []string
+	for _, n := range s.LastBackup.Damaged {
+		numbers = append(numbers, strconv.FormatUint(n, 10))
+	}
+	return fmt.Sprintf("the backup directory %q has damaged backups: %s", s.LastBackup.DamagedDir, words.First(numbers, 10, ", "))
 }

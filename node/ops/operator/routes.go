@@ -53,7 +53,7 @@ func (o *Operator) endpoints() []admin.Binding {
 		o.SkipGraceEndpoint(), o.DiscardUnreadEndpoint(), o.SkipWaitEndpoint(),
 		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
 		o.StartBackupEndpoint(), o.BackupSnapshotEndpoint(), o.BackupPartsEndpoint(), o.ReportBackupEndpoint(),
-		o.ExpectBackupsEndpoint(), o.ExpectNoBackupsEndpoint(),
+		o.ExpectBackupsEndpoint(), o.ExpectNoBackupsEndpoint(), admin.ReportBackupRun.Handle(o.reportBackupRun),
 		o.NeededPartsEndpoint(), o.BeginBackupRepairEndpoint(), o.StorePartsEndpoint(), o.PartOwnersEndpoint(),
 		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
 		o.ShowRestartEndpoint(), o.CheckRestartEndpoint(), o.RestartNodeEndpoint(), o.FinishRestartEndpoint(),
