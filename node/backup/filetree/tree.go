@@ -90,7 +90,7 @@ func (t *Tree) enter(names []string) (*os.Root, error) {
 	for i := shared; i < len(names); i++ {
 		parent, name := t.folders[i], names[i]
 		if err := parent.Mkdir(name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-			return nil, nameError(err)
+			return nil, nameError(name, err)
 		}
 		switch info, err := parent.Lstat(name); {
 		case err != nil:
@@ -122,7 +122,10 @@ func split(key string) ([]string, error) {
 }
 
 // nameError recognizes that the file system does not accept a name.
-func nameError(err error) error {
+func nameError(name string, err error) error {
+	if errors.Is(err, fs.ErrNotExist) && strings.ContainsFunc(name, isReservedOnFAT) { // as some drivers report it
+		return fmt.Errorf("%w on this file system", ErrName)
+	}
 	for _, cause := range []error{syscall.ENAMETOOLONG, syscall.EINVAL, syscall.EILSEQ} {
 		if errors.Is(err, cause) {
 			return fmt.Errorf("%w: %w", ErrName, cause)
@@ -133,6 +136,8 @@ func nameError(err error) error {
 	}
 	return err
 }
+
+func isReservedOnFAT(r rune) bool { return r < ' ' || strings.ContainsRune(`"*:<>?\|`, r) }
 
 // Mkdir creates a folder and its parents.
 func (t *Tree) Mkdir(key string) error {
@@ -168,7 +173,7 @@ func (t *Tree) Add(f File) (created bool, _ error) {
 		err = f.create(dir, name)
 		return err == nil, err
 	case err != nil:
-		return false, nameError(err)
+		return false, nameError(name, err)
 	case !info.Mode().IsRegular():
 		return false, fmt.Errorf("%w by a folder, a link or a special file", ErrExists)
 	case info.Size() != f.Size || !f.isAt(dir, name):
@@ -200,7 +205,7 @@ func (f File) create(dir *os.Root, name string) error {
 		return err
 	}
 	_ = dir.Chtimes(temp, time.Time{}, f.Modified) // some network shares refuse this
-	return nameError(publish(dir, temp, name))
+	return nameError(name, publish(dir, temp, name))
 }
 
 // publish prefers a hard link, which fails if the name has been taken meanwhile. Not every file system has them.

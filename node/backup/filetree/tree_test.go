@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -63,5 +64,13 @@ func TestNoKeyEscapesOrReplacesAFile(t *testing.T) {
 	want := map[string]string{"out/a": "new", "out/d/e/f": "new", "out/d/g": "new", "out/" + long: "new", "out/old": "old", "out/raced": "old"}
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("files: %q, %v", got, err)
+	}
+}
+
+func TestANameThatExFATRefusesConcernsOnlyItsKey(t *testing.T) {
+	for name, want := range map[string]bool{`a\b`: true, "a:b": true, "ab": false} {
+		if err := nameError(name, syscall.ENOENT); errors.Is(err, ErrName) != want {
+			t.Errorf("%q: %v", name, err)
+		}
 	}
 }
