@@ -197,6 +197,8 @@ type listedBackup struct {
 	nodebackup.Verification
 	Pins    []nodebackup.Pin `json:"pins,omitempty"`
 	Damaged bool             `json:"damaged,omitempty"` // it cannot be restored
+	// CopyBytes is the space that a copy of the whole directory needs.
+	CopyBytes int64 `json:"directory_copy_bytes"`
 }
 
 func (e *env) backupList(ctx context.Context, args []string) error {
@@ -228,6 +230,10 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 	}
 	pins, err := d.Pins()
 	addFindings(d, backups, pins)
+	copyBytes := d.CopyBytes()
+	for i := range backups {
+		backups[i].CopyBytes = copyBytes
+	}
 	return errors.Join(unreadable, err, e.print(backups, func(w io.Writer) {
 		t := newTable(w, "BACKUP", "AS OF", optional("NODE"), "OBJECTS", "SIZE", optional("COPIED"), "LOST PARTS", "LAST VERIFIED", "STATE")
 		for _, b := range backups {
@@ -252,6 +258,7 @@ func (e *env) backupList(ctx context.Context, args []string) error {
 		}
 		t.Render()
 		if len(backups) > 0 {
+			fmt.Fprintf(w, "A copy of this directory needs %s.\n", size(copyBytes))
 			fmt.Fprintln(w, `Only the metadata was checked. To check the object data now, run "partctl backup verify".`)
 		}
 		slices.Sort(copies)

@@ -286,6 +286,7 @@ func TestBackupRepairOfCorruption(t *testing.T) {
 	s.must("backup create", s.dir)
 	s.must("backup create", s.dir)
 	s.cluster.Must(os.Truncate(filepath.Join(s.dir, "2.json"), 10))
+	s.cluster.Must(os.Truncate(filepath.Join(s.dir, "2.json.copy"), 10))
 	s.cluster.Damage(1, []byte(s.objects["/plain/once"]))
 	s.cluster.Damage(1, []byte(s.objects["/plain/twice"]))
 	s.damageBackup("chunks", s.objects["/plain/twice"])

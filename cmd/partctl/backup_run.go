@@ -18,13 +18,10 @@ import (
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
-// expectTimeout limits the attempts to tell the cluster of a schedule or a failure. It outlasts an election.
-const expectTimeout = 30 * time.Second
-
 // thenExitTime is how long the command of --then gets to exit after SIGTERM.
 const thenExitTime = 30 * time.Second
 
-const thenHelp = "shell `command` to run after each backup that was written; if it fails, the run has failed"
+const thenHelp = "shell `command` that copies DIR off site after each backup; if it fails, the run has failed"
 
 // backupRun adds to "backup create" what a job needs that nobody watches.
 type backupRun struct {
@@ -33,6 +30,8 @@ type backupRun struct {
 	then   string
 	create func(*cobra.Command, []string) error
 	result *nodebackup.Created // set by create
+
+	written, copied bool // the steps that have succeeded
 }
 
 // unattended wraps cmd, which makes a backup with the options o and stores its description in result.
@@ -42,9 +41,6 @@ func (e *env) unattended(cmd *cobra.Command, o *nodebackup.CreateOptions, result
 	cmd.Flags().StringVar(&o.Mount, "mount", "", "fail unless DIR is on a drive or share that is mounted at this `path`")
 	cmd.Flags().StringVar(&r.then, "then", "", thenHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkLocalBackup(args[0]); err != nil {
-			return err
-		}
 		if cmd.Flags().Changed("mount") && !filepath.IsAbs(o.Mount) {
 			return fmt.Errorf("%w: --mount must be an absolute path", errUsage)
 		}
@@ -54,19 +50,13 @@ func (e *env) unattended(cmd *cobra.Command, o *nodebackup.CreateOptions, result
 		if o.StallTimeout < time.Second {
 			return fmt.Errorf("%w: --stall-timeout must be at least 1s", errUsage)
 		}
-		if !cmd.Flags().Changed("every") {
-			return r.run(cmd, args[0])
+		run := r.runOnce
+		if cmd.Flags().Changed("every") {
+			run = r.runScheduled
 		}
-		return e.runs(func(_ context.Context, c *admin.Client, _ []string) error { return r.runScheduled(cmd, c, args[0]) })(cmd, args)
+		return e.runs(func(_ context.Context, c *admin.Client, _ []string) error { return run(cmd, c, args[0]) })(cmd, args)
 	}
 	return cmd
-}
-
-func checkLocalBackup(path string) error {
-	if err := nodebackup.CheckLocal(path); err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
-	}
-	return nil
 }
 
 func checkKeep(cmd *cobra.Command, keep int) error {
@@ -76,22 +66,50 @@ func checkKeep(cmd *cobra.Command, keep int) error {
 	return nil
 }
 
+// runOnce is a run outside any schedule. It still counts if its directory is the scheduled one.
+func (r *backupRun) runOnce(cmd *cobra.Command, c *admin.Client, dir string) error {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if err = r.run(cmd, dir); r.written {
+		r.warnUnrecorded(err, reportRun(cmd.Context(), c, r.ended(admin.BackupRun{OffSite: r.then != ""}, abs)))
+	}
+	return err
+}
+
 // runScheduled records the schedule before it touches dir, which may hang. A cluster that cannot record it is still backed up.
 func (r *backupRun) runScheduled(cmd *cobra.Command, c *admin.Client, dir string) error {
+	ctx := cmd.Context()
 	expected, err := expectedBackups(dir, *r.every)
 	if err != nil {
 		return err
 	}
-	r.warnOfOtherSchedule(cmd.Context(), c, expected)
-	unrecorded := expectBackups(cmd.Context(), c, expected)
+	r.warnOfOtherSchedule(ctx, c, expected)
+	run := admin.BackupRun{Stage: admin.BackupRunning, Began: time.Now(), OffSite: r.then != ""}
+	unrecorded := tell(ctx, c, admin.ExpectBackups, expected)
+	if unrecorded == nil {
+		unrecorded = reportRun(ctx, c, run)
+	}
+	stopReporting := keepReporting(ctx, c, run, *r.every)
 	err = r.run(cmd, dir)
+	stopReporting()
+
+	ctx = context.WithoutCancel(ctx)
 	if expected.Failure = r.failure(err); expected.Failure != "" || unrecorded != nil {
-		unrecorded = expectBackups(context.WithoutCancel(cmd.Context()), c, expected)
+		unrecorded = tell(ctx, c, admin.ExpectBackups, expected)
 	}
-	if unrecorded != nil && (err == nil || r.output != formJSON) { // an error in JSON is alone on standard error
-		fmt.Fprintf(r.err, "Warning: the cluster has not recorded this scheduled run: %s.\n", terminal.Line(unrecorded.Error()))
+	if unrecorded == nil {
+		unrecorded = reportRun(ctx, c, r.ended(run, expected.Directory))
 	}
+	r.warnUnrecorded(err, unrecorded)
 	return err
+}
+
+func (r *backupRun) warnUnrecorded(result, unrecorded error) {
+	if unrecorded != nil && (result == nil || r.output != formJSON) { // an error in JSON is alone on standard error
+		fmt.Fprintf(r.err, "Warning: the cluster has not recorded this run: %s.\n", terminal.Line(unrecorded.Error()))
+	}
 }
 
 func (r *backupRun) warnOfOtherSchedule(ctx context.Context, c *admin.Client, next admin.ExpectedBackups) {
@@ -120,17 +138,24 @@ func (r *backupRun) failure(err error) string {
 
 func (r *backupRun) run(cmd *cobra.Command, dir string) error {
 	err := r.create(cmd, []string{dir})
-	if r.then == "" || err != nil && !errors.Is(err, errDegraded) {
+	if r.written = err == nil || errors.Is(err, errDegraded); r.then == "" || !r.written {
 		return err
 	}
-	if failed := r.runThen(cmd.Context()); failed != nil {
+	if failed := r.runThen(cmd.Context(), dir); failed != nil {
 		return fmt.Errorf("backup %d was written, but the command of --then failed: %w", r.result.Number, failed)
 	}
+	r.copied = true
 	return err
 }
 
 // runThen stops the command of a scheduled run after one interval, because a scheduler starts no backup while it runs.
-func (r *backupRun) runThen(ctx context.Context) error {
+// No other run may change dir meanwhile.
+func (r *backupRun) runThen(ctx context.Context, dir string) error {
+	lock, err := nodebackup.LockForReading(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 	if *r.every > 0 {
 		limited, cancel := context.WithTimeoutCause(ctx, *r.every, fmt.Errorf("it was stopped after %s", *r.every))
 		defer cancel()
@@ -156,17 +181,4 @@ func expectedBackups(dir string, every time.Duration) (admin.ExpectedBackups, er
 	machine, _ := os.Hostname() // it is only displayed
 	dir, err := filepath.Abs(dir)
 	return admin.ExpectedBackups{EverySeconds: int64(every / time.Second), Machine: machine, Directory: dir}, err
-}
-
-// expectBackups waits for an election or a restarting node.
-func expectBackups(ctx context.Context, c *admin.Client, b admin.ExpectedBackups) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, expectTimeout)
-	defer cancel()
-	for range polls(ctx, waitPoll) {
-		_, err = admin.ExpectBackups.Call(ctx, c, b)
-		if !errors.Is(err, admin.ErrUnavailable) && !errors.Is(err, admin.ErrNotReady) {
-			break
-		}
-	}
-	return err
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +25,7 @@ type backupScheduler struct {
 	at, then     string
 	keep         int
 	off, noTimer bool
+	given        func(flag string) bool
 }
 
 func newBackupSchedule(e *env) *cobra.Command {
@@ -33,18 +34,23 @@ func newBackupSchedule(e *env) *cobra.Command {
 		Use:   "schedule [DIR]",
 		Short: "Turn scheduled backups on or off",
 		Long: `Back up into DIR every night, with the package's systemd timer on this machine.
-Run it as root on one node, while the backup drive is mounted. It replaces the
-earlier schedule with all its options. Without DIR, show the schedule.
+Run it as root on one node, while the backup drive is mounted. DIR must be an
+absolute path. Without arguments, show the schedule.
 
-"partctl health" then reports a backup that fails or is overdue. With another
+What you leave out keeps its value. To remove the off-site copy, pass --then ''.
+With another DIR, give --then again, because its command names the directory.
+
+"partctl health" reports a backup that fails or is overdue. With another
 scheduler, such as cron, run "partctl backup create DIR --every 24h" instead.`,
 		Example: `  partctl backup schedule /mnt/backup/partstore
   partctl backup schedule /mnt/backup/partstore --every 6h --at 00:30 --keep 28
+  partctl backup schedule --at 02:00
   partctl backup schedule --off`,
 		Args: s.checkArguments,
 		RunE: e.runs(s.run),
 	}
 	flags := cmd.Flags()
+	s.given = flags.Changed
 	flags.DurationVar(&s.every, "every", 24*time.Hour, "interval: a number of hours that divides 24, or 168h for every Sunday")
 	flags.StringVar(&s.at, "at", "04:00", "local `time` of one of the runs")
 	flags.IntVar(&s.keep, "keep", 0, "keep this `number` of backups in DIR (default: as before)")
@@ -54,46 +60,90 @@ scheduler, such as cron, run "partctl backup create DIR --every 24h" instead.`,
 	return cmd
 }
 
+func (s *backupScheduler) changes(args []string) bool {
+	return len(args) > 0 || slices.ContainsFunc([]string{"at", "keep", "then", "every"}, s.given) || s.noTimer && !s.off
+}
+
 func (s *backupScheduler) checkArguments(cmd *cobra.Command, args []string) error {
-	forTimer := slices.ContainsFunc([]string{"at", "keep", "then"}, cmd.Flags().Changed)
-	turnsOn := len(args) > 0 || forTimer || cmd.Flags().Changed("every") || s.noTimer && !s.off
 	switch {
-	case !turnsOn:
+	case !s.changes(args):
 		return nil
 	case s.off:
 		return fmt.Errorf("%w: --off takes no DIR, --every, --at, --keep or --then", errUsage)
-	case s.noTimer && forTimer:
-		return fmt.Errorf("%w: --no-timer takes no --at, --keep or --then", errUsage)
+	case s.noTimer && (s.given("at") || s.given("keep") || s.then != ""):
+		return fmt.Errorf("%w: --no-timer takes no --at or --keep, and only an empty --then", errUsage)
+	case len(args) > 1:
+		return exactly("DIR")(cmd, args)
+	case len(args) == 1 && !filepath.IsAbs(args[0]):
+		return fmt.Errorf("%w: DIR must be an absolute path; to show the schedule, leave it out, and to stop it, use --off", errUsage)
 	}
-	if err := exactly("DIR")(cmd, args); err != nil {
-		return err
-	}
-	return cmp.Or(checkLocalBackup(args[0]), checkKeep(cmd, s.keep))
+	return checkKeep(cmd, s.keep)
 }
 
 func (s *backupScheduler) run(ctx context.Context, c *admin.Client, args []string) error {
-	switch {
-	case s.off:
+	if s.off {
 		return s.turnOff(ctx, c)
-	case len(args) > 0:
-		return s.turnOn(ctx, c, args[0])
 	}
 	status, err := c.Status(ctx)
+	if err != nil && s.changes(args) {
+		err = retryUnavailable(ctx, func(ctx context.Context) (err error) {
+			status, err = c.Status(ctx)
+			return err
+		})
+	}
 	if err != nil {
 		return err
 	}
-	if status.BackupSchedule == nil {
-		return s.show(nil, "")
+	current := status.BackupSchedule
+	switch {
+	case !s.changes(args):
+		return s.showCurrent(current)
+	case s.noTimer:
+		return s.expectOnly(ctx, c, current, args)
 	}
-	return s.show(&status.BackupSchedule.ExpectedBackups, "\"partctl health\" shows whether the backups succeed.\n")
+	old, err := systemd.ReadBackupTimer()
+	if err != nil && os.Geteuid() == 0 { // any other account is refused later
+		return err
+	}
+	dir, err := s.keepOmitted(old, current, args)
+	if err != nil {
+		return err
+	}
+	expected, err := expectedBackups(dir, s.every)
+	if err != nil {
+		return err
+	}
+	return s.startTimer(ctx, c, expected)
 }
 
-func (s *backupScheduler) show(b *admin.ExpectedBackups, note string) error {
-	text := "The cluster expects no backups"
-	if b != nil {
-		text = "The cluster expects a backup " + b.Describe()
+var errNoScheduleDir = fmt.Errorf("%w: there is no schedule to change; give DIR", errUsage)
+
+// keepOmitted takes the options that were left out from the old timer, and returns the directory.
+func (s *backupScheduler) keepOmitted(old *systemd.BackupTimer, current *admin.BackupSchedule, args []string) (dir string, _ error) {
+	if old == nil && len(args) == 0 {
+		return "", errNoScheduleDir
 	}
-	return s.print(map[string]*admin.ExpectedBackups{"schedule": b}, func(w io.Writer) { fmt.Fprintf(w, "%s.\n%s", text, note) })
+	if old == nil {
+		old = &systemd.BackupTimer{Create: args}
+	}
+	dir = filepath.Clean(slices.Concat(args, old.Create)[0])
+	if every, err := time.ParseDuration(old.Option("every")); err == nil && !s.given("every") {
+		s.every = every
+	}
+	if keep, err := strconv.Atoi(old.Option("keep")); err == nil && !s.given("keep") {
+		s.keep = keep
+	}
+	if !s.given("at") {
+		s.at = cmp.Or(old.At(), s.at)
+	}
+	if s.given("then") {
+		return dir, nil
+	}
+	s.then = old.Option("then")
+	if s.then != "" && dir != old.Create[0] || s.then == "" && current != nil && current.OffSite {
+		return "", fmt.Errorf("%w: the schedule has an off-site copy; give its command for %q with --then, or end it with --then ''", errUsage, dir)
+	}
+	return dir, nil
 }
 
 // turnOff stops the timer first, because an interrupted run records the schedule with its failure.
@@ -108,22 +158,34 @@ func (s *backupScheduler) turnOff(ctx context.Context, c *admin.Client) error {
 	if _, err := admin.ExpectNoBackups.Call(ctx, c, admin.None{}); err != nil {
 		return fmt.Errorf("the cluster may still expect backups: %w", err)
 	}
-	return s.show(nil, note)
+	return s.show(shownSchedule{}, note)
 }
 
-func (s *backupScheduler) turnOn(ctx context.Context, c *admin.Client, dir string) error {
-	expected, err := expectedBackups(dir, s.every)
+// expectOnly changes what the cluster expects of another scheduler.
+func (s *backupScheduler) expectOnly(ctx context.Context, c *admin.Client, current *admin.BackupSchedule, args []string) error {
+	if current != nil {
+		args = append(args, current.Directory)
+	}
+	if len(args) == 0 {
+		return errNoScheduleDir
+	}
+	if current != nil && !s.given("every") {
+		s.every = time.Duration(current.EverySeconds) * time.Second
+	}
+	expected, err := expectedBackups(args[0], s.every)
 	if err != nil {
 		return err
 	}
-	if !s.noTimer {
-		return s.startTimer(ctx, c, expected)
-	}
 	expected.Machine = "" // the backups may run elsewhere
-	if err := expectBackups(ctx, c, expected); err != nil {
+	if err := tell(ctx, c, admin.ExpectBackups, expected); err != nil {
 		return err
 	}
-	return s.show(&expected, "")
+	if s.given("then") {
+		if err := reportRun(ctx, c, admin.BackupRun{Stage: admin.BackupsPlanned}); err != nil {
+			return err
+		}
+	}
+	return s.show(shownSchedule{Schedule: &expected, OffSite: current != nil && current.OffSite && !s.given("then")}, "")
 }
 
 func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expected admin.ExpectedBackups) error {
@@ -144,7 +206,10 @@ func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expec
 	if err := nodebackup.CheckNewDirectory(dir); err != nil {
 		return err
 	}
-	if err := expectBackups(ctx, c, expected); err != nil {
+	if err := tell(ctx, c, admin.ExpectBackups, expected); err != nil {
+		return err
+	}
+	if err := reportRun(ctx, c, admin.BackupRun{Stage: admin.BackupsPlanned, OffSite: s.then != ""}); err != nil {
 		return err
 	}
 	if err := timer.Enable(ctx); err != nil {
@@ -153,7 +218,8 @@ func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expec
 	if nodebackup.MountPoint(dir) == "/" {
 		fmt.Fprintf(s.err, "Warning: %q is on the root file system. If a drive belongs there, mount it and repeat this command.\n", dir)
 	}
-	return s.show(&expected, "The timer is on ("+timer.Calendar+"). To back up now, run:\n  systemctl start partstore-backup\n")
+	return s.show(shownSchedule{&expected, s.then != "", describeTimer(&timer)},
+		"The timer is on. To back up now, run:\n  systemctl start partstore-backup\n")
 }
 
 func (s *backupScheduler) timer(dir string) (t systemd.BackupTimer, err error) {

@@ -63,9 +63,6 @@ func newClusterRestart(e *env) *cobra.Command {
 			}
 		}
 		cfg.Progress = terminal.NewWriter(e.err)
-		if err := checkLocalBackup(*backupDir); err != nil {
-			return err
-		}
 		cfg.BackUp = func(ctx context.Context) (string, error) { return e.backUpBeforeUpgrade(ctx, c, *backupDir) }
 		result, err := rolling.Restart(ctx, c, cfg)
 		if err == nil {

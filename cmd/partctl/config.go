@@ -27,8 +27,8 @@ func newConfigList(e *env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the cluster settings and their sources",
-		Long: `List every cluster setting with its value, the source of that value, and the
-nodes that have their own.`,
+		Long: `List every cluster setting with its value, the source of that value, the nodes
+that have their own, and what the setting does.`,
 		Example: "  partctl config list",
 		Args:    exactly(),
 		RunE: e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {

@@ -12,13 +12,13 @@ import (
 )
 
 func printSettingList(w io.Writer, list admin.SettingList) {
-	t := newTable(w, "SETTING", "VALUE", "SOURCE", "OVERRIDES")
+	t := newTable(w, "SETTING", "VALUE", "SOURCE", "OVERRIDES", "MEANING")
 	for _, s := range list.Settings {
 		var overrides []string
 		for _, own := range s.Overrides {
 			overrides = append(overrides, terminal.Line(fmt.Sprintf("%s: %s (%s)", own.Node.Name, or(own.Value), own.Source)))
 		}
-		t.AppendRow(row(s.Key, terminal.Line(or(s.Value)), s.Source, or(strings.Join(overrides, "; "))))
+		t.AppendRow(row(s.Key, terminal.Line(or(s.Value)), s.Source, or(strings.Join(overrides, "; ")), terminal.Line(s.Help)))
 	}
 	t.Render()
 }

@@ -114,7 +114,7 @@ drive add" if it stays down.`+safetyCheckHelp)
 	cmd.Example = "  partctl drive replace node3:/mnt/drive2 --with /mnt/drive3\n" + cmd.Example
 	var q admin.DriveReplacement
 	flags, markDead := cmd.Flags(), cmd.RunE
-	flags.StringVar(&q.Path, "with", "", "absolute `path` of the new drive on the old drive's node, or NODE:PATH")
+	flags.StringVar(&q.Path, "with", "", "absolute path of the new drive on the old drive's node, as `[NODE:]PATH`")
 	flags.BoolVar(&q.AllowUnmounted, "allow-unmounted", false, "with --with: "+allowUnmountedHelp)
 	replace := e.runs(func(ctx context.Context, c *admin.Client, args []string) (err error) {
 		value := func(name string) string { return flags.Lookup(name).Value.String() }

@@ -101,9 +101,6 @@ error. The output is a valid backup only if the exit status is 0.`,
 
 func (e *env) registryBackup(ctx context.Context, c *admin.Client, args []string) error {
 	path, verify, show := args[0], e.verify, e.printBackup
-	if err := checkLocalBackup(path); err != nil {
-		return err
-	}
 	if clusterIsNewer(ctx, c) {
 		verify = func(r io.Reader) (metadata.BackupReport, error) {
 			return metadata.BackupReport{}, metadata.CheckBackup(r)

@@ -24,7 +24,7 @@ func newRegistryRestore(e *env) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Restore metadata from a backup (stop all nodes first)",
+		Short: "Restore a registry backup (stop all nodes first)",
 		Long: `Restore the registry from a backup into the data directory of one node. All
 changes made after the backup are lost. The restored cluster has a new ID and
 keeps the old nodes and drives: run "registry adopt" on every other node. Objects

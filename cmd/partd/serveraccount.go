@@ -121,7 +121,7 @@ func (a account) takeOver(c node.Config) error {
 		}
 	}
 	if dir := cmp.Or(c.BackupDir, filepath.Join(c.DataDir, datadir.BackupsDir)); dir != "off" && a.isDenied(dir, fullAccess) {
-		c.Logger.Warn("scheduled backups will fail, because the user in MINIO_USERNAME cannot write to the backup directory. "+
+		c.Logger.Warn("registry backups will fail, because the user in MINIO_USERNAME cannot write to their directory. "+
 			"A directory with other files keeps its owner; change its permissions, or set backup_dir to a directory of its own", "dir", dir, "uid", a.uid)
 	}
 	if err := a.takeAccessLog(c.AccessLogPath); err != nil {

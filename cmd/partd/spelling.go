@@ -14,7 +14,6 @@ import (
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/settingtype"
 	"github.com/partstore/partstore/internal/units"
-	"github.com/partstore/partstore/node/backup/nodebackup"
 	"github.com/partstore/partstore/node/datadir"
 )
 
@@ -153,8 +152,8 @@ func (v *value) checkMeaning() {
 	case v.key == "backup_dir" && v.text == "off":
 	case v.key == "backup_dir" && notBool == nil && !on && !exists(v.text):
 		v.text = "off"
-	case v.key == "backup_dir" && nodebackup.CheckLocal(v.text) != nil:
-		v.suspect(refuseNewNode, "%v", nodebackup.CheckLocal(v.text))
+	case strings.Contains(v.kind, "path") && slices.ContainsFunc(settingtype.Items(v.text), isRemote):
+		v.suspect(refuseNewNode, "%v", cliflag.ErrNotLocal)
 	case strings.HasPrefix(v.kind, "path") && notBool == nil && notNumber != nil,
 		v.key == "access_log_path" && (v.text == "stdout" || v.text == "stderr"):
 		v.suspect(refuseNewNode, "%q is read as a file name; the setting takes a %s (write ./%[1]s if you mean that name)", v.text, v.kind)
@@ -204,3 +203,5 @@ func mebibytes(of func(*serveConfig) *int) field {
 	}
 	return f
 }
+
+func isRemote(path string) bool { return cliflag.CheckLocal(path) != nil }

@@ -17,7 +17,7 @@ func newCmp(e env) *cobra.Command {
 	var output outputForm
 	var block time.Duration
 	cmd := &cobra.Command{
-		Use: "cmp A B", Short: "Compare two reports and test whether they differ significantly", Args: arguments(2),
+		Use: "cmp A.json B.json", Short: "Compare two reports and test whether they differ significantly", Args: arguments(2),
 		Long: `Compare B with A and test whether each difference is statistically significant.
 Each argument is a JSON report, a comma-separated list of reports, or a directory
 of reports. The test needs four samples on each side: whole runs if there are

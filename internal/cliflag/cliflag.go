@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,8 +15,8 @@ import (
 )
 
 // Extend changes the flags of cmd and its subcommands. Durations accept days and weeks.
-// Flags whose help names their value `path`, `file` or `directory` expand a leading ~,
-// which the shell leaves alone in --flag=~/x.
+// Flags whose help names their value as a path expand a leading ~, which the shell leaves alone in --flag=~/x.
+// They refuse a URL or host:path, and so do the arguments that the usage line names as paths.
 func Extend(cmd *cobra.Command, home string) {
 	extend := func(f *pflag.Flag) {
 		switch placeholder, _ := pflag.UnquoteUsage(f); {
@@ -24,8 +25,15 @@ func Extend(cmd *cobra.Command, home string) {
 				d, err := units.ParseDuration(text)
 				return d.String(), err
 			}}
-		case placeholder == "path" || placeholder == "file" || placeholder == "directory":
+		case slices.Contains(pathValues, placeholder):
 			f.Value = converted{f.Value, func(text string) (string, error) {
+				paths := []string{text}
+				if placeholder == "directories" {
+					paths = strings.Split(text, ",")
+				}
+				if slices.ContainsFunc(paths, func(path string) bool { return CheckLocal(path) != nil }) {
+					return "", ErrNotLocal
+				}
 				path, warning, err := ExpandHome(text, home)
 				if warning != "" {
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: --%s: %s\n", f.Name, warning)
@@ -39,6 +47,7 @@ func Extend(cmd *cobra.Command, home string) {
 			f.DefValue = ""
 		}
 	}
+	checkPathArguments(cmd)
 	cmd.Flags().VisitAll(extend)
 	cmd.PersistentFlags().VisitAll(extend)
 	for _, sub := range cmd.Commands() {

@@ -2,6 +2,7 @@ package cliflag
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,6 +14,9 @@ import (
 func WithoutSecret(cmd *cobra.Command, err error) error {
 	if _, ok := errors.AsType[*pflag.InvalidSyntaxError](err); ok {
 		return errors.New("bad flag syntax: " + secretarg.Hidden + ": " + secretarg.Advice)
+	}
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, ErrNotLocal) {
+		return fmt.Errorf("--%s: %w", invalid.GetFlag().Name, ErrNotLocal)
 	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {

@@ -17,6 +17,8 @@ const (
 	backupService = "partstore-backup.service"
 	backupTimer   = "partstore-backup.timer"
 
+	createCommand = "/usr/bin/partctl backup create"
+
 	day = 24 * time.Hour
 )
 
@@ -74,8 +76,8 @@ func (t BackupTimer) service() string {
 ExecStartPre=
 ExecStartPre=-/usr/bin/partctl wait --timeout 2m%[1]s
 ExecStart=
-ExecStart=/usr/bin/partctl backup create%[2]s%[1]s
-`, execArguments(t.Connection), execArguments(t.Create))
+ExecStart=%[2]s%[1]s
+`, execArguments(t.Connection), createCommand+execArguments(t.Create))
 }
 
 // execArguments quotes words so that systemd passes them on unchanged. Each is preceded by a space.
@@ -89,10 +91,13 @@ func execArguments(words []string) string {
 }
 
 func writeSchedule(unit, text string) error {
-	dir := filepath.Join("/etc/systemd/system", unit+".d")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(scheduleFile(unit)), 0o755); err != nil {
 		return err
 	}
 	text = "# \"partctl backup schedule\" replaces this file.\n" + text
-	return vfs.ReplaceFile(vfs.OS{}, filepath.Join(dir, "schedule.conf"), []byte(text))
+	return vfs.ReplaceFile(vfs.OS{}, scheduleFile(unit), []byte(text))
+}
+
+func scheduleFile(unit string) string {
+	return filepath.Join("/etc/systemd/system", unit+".d", "schedule.conf")
 }

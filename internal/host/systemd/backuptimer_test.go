@@ -22,3 +22,17 @@ func TestExecArgumentsStayLiteral(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestATimerIsReadAsItWasWritten(t *testing.T) {
+	const then = "a 100%% \"$$X\" &&\n  b \\ é"
+	for calendar, at := range map[string]string{"23:05": "23:05", "05/6:05": "05:05", "Sun 23:05": "23:05", "hourly": ""} {
+		written := BackupTimer{Connection: []string{"--admin=x"}, Create: []string{"/a b", "--then=" + then}}
+		read, readable := parseBackupTimer(written.service(), "[Timer]\nOnCalendar=\nOnCalendar="+calendar+"\n")
+		if !readable || read.Create[0] != "/a b" || read.Option("then") != then || read.Option("keep") != "" || read.At() != at {
+			t.Errorf("%s: %q at %q", calendar, read.Create, read.At())
+		}
+	}
+	if _, readable := parseBackupTimer("ExecStart="+createCommand+" /mnt --then x", ""); readable {
+		t.Error("a file that was edited is taken for ours")
+	}
+}

@@ -47,7 +47,7 @@ func (d *Dir) manifestFile(number int) twinFile {
 
 // registryTwins returns the files of a backup's registry that should have a copy.
 func (d *Dir) registryTwins(ctx context.Context, m *Manifest) []twinFile {
-	if m.OfCluster() && m.Base != m.Number {
+	if m.Base != m.Number {
 		return []twinFile{d.baseFile(m), d.deltaFile(ctx, m)}
 	}
 	return []twinFile{d.baseFile(m)}
@@ -55,11 +55,7 @@ func (d *Dir) registryTwins(ctx context.Context, m *Manifest) []twinFile {
 
 // twins returns all files of a backup that should have a copy.
 func (d *Dir) twins(ctx context.Context, m *Manifest) []twinFile {
-	files := d.registryTwins(ctx, m)
-	if m.OfCluster() {
-		files = append(files, d.manifestFile(m.Number))
-	}
-	return files
+	return append(d.registryTwins(ctx, m), d.manifestFile(m.Number))
 }
 
 // isDamage reports whether err proves that a file is damaged or lost.

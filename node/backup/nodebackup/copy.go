@@ -170,7 +170,7 @@ func (b *creation) fetch(ctx context.Context, wanted batch, received func(bytes 
 
 // beginChunk starts to write a chunk that is missing or damaged.
 func (d *Dir) beginChunk(ctx context.Context, id layout.ChunkID, label []byte) (w chunkstore.Writer, replaces bool, err error) {
-	drive := d.storeOf(id)
+	drive := d.driveOf(id)
 	begin := drive.Create
 	if _, replaces = drive.Size(id); replaces {
 		begin = drive.Replace

@@ -51,6 +51,7 @@ type Created struct {
 	Read     Extent    `json:"data_read"`
 	Verified time.Time `json:"last_verified,omitzero"` // all its data has been read since then
 	Spoiled  []int     `json:"backups_with_damaged_data,omitempty"`
+	Broken   []int     `json:"damaged_backups,omitempty"` // they stay, but cannot be restored
 	Pins     []Pin     `json:"pins,omitempty"`
 
 	Exposed bool `json:"exposed,omitempty"`     // other accounts can read the backup
@@ -162,7 +163,9 @@ func (b *creation) run(ctx context.Context) (err error) {
 		return err
 	}
 	b.began = time.Now()
-	b.loadRecord() // only now is the directory known to be this cluster's
+	record := b.loadRecord() // only now is the directory known to be this cluster's
+	record.LastNumber = max(record.LastNumber, m.Number-1)
+	m.Number = record.LastNumber + 1
 	b.keepOfflineSettings()
 	if err := b.prepare(ctx); err != nil {
 		return err
@@ -191,6 +194,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 	if err != nil {
 		b.warn("old backups were not cleaned up: %v", err)
 	}
+	b.result.Broken = kept.damaged
 	b.repairCopies(ctx, kept.usable)
 	if unread := b.unreadSegment(); unread != nil {
 		b.warn(`a file that earlier backups may need could not be read; check that drive, and run "partctl backup verify": %v`, unread)
@@ -355,9 +359,8 @@ func (b *creation) commit(ctx context.Context) error {
 	if _, err := readManifest(f.path, m.Number); err != nil {
 		return err
 	}
-	if m.OfCluster() {
-		_ = b.duplicate(ctx, f) // repairCopies tries again after pruning, and warns
-	}
+	b.record.LastNumber = m.Number
+	_ = b.duplicate(ctx, f) // repairCopies tries again after pruning, and warns
 	return nil
 }
 

@@ -58,8 +58,9 @@ type marker struct {
 type Dir struct {
 	path   string
 	marker marker
-	chunks *chunkstore.Disk // nil until Lock
-	parts  *chunkstore.Disk // nil until Lock
+	chunks *chunkstore.Disk // nil until lockForWriting
+	parts  *chunkstore.Disk // nil until lockForWriting
+	shared *sharedStores    // nil until Lock
 
 	writesParts  bool             // the parts are open for writing
 	markerLost   bool             // it is damaged, so the number of backups to keep is not known
@@ -150,18 +151,6 @@ func (d *Dir) writeMarker(m marker) error {
 	return writeFile(d.file(markerName), func(w io.Writer) error { return json.NewEncoder(w).Encode(m) })
 }
 
-// Lock opens the chunks and parts for reading, and keeps other processes out until Close. It works on a drive
-// that is read-only or full.
-func (d *Dir) Lock() error {
-	if err := d.useChunks(d.openForReading(chunksName)); err != nil {
-		return err
-	}
-	if err := d.openParts(d.openForReading); err != nil {
-		return errors.Join(err, d.Close())
-	}
-	return nil
-}
-
 func (d *Dir) openParts(open func(storeName string) (*chunkstore.Disk, error)) error {
 	parts, err := open(partsName)
 	if err != nil {
@@ -174,8 +163,8 @@ func (d *Dir) openParts(open func(storeName string) (*chunkstore.Disk, error)) e
 	return err
 }
 
-// storeOf returns the store in which a chunk belongs.
-func (d *Dir) storeOf(id layout.ChunkID) *chunkstore.Disk {
+// driveOf returns the store to which a chunk is written.
+func (d *Dir) driveOf(id layout.ChunkID) *chunkstore.Disk {
 	if id.Index == wholePart {
 		return d.parts
 	}
@@ -194,7 +183,7 @@ func (d *Dir) openForReading(name string) (*chunkstore.Disk, error) {
 	return chunkstore.OpenReadOnly(chunkstore.DiskConfig{Dir: d.file(name), Type: chunkstore.DriveHDD, OpenSegments: openSegments})
 }
 
-// lockForWriting is like Lock, but also repairs the chunk stores' own files.
+// lockForWriting opens the chunks and parts, repairs their stores' own files, and keeps other processes out until Close.
 func (d *Dir) lockForWriting() error {
 	err := d.useChunks(d.openForWriting(chunksName))
 	if err == nil {
@@ -238,6 +227,7 @@ func (d *Dir) openForWriting(storeName string) (*chunkstore.Disk, error) {
 		return nil, err
 	}
 	cfg := chunkstore.DiskConfig{FS: d.storeFS(), Dir: dir, Cluster: cluster, ReserveBytes: d.reserve(), OpenSegments: openSegments}
+	cfg.SegmentBytes = d.segmentBytes()
 	if storeName == partsName {
 		cfg.Budget = streamBudget{}
 	}
@@ -248,14 +238,21 @@ func (d *Dir) useChunks(chunks *chunkstore.Disk, err error) error {
 	if err == nil {
 		d.chunks = chunks
 	}
+	return explainLock(d.path, err)
+}
+
+func explainLock(path string, err error) error {
 	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("another backup, verification or restore is using %s; wait until it ends", d.path)
+		return fmt.Errorf("another backup, verification or restore is using %s; wait until it ends", path)
 	}
 	return err
 }
 
 // Close releases the directory.
 func (d *Dir) Close() error {
+	if d.shared != nil {
+		return d.shared.close()
+	}
 	if d.chunks == nil {
 		return nil
 	}

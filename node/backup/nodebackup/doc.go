@@ -14,17 +14,17 @@
 //	N.registry        its registry, as "partctl registry backup" writes it, or else
 //	N.delta           the rows that differ from BASE.registry (metadata.WriteBackupDelta)
 //	N.registry.copy   the same bytes as N.registry; release 0.4 neither writes nor reads it
+//	N.json.copy       the same bytes as N.json; before release 0.8, only for a cluster
+//	N.delta.copy      the same bytes as N.delta; likewise
 //
 // Version 2 adds the backups of clusters, and writes each new manifest as a savedManifest:
 //
 //	parts/            a chunk store with one chunk for each part. Its ID is the backuppart.ID with index 255,
 //	                  its label is the part's, and its data is the stored bytes followed by their SHA-256
-//	N.json.copy       the same bytes as N.json
-//	N.delta.copy      the same bytes as N.delta
 //
 // Both versions may have these files, which releases before 0.7 ignore:
 //
-//	verified          {"sha256": of the next field's text, "record": what was read when, and the damage found}
+//	verified          {"sha256": of the next field's text, "record": what was read when, the damage found, the last number}
 //	N.pin-OWNER       keeps backup N; JSON: "host" and "since"
 //	N.gone            N.json while it is being deleted
 //

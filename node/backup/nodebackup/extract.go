@@ -103,13 +103,13 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 	if x.reader, err = c.newObjectReader(x.advance); err != nil {
 		return x.result, err
 	}
-	defer x.reader.store.close()
+	defer x.reader.store.Close()
 	err = c.walk(ctx, o.Selection, func(o metadata.Object, _ bool) error { return x.add(ctx, o) })
 	if err == nil {
 		err = x.flush(ctx)
 	}
 	if err != nil {
-		err = cmp.Or(c.checkNotPruned(), err)
+		err = cmp.Or(c.dir.checkNotPruned(c.Backup.Number), err)
 	}
 	return x.result, err
 }

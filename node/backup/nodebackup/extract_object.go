@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/json"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"io/fs"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -16,6 +16,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/object/erasure"
 )
 
 // This file decrypts and verifies the data of one object.
@@ -53,14 +54,20 @@ func (o *wantedObject) check() error {
 type objectReader struct {
 	*Contents
 	ring     sealing.Ring
-	store    *unlockedStore
+	store    *movingStore
+	engine   *erasure.Engine
 	buffer   []byte
 	progress func(bytes int64)
 }
 
+// newObjectReader takes no lock. See "Extracting" in DESIGN.md.
 func (c *Contents) newObjectReader(progress func(bytes int64)) (*objectReader, error) {
-	store, err := c.dir.openUnlocked(c.Backup)
-	return &objectReader{c, c.Backup.sealingKeys(), store, make([]byte, layout.BlockSize), progress}, err
+	name := chunksName
+	if c.Backup.OfCluster() {
+		name = partsName
+	}
+	store, err := openMoving(c.dir.file(name))
+	return &objectReader{c, c.Backup.sealingKeys(), store, erasure.New(erasure.Config{}), make([]byte, layout.BlockSize), progress}, err
 }
 
 // sealingKeys returns the key-encryption keys of all nodes. An unreadable key is reported by the objects that need it.
@@ -105,28 +112,24 @@ func (r *objectReader) copy(ctx context.Context, w io.Writer, o *wantedObject) e
 	return nil
 }
 
-// copyPart continues at the part's new place if a backup that runs meanwhile has moved it.
 func (r *objectReader) copyPart(ctx context.Context, out *partOutput, o *wantedObject, p metadata.Part) error {
-	for attempt := 1; ; attempt++ {
-		out.skip = out.written
-		err := r.readPart(ctx, out, o, p)
-		if err == nil || out.failure != nil || ctx.Err() != nil {
-			return err
-		}
-		if err := r.checkNotPruned(); err != nil {
-			return err
-		}
-		if attempt == unlockedAttempts || !r.store.changed() {
-			return fmt.Errorf("%w: part %d: %w", errBadData, p.Number, err)
-		}
-		if err := r.store.reopen(); err != nil {
-			return err
-		}
+	err := r.readPart(ctx, out, o, p)
+	if err == nil || out.failure != nil || ctx.Err() != nil {
+		return err
 	}
+	return cmp.Or(r.dir.checkNotPruned(r.Backup.Number), fmt.Errorf("%w: part %d: %w", errBadData, p.Number, err))
+}
+
+// openPart returns the stored bytes of a part.
+func (r *objectReader) openPart(ctx context.Context, upload layout.UploadID, p metadata.Part) (io.ReadCloser, error) {
+	if r.Backup.OfCluster() {
+		return openPart(ctx, r.store, p.BackupRef(upload))
+	}
+	return partCopy{p.Layout.Attempt, p.Layout.Scheme}.decode(ctx, r.engine, r.store, p.Layout.Size)
 }
 
 func (r *objectReader) readPart(ctx context.Context, w io.Writer, o *wantedObject, p metadata.Part) error {
-	stored, err := r.store.openPart(ctx, o.upload, p)
+	stored, err := r.openPart(ctx, o.upload, p)
 	if err != nil {
 		return err
 	}
@@ -149,13 +152,6 @@ func (r *objectReader) matches(ctx context.Context, file io.Reader, o *wantedObj
 	return true
 }
 
-func (c *Contents) checkNotPruned() error {
-	if errors.Is(c.dir.checkExists(c.Backup.Number), fs.ErrNotExist) {
-		return fmt.Errorf("backup %d was deleted or unmounted while it was being read; check its drive, or choose a newer one", c.Backup.Number)
-	}
-	return nil
-}
-
 // partOutput hashes the plaintext of a part as it is written.
 type partOutput struct {
 	ctx      context.Context
@@ -163,7 +159,6 @@ type partOutput struct {
 	progress func(bytes int64)
 	md5      hash.Hash
 	written  int64
-	skip     int64 // bytes that an earlier attempt has written
 	failure  error // of the destination
 }
 
@@ -175,15 +170,12 @@ func (o *partOutput) Write(p []byte) (int, error) {
 	if err := o.ctx.Err(); err != nil {
 		return 0, err
 	}
-	skipped := min(o.skip, int64(len(p)))
-	o.skip -= skipped
-	fresh := p[skipped:]
-	if _, o.failure = o.to.Write(fresh); o.failure != nil {
+	if _, o.failure = o.to.Write(p); o.failure != nil {
 		return 0, o.failure
 	}
-	o.md5.Write(fresh)
-	o.written += int64(len(fresh))
-	o.progress(int64(len(fresh)))
+	o.md5.Write(p)
+	o.written += int64(len(p))
+	o.progress(int64(len(p)))
 	return len(p), nil
 }
 

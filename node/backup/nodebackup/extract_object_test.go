@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
+func TestAnExtractionChecksTheMD5OfEachPart(t *testing.T) {
 	must := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -30,7 +30,7 @@ func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
 	c := &Contents{dir: d, Backup: &Manifest{Summary: Summary{Number: 1, Nodes: 3}}}
 	r, err := c.newObjectReader(func(int64) {})
 	must(err)
-	defer r.store.close()
+	defer r.store.Close()
 	if err := r.copy(t.Context(), io.Discard, o); skipReason(err) != SkipDamaged {
 		t.Errorf("an absent part: %v", err)
 	}
@@ -46,16 +46,16 @@ func TestAnExtractionFollowsAMovedPartAndChecksItsMD5(t *testing.T) {
 	must(w.Commit())
 	var got bytes.Buffer
 	out := r.newPartOutput(t.Context(), &got)
-	out.Write(data[:layout.BlockSize+1]) // as if read from the part's old place
+	must(r.store.open())
 	if must(r.copyPart(t.Context(), out, o, p)); !bytes.Equal(got.Bytes(), data) || !out.matches(p) {
-		t.Error("the continued part differs")
+		t.Error("the part differs")
 	}
 
 	p.ETag[0]++
 	p.Size, p.Layout.Size = 1, 1
 	w, err = drive.Create(t.Context(), partChunkID(p.BackupRef(o.upload)), nil)
 	must(err)
-	must(errors.Join(w.WriteBlock(make([]byte, 1+sha256.Size)), w.Commit(), r.store.reopen()))
+	must(errors.Join(w.WriteBlock(make([]byte, 1+sha256.Size)), w.Commit(), r.store.open()))
 	if err := r.copy(t.Context(), io.Discard, &wantedObject{parts: []metadata.Part{p}}); skipReason(err) != SkipDamaged {
 		t.Errorf("a part with intact blocks and another MD5: %v", err)
 	}

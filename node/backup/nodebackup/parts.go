@@ -22,7 +22,11 @@ func partChunkID(ref backuppart.Ref) layout.ChunkID {
 
 // HasPart reports whether a locked directory has a part, from any backup. It does not detect damage.
 func (d *Dir) HasPart(ref backuppart.Ref) bool {
-	size, found := d.parts.Size(partChunkID(ref))
+	return hasPart(d.partSource(), ref)
+}
+
+func hasPart(parts chunkSource, ref backuppart.Ref) bool {
+	size, found := parts.Size(partChunkID(ref))
 	return found && size == ref.Size+sha256.Size
 }
 
@@ -34,7 +38,7 @@ func (d *Dir) SortParts(refs []backuppart.Ref) {
 		ids[i] = partChunkID(ref)
 		byID[ids[i]] = ref
 	}
-	d.parts.SortByPosition(ids)
+	d.partSource().SortByPosition(ids)
 	for i, id := range ids {
 		refs[i] = byID[id]
 	}
@@ -53,14 +57,18 @@ type PartReader struct {
 // OpenPart opens a part of a locked directory. Its errors and the reader's wrap chunkstore.ErrNotFound if the
 // part is absent, and chunkstore.ErrCorrupt if it is damaged. Several parts may be read at once.
 func (d *Dir) OpenPart(ctx context.Context, ref backuppart.Ref) (*PartReader, error) {
-	if !d.HasPart(ref) {
+	return openPart(ctx, d.partSource(), ref)
+}
+
+func openPart(ctx context.Context, parts chunkSource, ref backuppart.Ref) (*PartReader, error) {
+	if !hasPart(parts, ref) {
 		return nil, fmt.Errorf("part %d of upload %s: %w", ref.Number, ref.Upload, chunkstore.ErrNotFound)
 	}
-	info, err := d.parts.Stat(ctx, partChunkID(ref))
+	info, err := parts.Stat(ctx, partChunkID(ref))
 	if err != nil {
 		return nil, err
 	}
-	blocks, err := d.parts.Open(ctx, info.ID, 0, -1)
+	blocks, err := parts.Open(ctx, info.ID, 0, -1)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ const rebuildsAtOnce = 16
 // writes it to a drive. The registry records the chunk as durable, so a restored node without it would
 // report a fault tolerance that it does not have.
 func (d *Dir) rebuild(ctx context.Context, engine *erasure.Engine, l layout.Layout, i int, sibling layout.ChunkID, to *chunkstore.Disk) error {
-	info, err := d.chunks.Stat(ctx, sibling)
+	info, err := d.chunkSource().Stat(ctx, sibling)
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (d *Dir) rebuild(ctx context.Context, engine *erasure.Engine, l layout.Layo
 	}
 	defer w.Abort()
 	source := erasure.Source{Scheme: l.Scheme, Size: l.Size, Open: func(ctx context.Context, j int, first, count int64) (erasure.ShardReader, error) {
-		return d.chunks.Open(ctx, l.Chunk(j), first, count)
+		return d.chunkSource().Open(ctx, l.Chunk(j), first, count)
 	}}
 	if err := engine.Rebuild(ctx, source, i, func() (erasure.BlockWriter, error) { return w, nil }); err != nil {
 		return err

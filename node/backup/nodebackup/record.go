@@ -41,6 +41,8 @@ type record struct {
 	Damaged  []string                `json:"damaged"` // the IDs of stored chunks
 	// Overflow says that Damaged is incomplete, so the next backup must read everything.
 	Overflow bool `json:"overflow,omitempty"`
+	// LastNumber is the highest number that a backup has had, so that a deleted backup's is not used again.
+	LastNumber int `json:"last_number,omitempty"`
 }
 
 type checkedRecord struct {

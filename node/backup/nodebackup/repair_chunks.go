@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
@@ -22,7 +21,7 @@ func (c partCopy) chunk(i int) layout.ChunkID {
 }
 
 // decode returns the stored bytes of the part.
-func (c partCopy) decode(ctx context.Context, engine *erasure.Engine, chunks *chunkstore.Disk, size int64) (*erasure.Reader, error) {
+func (c partCopy) decode(ctx context.Context, engine *erasure.Engine, chunks chunkSource, size int64) (*erasure.Reader, error) {
 	source := erasure.Source{Scheme: c.scheme, Size: size}
 	source.Open = func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 		return chunks.Open(ctx, c.chunk(i), first, count)
@@ -33,7 +32,7 @@ func (c partCopy) decode(ctx context.Context, engine *erasure.Engine, chunks *ch
 // storedChunks returns those chunks of a copy that the directory has.
 func (s *repairSource) storedChunks(c partCopy) (ids []layout.ChunkID) {
 	for i := range c.scheme.Total() {
-		if _, found := s.dir.chunks.Size(c.chunk(i)); found {
+		if _, found := s.dir.chunkSource().Size(c.chunk(i)); found {
 			ids = append(ids, c.chunk(i))
 		}
 	}
@@ -76,7 +75,7 @@ func (s *repairSource) sortChunked(refs []backuppart.Ref) {
 		ids[i] = s.chunked[ref.ID][0].chunk(0)
 		byChunk[ids[i]] = ref
 	}
-	s.dir.chunks.SortByPosition(ids)
+	s.dir.chunkSource().SortByPosition(ids)
 	for i, id := range ids {
 		refs[i] = byChunk[id]
 	}
@@ -86,7 +85,7 @@ func (s *repairSource) openChunks(ctx context.Context, c partCopy, size int64) (
 	if label, err = s.chunkLabel(ctx, c); err != nil {
 		return nil, nil, err
 	}
-	r, err := c.decode(ctx, s.engine, s.dir.chunks, size)
+	r, err := c.decode(ctx, s.engine, s.dir.chunkSource(), size)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +96,7 @@ func (s *repairSource) openChunks(ctx context.Context, c partCopy, size int64) (
 // chunkLabel returns the label, which all chunks of a copy share.
 func (s *repairSource) chunkLabel(ctx context.Context, c partCopy) (_ []byte, failures error) {
 	for i := range c.scheme.Total() {
-		info, err := s.dir.chunks.Stat(ctx, c.chunk(i))
+		info, err := s.dir.chunkSource().Stat(ctx, c.chunk(i))
 		if err == nil {
 			return info.Label, nil
 		}

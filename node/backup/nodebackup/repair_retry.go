@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/partstore/partstore/internal/terminal"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -66,6 +67,7 @@ func (r *repairRun) retry(ctx context.Context, request func() error) error {
 			return err
 		case try == 1:
 			failingSince = time.Now()
+			r.showWait(err)
 		case try >= minRepairTries && time.Since(failingSince) >= r.RetryFor:
 			return r.gaveUp(err)
 		}
@@ -86,4 +88,10 @@ func callCluster[Q, R any](ctx context.Context, r *repairRun, e admin.Endpoint[Q
 		r.connected.Store(true)
 	}
 	return response, err
+}
+
+func (r *repairRun) showWait(reason error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Progress(Status{Stage: fmt.Sprintf("Waiting up to %s for the cluster (%s)", r.RetryFor, terminal.Line(reason.Error()))})
 }

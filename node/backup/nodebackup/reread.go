@@ -126,7 +126,7 @@ func (b *creation) beginReread(lists ...[]layout.ChunkID) {
 // reread verifies stored chunks, whichever backups need them.
 func (b *creation) reread(ctx context.Context, ids []layout.ChunkID) error {
 	for _, drive := range b.writableDrives() {
-		own := slices.DeleteFunc(slices.Clone(ids), func(id layout.ChunkID) bool { return b.storeOf(id) != drive })
+		own := slices.DeleteFunc(slices.Clone(ids), func(id layout.ChunkID) bool { return b.driveOf(id) != drive })
 		drive.SortByPosition(own)
 		for some := range slices.Chunk(own, chunkPage) {
 			if err := b.check(ctx, b.batchOf(some), b.checkContent, func(n int) { b.advance(int64(n)) }); err != nil {

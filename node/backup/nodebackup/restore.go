@@ -250,7 +250,7 @@ func (r *Restore) copyChunks(ctx context.Context) (_ Damage, err error) {
 		commits, ctx := newCommits(ctx)
 		defer func() { err = cmp.Or(commits.Wait(), err) }()
 		for _, c := range r.from.stored(b) {
-			info, err := r.from.chunks.Stat(ctx, c.id)
+			info, err := r.from.chunkSource().Stat(ctx, c.id)
 			if err != nil {
 				if err := r.from.unlessUnusable(err); err != nil {
 					return err

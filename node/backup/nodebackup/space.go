@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -30,6 +32,26 @@ func (d *Dir) reserve() int64 {
 		return 2*layout.FixedReserve(space.Capacity) + layout.HealReserve(space.Capacity)
 	}
 	return min(max(4<<20, space.Capacity/100), 256<<20)
+}
+
+// segmentBytes keeps the files of a small drive short enough to be compacted when it is nearly full.
+func (d *Dir) segmentBytes() int64 {
+	space, _ := vfs.OS{}.Space(d.path) // the chunk store reports that error
+	return min(max(space.Capacity/64&^(1<<20-1), 16<<20), 256<<20)
+}
+
+// CopyBytes returns the space that a copy of the directory needs if it fills the holes in its files.
+func (d *Dir) CopyBytes() (bytes int64) {
+	_ = fs.WalkDir(os.DirFS(d.path), ".", func(_ string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return nil // such as lost+found, or a file that a backup run has just deleted
+		}
+		if info, err := e.Info(); err == nil {
+			bytes += wholeBlocks(info.Size())
+		}
+		return nil
+	})
+	return bytes
 }
 
 // onDrive estimates the space that a chunk takes with its checksums and label.
@@ -176,9 +198,6 @@ func (b *creation) deleteLeftovers(ctx context.Context, forNew bool) error {
 
 // giveUp deletes what a backup that does not fit has copied, and explains err.
 func (b *creation) giveUp(ctx context.Context, err error) error {
-	if errors.Is(err, errBeingRead) {
-		return fmt.Errorf("%s is full; run the backup again when the restore from it has ended: %w", b.path, err)
-	}
 	short, _ := b.shortage(ctx) // it only adds detail
 	advice := "free some space or use a larger drive"
 	if numbers, _ := b.Numbers(); len(numbers) > 1 && b.marker.Keep > 2 && !b.noneIntact {

@@ -28,7 +28,7 @@ func (d *Dir) readFailure() error {
 
 // unreadSegment returns an error if a chunk store was opened without one of its files.
 func (d *Dir) unreadSegment() error {
-	for _, drive := range []*chunkstore.Disk{d.chunks, d.parts} {
+	for _, drive := range []chunkSource{d.chunkSource(), d.partSource()} {
 		if unread := drive.UnreadFiles(); len(unread) > 0 {
 			return unread[0].Err
 		}

@@ -169,12 +169,12 @@ var table = []Setting{
 	},
 	{
 		Key: "backup_interval", Kind: "duration", CanDelete: true, check: checkBackupInterval,
-		Help:  "time between automatic registry backups",
+		Help:  "time between automatic registry backups; they have the metadata, but no object data",
 		field: duration(func(v *Values) *time.Duration { return &v.BackupInterval }),
 	},
 	{
 		Key: "backup_keep", Kind: "count", CanDelete: true, check: checkBackupKeep,
-		Help:  "number of automatic registry backups to keep; the node deletes only its own backups",
+		Help:  "number of automatic registry backups to keep; they have no object data, and a node deletes only its own",
 		field: count(func(v *Values) *int { return &v.BackupKeep }),
 	},
 }

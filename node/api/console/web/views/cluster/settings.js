@@ -10,10 +10,11 @@ const value = text => text ? userText(text) : '–';
 const override = own => el('p', userText(own.node.name), ': ', value(own.value), ` (${own.source})`);
 
 const columns = [
-  column('Setting', s => el('code', {title: s.help}, s.key)),
+  column('Setting', s => el('code', s.key)),
   column('Value', s => value(s.value), 'text'),
   column('Source', s => badge(capital(s.source), s.source === 'default' ? 'neutral' : 'info')),
   column('Overrides', s => s.overrides?.map(override) ?? '–', 'text'),
+  column('Meaning', s => capital(s.help), 'text'),
 ];
 
 const describe = ({settings, silent = [], stale}) => [

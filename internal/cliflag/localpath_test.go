@@ -1,4 +1,4 @@
-package nodebackup
+package cliflag
 
 import (
 	"os"
@@ -14,7 +14,7 @@ func TestNewRemoteDestinationsAreRefused(t *testing.T) {
 		}
 	}
 	for _, path := range []string{
-		"offsite:partstore", "offsite:", "me@nas:/backup", "s3://new", "sftp:nas:/x", ":s3:bucket", "[::1]:x", "10.0.0.12:22",
+		"offsite:partstore", "offsite:", "me@nas:/backup", "s3://new", "s3://old", "sftp:nas:/x", ":s3:bucket", "[::1]:x", "10.0.0.12:22",
 		"nas-01:9000", "//no-such-nas/share", `\\nas\share`,
 	} {
 		if CheckLocal(path) == nil {
@@ -22,7 +22,7 @@ func TestNewRemoteDestinationsAreRefused(t *testing.T) {
 		}
 	}
 	for _, path := range []string{
-		"new", "-", "./a:b", "../a:b", "/mnt/a:b", "x/a:b", "old:backups", "old:backups/new", "s3://old", "/" + dir + "/new",
+		"new", "-", "./a:b", "../a:b", "/mnt/a:b", "x/a:b", "old:backups", "old:backups/new", "./s3://old", "/" + dir + "/new",
 		"registry-2027-01-03T04:00:00+00:00.backup",
 	} {
 		if err := CheckLocal(path); err != nil {
