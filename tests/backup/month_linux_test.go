@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ import (
 // sums has the SHA-256 of each object, by key.
 type sums map[string][sha256.Size]byte
 
-// month is a cluster that is 80% full, and is backed up to an unreliable share every night.
+// month is a cluster that is 80% full, and is backed up to an unreliable share every night. restic copies that off site.
 type month struct {
 	*site
 	share  *share
@@ -32,11 +33,13 @@ type month struct {
 	rnd    *rand.Rand
 	bodies *rand.ChaCha8
 
-	usual    uint64 // percentFull without garbage
-	uploads  int
-	today    sums // from the client's requests alone
-	backedUp sums // in the night of the newest backup
-	newest   int
+	usual   uint64 // percentFull without garbage
+	uploads int
+	today   sums // from the client's requests alone
+	newest  int
+	nights  map[int]sums // today, in the night of each backup
+	restic  string       // a shell command
+	spare   string       // an empty drive of the share's size
 }
 
 func TestThirtyNights(t *testing.T) {
@@ -45,14 +48,22 @@ func TestThirtyNights(t *testing.T) {
 	faults := map[string]func() error{
 		"hangs": m.share.hang, "fails": m.share.fail, "fills up": m.share.fillUp, "disappears": m.share.disappear,
 	}
-	nights := slices.Repeat([]string{"hangs", "fails", "fills up", "disappears", "works", "works"}, 5)
+	runs := map[string]func(){ // the share works, but no copy is made
+		"has a copy that hangs":    func() { m.partctl(1, nil, m.runWith("--every", "3s", "--then", "sleep 100")...) },
+		"has a run that is killed": func() { m.partctl(-1, nil, m.runWith("--every", "20s", "--then", "kill -9 $PPID")...) },
+		"has a run without --then": func() { m.partctl(0, nil, m.runWith("--every", "24h")...) },
+	}
+	nights := slices.Repeat(slices.Concat(slices.Sorted(maps.Keys(faults)), slices.Sorted(maps.Keys(runs)), []string{"works", "works", "works"}), 3)
 	m.rnd.Shuffle(len(nights)-1, func(i, j int) { nights[i], nights[j] = nights[j], nights[i] })
 	failures := 0
 	for i, night := range nights {
 		m.changeObjects()
 		t.Logf("night %d: the cluster is %d%% full, and the share %s", i+1, m.percentFull(), night)
 		succeeded := true
-		if fault := faults[night]; fault == nil {
+		if run := runs[night]; run != nil {
+			run()
+			succeeded = false
+		} else if fault := faults[night]; fault == nil {
 			m.partctl(0, nil, m.scheduledRun()...)
 		} else if succeeded = m.backUpWith(fault); !succeeded {
 			failures++
@@ -66,7 +77,8 @@ func TestThirtyNights(t *testing.T) {
 }
 
 func startMonth(t *testing.T, seed uint64) *month {
-	m := &month{share: newShare(t, "200m"), rnd: rand.New(rand.NewPCG(seed, 3)), today: sums{}}
+	m := &month{share: newShare(t, "200m"), rnd: rand.New(rand.NewPCG(seed, 3)), today: sums{}, nights: map[int]sums{}}
+	m.startRestic(t)
 	m.dir = filepath.Join(m.share.at, "nightly")
 	m.bodies = rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, seed)))
 	cfg := testprocess.Config{Dir: t.TempDir(), Nodes: 3, Drives: 2, Env: []string{
@@ -88,8 +100,22 @@ func startMonth(t *testing.T, seed uint64) *month {
 	return m
 }
 
+func (m *month) runWith(options ...string) []string {
+	return append([]string{"backup", "create", m.dir, "--mount", m.share.at, "--keep", "3"}, options...)
+}
+
+// scheduledRun tags the snapshots that are whole. restic also saves one of a share that fails while it is read.
 func (m *month) scheduledRun() []string {
-	return []string{"backup", "create", m.dir, "--every", "24h", "--mount", m.share.at, "--keep", "3"}
+	return m.runWith("--every", "24h", "--then", fmt.Sprintf("cd %q && %s backup . && %[2]s tag --add whole latest", m.dir, m.restic))
+}
+
+func (m *month) startRestic(t *testing.T) {
+	if _, err := exec.LookPath("restic"); err != nil {
+		t.Skip("SKIPPED:", err)
+	}
+	m.restic = fmt.Sprintf("RESTIC_PASSWORD=password restic --quiet --no-cache --repo %q", t.TempDir())
+	m.share.run("sh", "-c", m.restic+" init")
+	m.spare = mountTmpfs(t, t.TempDir(), "200m")
 }
 
 func (m *month) percentFull() (fullest uint64) {
@@ -149,31 +175,44 @@ func (m *month) backUpWith(fault func() error) (succeeded bool) {
 	return status == 0
 }
 
-// checkMorning requires health to tell the truth about the night, and the newest backup to restore in either case.
+// checkMorning requires health to tell the truth about the night, and the newest backup of each copy to restore in either case.
 func (m *month) checkMorning(succeeded bool) {
-	var backups []struct{ Number int }
-	m.partctl(0, &backups, "backup", "list", m.dir)
-	if newest := backups[len(backups)-1].Number; newest > m.newest {
-		m.newest, m.backedUp = newest, maps.Clone(m.today)
+	if newest := m.newestIn(m.dir); newest > m.newest {
+		m.newest, m.nights[newest] = newest, maps.Clone(m.today)
 	} else if succeeded {
 		m.T.Fatalf("the run succeeded, but the newest backup is still %d", newest)
 	}
+	fetched := filepath.Join(m.spare, "fetched")
+	m.Must(os.RemoveAll(fetched))
+	m.share.run("sh", "-c", fmt.Sprintf("%s restore latest --tag whole --target %q", m.restic, fetched))
+	offSite := m.newestIn(fetched)
 	m.AwaitStatus(2, "health shows the result of the night", func(status admin.Status) bool {
-		failed := reports(status, admin.ReasonBackupFailed)
-		if !succeeded {
-			return failed
+		last := status.LastBackup
+		if last == nil || last.OffSite == nil || last.OffSite.Number != offSite || last.Number > m.newest {
+			return false
 		}
-		return !failed && status.LastBackup != nil && fmt.Sprint(status.LastBackup.Number) == fmt.Sprint(m.newest)
+		failed := reports(status, admin.ReasonBackupFailed)
+		return failed != succeeded && (failed || last.Number == m.newest && offSite == m.newest)
 	})
+	m.checkRestore(m.dir, m.newest)
+	m.checkRestore(fetched, offSite)
+}
 
-	restored := m.restoreMetadata(m.dir, shape{1, 1})
-	restored.partctl(0, nil, "backup", "repair", m.dir)
+func (m *month) newestIn(dir string) int {
+	var backups []struct{ Number int }
+	m.partctl(0, &backups, "backup", "list", dir)
+	return backups[len(backups)-1].Number
+}
+
+func (m *month) checkRestore(dir string, number int) {
+	restored := m.restoreMetadata(dir, shape{1, 1})
+	restored.partctl(0, nil, "backup", "repair", dir)
 	got := sums{}
 	for _, v := range restored.list("/data/?versions").Version {
 		got[v.Key] = sha256.Sum256([]byte(restored.download("/data/" + v.Key).body))
 	}
-	if !maps.Equal(got, m.backedUp) {
-		m.T.Fatalf("the %d objects of backup %d differ from the %d in the ledger", len(got), m.newest, len(m.backedUp))
+	if !maps.Equal(got, m.nights[number]) {
+		m.T.Fatalf("the %d objects of backup %d in %s differ from the %d in the ledger", len(got), number, dir, len(m.nights[number]))
 	}
 	restored.destroy()
 }
