@@ -8,10 +8,10 @@ const shrinkSlack = 1.0 / 8
 func (d *Disk) Shrink() {
 	d.compactor.running <- struct{}{}
 	defer func() { <-d.compactor.running }()
-	for share := holesShare; share >= minShare/2 && d.isTooLong(); share /= 2 {
+	for share := holesShare; share > minShare/2 && d.isTooLong(); share /= 2 {
 		for again := true; again; {
 			d.taskQueue.wait()
-			r := round{disk: d, shrinks: share}
+			r := round{disk: d, shrinks: max(share, minShare)}
 			r.run()
 			again = r.progress
 		}
