@@ -103,7 +103,7 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 	if x.reader, err = c.newObjectReader(x.advance); err != nil {
 		return x.result, err
 	}
-	defer x.reader.store.Close()
+	defer func() { _ = x.reader.store.Close() }() // it was only read
 	err = c.walk(ctx, o.Selection, func(o metadata.Object, _ bool) error { return x.add(ctx, o) })
 	if err == nil {
 		err = x.flush(ctx)
