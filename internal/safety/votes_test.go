@@ -145,7 +145,8 @@ func checkFinalState(t *testing.T, start, servers Members) {
 			able++
 		}
 	}
-	if members > 2 && able > 1 && voters == 1 {
+	votersAtStart, _ := countVotes(start) // a single voter gets no second while the others are offline
+	if members > 2 && (able > 2 || able == 2 && votersAtStart > 1) && voters == 1 {
 		t.Fatalf("%s: rests at one voter of %d members: %s", describe(start), members, describe(servers))
 	}
 	if answering < voters || !slices.ContainsFunc(servers, mayVote) {
