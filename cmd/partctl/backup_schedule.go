@@ -141,7 +141,8 @@ func (s *backupScheduler) keepOmitted(old *systemd.BackupTimer, current *admin.B
 	}
 	s.then = old.Option("then")
 	if s.then != "" && dir != old.Create[0] || s.then == "" && current != nil && current.OffSite {
-		return "", fmt.Errorf("%w: the schedule has an off-site copy; give its command for %q with --then, or end it with --then ''", errUsage, dir)
+		return "", fmt.Errorf("%w: the schedule has an off-site copy; give its command for %q with --then, or end it with --then ''",
+			errUsage, dir)
 	}
 	return dir, nil
 }

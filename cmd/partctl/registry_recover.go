@@ -43,7 +43,8 @@ with this node. It lists unreachable nodes: make sure that they are stopped.`,
 	}
 	t := newTakeover(e, cmd)
 	t.asks(cmd)
-	cmd.Flags().StringVar(&t.backupDir, "backup-dir", "", "also use the registry backups in this `directory`, the node's backup_dir (env: "+backupDirEnv+")")
+	cmd.Flags().StringVar(&t.backupDir, "backup-dir", "",
+		"also use the registry backups in this `directory`, the node's backup_dir (env: "+backupDirEnv+")")
 	cmd.RunE = e.offline(func(ctx context.Context, _ []string) error { return t.recover(ctx) })
 	return cmd
 }

@@ -54,7 +54,8 @@ func TestThirtyNights(t *testing.T) {
 		"has a run that is killed": func() { m.partctl(-1, nil, m.runWith("--every", "20s", "--then", "kill -9 $PPID")...) },
 		"has a run without --then": func() { m.partctl(0, nil, m.runWith("--every", "24h")...) },
 	}
-	nights := slices.Repeat(slices.Concat(slices.Sorted(maps.Keys(faults)), slices.Sorted(maps.Keys(runs)), []string{"works", "works", "works"}), 3)
+	kinds := slices.Concat(slices.Sorted(maps.Keys(faults)), slices.Sorted(maps.Keys(runs)), []string{"works", "works", "works"})
+	nights := slices.Repeat(kinds, 3)
 	m.rnd.Shuffle(len(nights)-1, func(i, j int) { nights[i], nights[j] = nights[j], nights[i] })
 	failures := 0
 	for i, night := range nights {

@@ -16,7 +16,8 @@ func (s *site) wantNight(failed bool, last, offSite int) {
 	s.T.Helper()
 	s.AwaitStatus(1, fmt.Sprintf("failed is %t, with backup %d and copy %d", failed, last, offSite), func(status admin.Status) bool {
 		b := status.LastBackup
-		return reports(status, admin.ReasonBackupFailed) == failed && b != nil && b.Number == last && b.OffSite != nil && b.OffSite.Number == offSite
+		return reports(status, admin.ReasonBackupFailed) == failed &&
+			b != nil && b.Number == last && b.OffSite != nil && b.OffSite.Number == offSite
 	})
 }
 

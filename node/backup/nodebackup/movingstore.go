@@ -27,7 +27,8 @@ type chunkSource interface {
 // movingStore reads a chunk store in which a backup run may move chunks, because a lock does not reach every machine.
 // It is safe for concurrent use. See "Readers" in DESIGN.md.
 type movingStore struct {
-	path string
+	path  string
+	first string // the version of the files before the store was first opened
 
 	mu      sync.RWMutex
 	disk    *chunkstore.Disk
@@ -40,7 +41,7 @@ type withoutLocks struct{ vfs.OS }
 func (withoutLocks) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
 func openMoving(path string) (*movingStore, error) {
-	s := &movingStore{path: path}
+	s := &movingStore{path: path, first: chunkstore.Arrangement(path)}
 	return s, s.open()
 }
 
@@ -63,6 +64,9 @@ func (s *movingStore) open() (err error) {
 	}
 	return err
 }
+
+// changed reports whether a backup run has been at work since the store was first opened.
+func (s *movingStore) changed() bool { return chunkstore.Arrangement(s.path) != s.first }
 
 // use calls read with the open store. If that fails and chunks may have moved, it opens the store again and repeats the call.
 func (s *movingStore) use(read func(*chunkstore.Disk) error) error {

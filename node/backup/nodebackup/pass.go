@@ -111,7 +111,7 @@ func (d *Dir) pass(ctx context.Context, m *Manifest, work func(batch) error, reb
 		err = flush()
 	}
 	if err == nil && d.shared != nil && damage.MissingChunks+damage.LostParts > 0 {
-		err = d.checkNotPruned(m.Number)
+		err = d.checkUndisturbed(m.Number)
 	}
 	if failed := d.readFailure(); failed != nil {
 		damage.ReadError = failed.Error()

@@ -180,6 +180,7 @@ func (d *Dir) sweepStore(ctx context.Context, drive *chunkstore.Disk, kept []*Ma
 		drive.Compact()
 	} else {
 		drive.Settle()
+		drive.Shrink()
 	}
 	return nil
 }

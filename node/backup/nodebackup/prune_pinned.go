@@ -101,7 +101,7 @@ func (d *Dir) finishRemovals() error {
 }
 
 // checkNoReader returns an error if a command on another machine may be reading data. Freeing space can move
-// the data that stays, and that command would no longer find it. An extraction would.
+// the data that stays, and that command would have to start again if it missed some.
 func (d *Dir) checkNoReader() error {
 	pins, err := d.Pins()
 	for _, p := range pins {

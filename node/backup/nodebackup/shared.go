@@ -75,3 +75,11 @@ func (d *Dir) checkNotPruned(number int) error {
 	}
 	return nil
 }
+
+// checkUndisturbed returns an error if what seems to be missing from a backup may only have been moved or deleted meanwhile.
+func (d *Dir) checkUndisturbed(number int) error {
+	if err := d.checkNotPruned(number); err != nil || !d.shared.chunks.changed() && !d.shared.parts.changed() {
+		return err
+	}
+	return fmt.Errorf("a backup run changed %s while it was being read, and some data was not found; repeat the command", d.path)
+}

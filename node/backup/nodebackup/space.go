@@ -198,6 +198,9 @@ func (b *creation) deleteLeftovers(ctx context.Context, forNew bool) error {
 
 // giveUp deletes what a backup that does not fit has copied, and explains err.
 func (b *creation) giveUp(ctx context.Context, err error) error {
+	if errors.Is(err, errBeingRead) {
+		return fmt.Errorf("%s is full; run the backup again when the restore from it has ended: %w", b.path, err)
+	}
 	short, _ := b.shortage(ctx) // it only adds detail
 	advice := "free some space or use a larger drive"
 	if numbers, _ := b.Numbers(); len(numbers) > 1 && b.marker.Keep > 2 && !b.noneIntact {

@@ -76,7 +76,8 @@ func Backup(b *admin.Backup, problem string) admin.Check {
 	case b == nil:
 		return newCheck("backups", true, "no registry backups are scheduled on this node; unless it is still starting, backup_dir is off", "")
 	}
-	return newCheck("backups", !b.Old, "registry backups in "+b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
+	return newCheck("backups", !b.Old, "registry backups in "+b.Dir+": "+b.String(),
+		"check that backup_dir is mounted, writable and has free space")
 }
 
 // Keys checks that a node lacks no key-encryption key. missing holds the IDs of the keys that it lacks.

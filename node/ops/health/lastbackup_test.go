@@ -12,13 +12,13 @@ func TestTheAgeOfTheLastBackup(t *testing.T) {
 		return &admin.LastBackup{Number: 3, Dir: "/backup", AgeSeconds: seconds}
 	}
 	for want, backup := range map[string]*admin.LastBackup{
-		"":              nil,
-		"none recorded": {},
-		"less than a minute ago (backup 3 in /backup)":                         aged(-5),
-		"119 minutes ago (backup 3 in /backup)":                                aged(7199),
-		"47 hours ago (backup 3 in /backup)":                                   aged(47.9 * 3600),
-		"400 days ago (backup 3 in /backup)":                                   aged(400 * 86400),
-		"age unknown, because its date is in the future (backup 3 in /backup)": aged(-86400),
+		"": nil,
+		"none recorded; this cluster has never reported a backup of its objects": {},
+		"less than a minute ago (backup 3 in /backup)":                           aged(-5),
+		"119 minutes ago (backup 3 in /backup)":                                  aged(7199),
+		"47 hours ago (backup 3 in /backup)":                                     aged(47.9 * 3600),
+		"400 days ago (backup 3 in /backup)":                                     aged(400 * 86400),
+		"age unknown, because its date is in the future (backup 3 in /backup)":   aged(-86400),
 	} {
 		if got := backup.Describe(); got != want {
 			t.Errorf("got %q, want %q", got, want)
