@@ -123,13 +123,14 @@ func (r *round) space() (vfs.Space, error) {
 // fits reports whether there is enough free space to copy the given number of 4 KiB units.
 //
 // The reserve (DiskConfig.ReserveBytes) is free space that new chunks may not use. Compaction may use it only on
-// file systems where punching holes does not free space. Even on those, compaction leaves some space free, for two
+// file systems where punching holes does not free space, and for Shrink. Even then, it leaves some space free, for two
 // reasons. The registry and deletes need space too. And if a sync fails for lack of space, the drive permanently
 // stops accepting writes.
-func (d *Disk) fits(units int64, space vfs.Space) bool {
+func (r *round) fits(units int64, space vfs.Space) bool {
+	d := r.disk
 	keep := max(min(space.Free, d.reserve())/4, minSegmentBytes/4)
 	switch {
-	case d.can.holesFree:
+	case d.can.holesFree && r.shrinks == 0:
 		keep = max(keep, d.reserve())
 	case d.compactor.pause > 0:
 		keep = max(keep, d.reserve()/4)
@@ -179,7 +180,7 @@ func (r *round) worthwhile(c candidate, space vfs.Space) bool {
 	d.mu.RLock()
 	due, units := c.live > 0 && (c.merge || c.sparse(r.share)), c.copyUnits()
 	d.mu.RUnlock()
-	if due && !d.fits(units, space) {
+	if due && !r.fits(units, space) {
 		r.unfinished = true
 		return false
 	}
