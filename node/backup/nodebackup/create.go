@@ -203,6 +203,7 @@ func (b *creation) run(ctx context.Context) (err error) {
 		}
 	}
 	b.verifyAfterPrune(ctx)
+	b.checkCopyFits()
 	return nil
 }
 

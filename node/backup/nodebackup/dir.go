@@ -270,8 +270,10 @@ func (d *Dir) numbered(number int, suffix string) string {
 }
 
 // Numbers returns the backups in the directory, oldest first. A backup exists while its manifest or the copy does.
+// After Lock, it leaves out those that another machine has added since, because the open stores lack their data.
 func (d *Dir) Numbers() ([]int, error) {
-	return d.numbersWith(manifestSuffix, manifestSuffix+copySuffix)
+	numbers, err := d.numbersWith(manifestSuffix, manifestSuffix+copySuffix)
+	return slices.DeleteFunc(numbers, func(n int) bool { return d.shared != nil && n > d.shared.newest }), err
 }
 
 func (d *Dir) numbersWith(suffixes ...string) (numbers []int, _ error) {

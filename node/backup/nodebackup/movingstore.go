@@ -2,16 +2,23 @@ package nodebackup
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// reopenAttempts limits the tries to open a store, or to read a block, while a backup changes the store.
-const reopenAttempts = 8
+const (
+	// reopenAttempts limits the tries to open a store, or to read a block, while a backup changes the store.
+	reopenAttempts = 8
+	// reopenPause follows an attempt to open the store that failed, so that a mount forgets the sizes that it has cached.
+	reopenPause = 400 * time.Millisecond
+)
 
 // chunkSource reads a chunk store of the directory.
 type chunkSource interface {
@@ -58,11 +65,12 @@ func (s *movingStore) open() (err error) {
 			}
 			s.disk, s.version, s.partial = disk, version, changed
 		}
-		if err == nil || !changed {
-			break
+		if err == nil || !changed && !errors.Is(err, chunkstore.ErrCorrupt) { // a file that was cut meanwhile ends early
+			return err
 		}
+		time.Sleep(reopenPause)
 	}
-	return err
+	return fmt.Errorf("%w; if a backup is running on another machine, repeat the command after it", err)
 }
 
 // changed reports whether a backup run has been at work since the store was first opened.

@@ -77,9 +77,6 @@ func (b *creation) prune(ctx context.Context) (inventory, error) {
 	if slices.Contains(all.unread, b.manifest.Number) {
 		return all, b.checkAllRead(all)
 	}
-	if err := b.checkNoReader(); err != nil { // deleting backups would free nothing
-		return all, err
-	}
 	old := b.exceptNeededByRestore(b.exceptForeign(all.beyond(b.marker.Keep), all), all)
 	old = append(old, b.expiredUnread(all)...)
 	if err := b.remove(old); err != nil {
@@ -130,7 +127,7 @@ func (b *creation) withNew(others []*Manifest) []*Manifest {
 
 // sweep deletes whatever the backups do not need. With forNew, the new one counts too.
 func (b *creation) sweep(ctx context.Context, all inventory, forNew bool) error {
-	if err := cmp.Or(b.checkNoReader(), b.checkAllRead(all)); err != nil {
+	if err := b.checkAllRead(all); err != nil {
 		return err
 	}
 	if len(all.damaged) > 0 { // nothing says what it needs, and the fault may pass

@@ -43,9 +43,6 @@ func (b *creation) pruneEarly(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := b.checkNoReader(); err != nil {
-		return err
-	}
 	b.unpinExtractions(func(p Pin) bool { return slices.Contains(old, p.Backup) })
 	if err := b.remove(old); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/internal/vfs"
@@ -15,10 +14,8 @@ import (
 // withdrawnSuffix replaces manifestSuffix while pruning looks for a pin that has arrived at the last moment.
 const withdrawnSuffix = ".gone"
 
-// longestRead is how long the pin of a command keeps data from being moved, in case that command was killed.
+// longestRead is how long the pin of an extraction lasts, in case that command was killed.
 const longestRead = 7 * 24 * time.Hour
-
-var errBeingRead = errors.New("no space can be freed while a restore may be reading")
 
 func (p Pin) isOld() bool { return !p.Since.IsZero() && time.Since(p.Since).Abs() >= longestRead }
 
@@ -98,18 +95,6 @@ func (d *Dir) finishRemovals() error {
 		}
 	}
 	return nil
-}
-
-// checkNoReader returns an error if a command on another machine may be reading data. Freeing space can move
-// the data that stays, and that command would have to start again if it missed some.
-func (d *Dir) checkNoReader() error {
-	pins, err := d.Pins()
-	for _, p := range pins {
-		if !p.isOld() && !p.ofExtraction() && !strings.HasPrefix(p.owner, clusterOwner) {
-			return fmt.Errorf("%w backup %d", errBeingRead, p.Backup)
-		}
-	}
-	return err
 }
 
 // explainPins adds the pins to the error of a backup that does not fit.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -15,6 +16,7 @@ import (
 type sharedStores struct {
 	chunks, parts *movingStore
 	lock          io.Closer
+	newest        int // the last backup that existed before they were opened
 }
 
 // LockForReading keeps backup runs out of the directory at path, as far as locks reach, but not other readers.
@@ -30,6 +32,10 @@ func (d *Dir) Lock() error {
 	if err != nil {
 		return err
 	}
+	numbers, err := d.Numbers()
+	if err != nil {
+		return errors.Join(err, lock.Close())
+	}
 	chunks, err := openMoving(d.file(chunksName))
 	if err != nil {
 		return errors.Join(err, lock.Close())
@@ -38,7 +44,7 @@ func (d *Dir) Lock() error {
 	if err != nil {
 		return errors.Join(err, chunks.Close(), lock.Close())
 	}
-	d.shared = &sharedStores{chunks, parts, lock}
+	d.shared = &sharedStores{chunks, parts, lock, slices.Max(append(numbers, 0))}
 	return nil
 }
 

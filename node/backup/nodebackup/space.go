@@ -34,11 +34,8 @@ func (d *Dir) reserve() int64 {
 	return min(max(4<<20, space.Capacity/100), 256<<20)
 }
 
-// segmentBytes keeps the files of a small drive short enough to be compacted when it is nearly full.
-func (d *Dir) segmentBytes() int64 {
-	space, _ := vfs.OS{}.Space(d.path) // the chunk store reports that error
-	return min(max(space.Capacity/64&^(1<<20-1), 16<<20), 256<<20)
-}
+// segmentBytes keeps the files short enough to be compacted in the reserve of a full drive.
+func (d *Dir) segmentBytes() int64 { return min(max(d.reserve()/2&^(1<<20-1), 1<<20), 256<<20) }
 
 // CopyBytes returns the space that a copy of the directory needs if it fills the holes in its files.
 func (d *Dir) CopyBytes() (bytes int64) {
@@ -198,9 +195,6 @@ func (b *creation) deleteLeftovers(ctx context.Context, forNew bool) error {
 
 // giveUp deletes what a backup that does not fit has copied, and explains err.
 func (b *creation) giveUp(ctx context.Context, err error) error {
-	if errors.Is(err, errBeingRead) {
-		return fmt.Errorf("%s is full; run the backup again when the restore from it has ended: %w", b.path, err)
-	}
 	short, _ := b.shortage(ctx) // it only adds detail
 	advice := "free some space or use a larger drive"
 	if numbers, _ := b.Numbers(); len(numbers) > 1 && b.marker.Keep > 2 && !b.noneIntact {
@@ -227,4 +221,13 @@ func (b *creation) giveUp(ctx context.Context, err error) error {
 		return fmt.Errorf("%w. What this run copied was not deleted: %w", err, failed)
 	}
 	return err
+}
+
+// checkCopyFits warns if the drive is too full to be compacted, such as one with the long files of an earlier release.
+func (b *creation) checkCopyFits() {
+	space, err := vfs.OS{}.Space(b.path)
+	if needed := b.CopyBytes(); err == nil && space.FileSystem.HolesFreeSpace() && space.Capacity > 0 && needed > space.Capacity {
+		b.warn("a copy of %s needs %s, which is more than its drive holds; free some space, so that the next run can shorten its files",
+			b.path, units.FormatBytes(needed))
+	}
 }

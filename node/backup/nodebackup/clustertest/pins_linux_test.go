@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,12 +40,11 @@ func TestPinsOnAFullOrReadOnlyDrive(t *testing.T) {
 	}
 	first.Finish()
 	second := pin(2)
-	if b, err := s.try(s.Admin(1), options{}); err == nil || !strings.Contains(err.Error(), "reading backup 2") || len(b.Deleted) > 0 {
-		t.Fatalf("a backup that must free space during a restore deletes %v, and ends with %v", b.Deleted, err)
+	s.write("1.pin-extract-running", nil)
+	if b := s.backUp(s.Admin(1), options{}); !slices.Equal(b.Deleted, []int{1}) || len(s.lostKeys(2)) > 0 {
+		t.Fatalf("a backup that must free space during the restore of another deletes %v", b.Deleted)
 	}
 	second.Finish()
-	s.write("1.pin-extract-running", nil)
-	s.backUp(s.Admin(1), options{})
 
 	s.Must(syscall.Mount("", drive, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	if warning := pin(3).Warning; !strings.Contains(warning, "could not be pinned") {

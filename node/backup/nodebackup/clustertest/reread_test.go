@@ -115,16 +115,16 @@ func staysWhilePinned(t *testing.T, s *site) {
 	s.wantOnlyCurrentData()
 }
 
-func allStayDuringARestore(t *testing.T, s *site) {
+func prunesBesideAKilledRestore(t *testing.T, s *site) {
 	s.backUp(s.Admin(1), options{})
 	s.backUp(s.Admin(1), options{})
 	s.write("2.pin-restore-elsewhere", nil)
 	s.write("1.pin-extract-killed", []byte(`{"since":"2020-01-01T00:00:00Z"}`))
-	if b := s.backUp(s.Admin(1), options{Keep: 1}); len(b.Deleted) > 0 {
+	if b := s.backUp(s.Admin(1), options{Keep: 1}); fmt.Sprint(b.Deleted) != "[1]" {
 		t.Errorf("during the restore: %+v", b)
 	}
 	s.Must(os.Remove(filepath.Join(s.dir, "2.pin-restore-elsewhere")))
-	if b := s.backUp(s.Admin(1), options{}); fmt.Sprint(b.Deleted) != "[1 2 3]" {
+	if b := s.backUp(s.Admin(1), options{}); fmt.Sprint(b.Deleted) != "[2 3]" {
 		t.Errorf("after the restore: %+v", b)
 	}
 }
@@ -187,5 +187,31 @@ func endsItsHoldEarly(t *testing.T, s *site) {
 	}})
 	if err != nil {
 		t.Errorf("freeing garbage while the backup prunes: %v", err)
+	}
+}
+
+// readsBesideAnotherMachine replaces the lock files, so that the reader's lock does not reach the backup runs.
+func readsBesideAnotherMachine(t *testing.T, s *site) {
+	s.put(slices.Repeat([]int{300_000}, 8)...)
+	s.backUp(s.Admin(1), options{Keep: 2})
+	s.put(slices.Repeat([]int{300_000}, 6)...) // most of the first backup's data is now its own
+	s.backUp(s.Admin(1), options{})
+	d, err := nodebackup.Open(s.dir)
+	s.Must(err)
+	s.Must(d.Lock())
+	defer d.Close()
+	pruned, err := d.Manifest(1)
+	s.Must(err)
+	s.Must(os.Remove(filepath.Join(s.dir, "chunks", "lock")))
+	s.put(100)
+	s.backUp(s.Admin(1), options{})
+
+	m, err := d.Manifest(0)
+	s.Must(err)
+	if damage, err := d.Verify(t.Context(), m, noProgress); m.Number != 2 || err != nil || damage.MissingChunks+damage.LostParts > 0 {
+		t.Errorf("backup %d, whose data was moved: %+v, %v", m.Number, damage, err)
+	}
+	if damage, err := d.Verify(t.Context(), pruned, noProgress); err == nil {
+		t.Errorf("the backup that was deleted: %+v", damage)
 	}
 }
