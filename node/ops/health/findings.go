@@ -919,10 +919,11 @@ var findings = []finding{
 	},
 	{
 		code: admin.ReasonBackupDamaged, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 5 * time.Minute,
-		means: "the last backup run knew of damage in backups that it has kept, and could not repair it",
+		means: "the last backup run into a directory knew of damage in backups that it has kept, and could not repair it",
 		risk:  "a restore from one of those backups fails, or lacks objects",
 		do: "check the backup drive. `partctl backup verify DIR --backup NUMBER` lists the objects. " +
-			"The finding ends with the first run after those backups have expired or you have deleted them",
+			"The finding ends with the first run into that directory after those backups have expired or you have deleted them. " +
+			"If you have given the directory up, run `partctl backup schedule` with the new one, or with `--off`",
 		found: backupDamaged,
 	},
 	{

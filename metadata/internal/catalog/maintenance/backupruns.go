@@ -110,7 +110,7 @@ func (x *ReportBackupRun) Apply(m *objects.Machine) (txn.Result, error) {
 			return txn.Result{}, err
 		}
 		if x.Run.Stage == RunEnded {
-			runs.noteResult(x.Run, s.Directory, x.Now)
+			runs.noteResult(x.Run, x.Now)
 		}
 		if scheduled && runs.follow(x.Run, s.Directory, x.Now) {
 			return txn.Result{}, beginInterval(m, s, runs, x.Now)
@@ -120,13 +120,12 @@ func (x *ReportBackupRun) Apply(m *objects.Machine) (txn.Result, error) {
 }
 
 // noteResult records what a run has found, whether or not it was scheduled.
-func (r *BackupRuns) noteResult(run BackupRun, scheduledDir string, now time.Time) {
+func (r *BackupRuns) noteResult(run BackupRun, now time.Time) {
 	b := run.Backup
 	if run.Complete && run.Copied && (!r.Copy.Instant.After(b.Instant) || r.Copy.Instant.After(now)) {
 		r.Copy = b
 	}
-	watchesOther := r.Damage.Directory == scheduledDir && b.Directory != scheduledDir && len(r.Damage.Numbers) > 0
-	if b.Number > 0 && !watchesOther {
+	if b.Number > 0 && (len(run.Damaged) > 0 || b.Directory == r.Damage.Directory) { // drives may take turns
 		r.Damage = BackupDamage{b.Directory, run.Damaged}
 	}
 }
@@ -138,6 +137,9 @@ func (r *BackupRuns) follow(run BackupRun, dir string, now time.Time) (satisfies
 	case run.Stage == RunsPlanned:
 		if r.OffSite = run.OffSite; !r.OffSite {
 			r.WithoutCopy = time.Time{}
+		}
+		if r.Damage.Directory != dir {
+			r.Damage = BackupDamage{}
 		}
 		return false
 	case run.Began.IsZero():
@@ -167,13 +169,13 @@ func beginInterval(m *objects.Machine, s BackupSchedule, runs BackupRuns, now ti
 	return m.Put(backupRunsKey(), runs.Code)
 }
 
-// forgetRuns keeps only what does not belong to a schedule.
+// forgetRuns keeps only the last off-site copy. The next run reports any damage again.
 func forgetRuns(m *objects.Machine) error {
 	var runs BackupRuns
 	if found, err := m.Get(backupRunsKey(), runs.Code); err != nil || !found {
 		return err
 	}
-	return m.Put(backupRunsKey(), (&BackupRuns{Copy: runs.Copy, Damage: runs.Damage}).Code)
+	return m.Put(backupRunsKey(), (&BackupRuns{Copy: runs.Copy}).Code)
 }
 
 // ReportBackupRun records a report. It truncates the directory and the list of damaged backups, and needs cluster version 12.
