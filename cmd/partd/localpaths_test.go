@@ -14,9 +14,14 @@ func TestEveryLocalPathRefusesAURL(t *testing.T) {
 		run(t.Context(), args, stdio{out: &said, err: &said}, nil)
 		return said.String()
 	}
-	skip := []string{"server DIR"} // it becomes a setting, and those are checked with their files and variables
-	for _, s := range settings {
+	skip := []string{"server DIR"} // MinIO's command line has its own message for a URL
+	for _, s := range settings {   // a node that exists must start with any value
 		skip = append(skip, "--"+flagName(s.key), "--"+flagName(s.alias))
+	}
+	for _, args := range [][]string{{"server", "nas:/x"}, {"repair", "--data-dir", "nas:/x"}, {"recover", "--data-dir", "s3://x"}} {
+		if said := say(args); !strings.Contains(said, "looks like a host or a URL") {
+			t.Errorf("%q: %s", args, said)
+		}
 	}
 	if checked := testcli.PathsAreLocal(t, newRoot(stdio{}, nil), say, skip...); checked < 5 {
 		t.Errorf("only %d paths were found", checked)

@@ -79,6 +79,9 @@ func serveAsMinIO(cmd *cobra.Command, args miniocompat.Arguments, environ []stri
 	if err != nil {
 		return err
 	}
+	if err := checkDataDirIsLocal(server.Settings["data_dir"]); err != nil {
+		return fmt.Errorf("%w: %w", errUsage, err)
+	}
 	applyMinIOSettings(values, server)
 	c, err := build(values)
 	if err == nil {

@@ -71,7 +71,18 @@ func (v *value) interpret(home string) (err error) {
 		}
 		v.text = strings.Join(paths, ",")
 	}
+	if err == nil && v.key == "data_dir" {
+		return checkDataDirIsLocal(v.text)
+	}
 	return err
+}
+
+// checkDataDirIsLocal lets an existing node keep its directory, whatever that is called.
+func checkDataDirIsLocal(dir string) error {
+	if isRemote(dir) && !exists(dir) {
+		return fmt.Errorf("data_dir: %w", cliflag.ErrNotLocal)
+	}
+	return nil
 }
 
 func (v *value) expandHome(path, home string) (string, error) {

@@ -45,7 +45,10 @@ func CheckLocal(path string) error {
 // The words by which help names a local path: as the value of a flag, and as an argument in the usage line.
 var (
 	pathValues    = []string{"path", "file", "directory", "directories", "binary"}
-	pathArguments = []string{"DIR", "DIRECTORY", "NEW_DIR", "FILE", "FILE.json", "A.json", "B.json", "ARCHIVE|DIRECTORY", "CHECKOUT"}
+	pathArguments = []string{
+		"DIR", "DIRECTORY", "NEW_DIR", "FILE", "FILE.json", "A.json", "B.json", "ARCHIVE|DIRECTORY", "CHECKOUT",
+		"DRIVE|SEGMENT", "MOUNTPOINT",
+	}
 )
 
 // checkPathArguments makes cmd refuse a URL or host:path for each argument that its usage line names as a local path.
