@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,6 +45,7 @@ func (e *env) unattended(cmd *cobra.Command, o *nodebackup.CreateOptions, result
 		if cmd.Flags().Changed("mount") && !filepath.IsAbs(o.Mount) {
 			return fmt.Errorf("%w: --mount must be an absolute path", errUsage)
 		}
+		r.then = strings.TrimSpace(r.then) // a blank command copies nothing
 		if err := checkKeep(cmd, o.Keep); err != nil {
 			return err
 		}
@@ -85,7 +87,7 @@ func (r *backupRun) runScheduled(cmd *cobra.Command, c *admin.Client, dir string
 	if err != nil {
 		return err
 	}
-	r.warnOfOtherSchedule(ctx, c, expected)
+	r.warnOfSchedule(ctx, c, expected)
 	run := admin.BackupRun{Stage: admin.BackupRunning, Began: time.Now(), OffSite: r.then != ""}
 	unrecorded := tell(ctx, c, admin.ExpectBackups, expected)
 	if unrecorded == nil {
@@ -112,14 +114,20 @@ func (r *backupRun) warnUnrecorded(result, unrecorded error) {
 	}
 }
 
-func (r *backupRun) warnOfOtherSchedule(ctx context.Context, c *admin.Client, next admin.ExpectedBackups) {
+// warnOfSchedule says where this run differs from what the cluster expects.
+func (r *backupRun) warnOfSchedule(ctx context.Context, c *admin.Client, next admin.ExpectedBackups) {
 	ctx, cancel := context.WithTimeout(ctx, expectTimeout)
 	defer cancel()
 	s, err := c.Status(ctx)
-	if err != nil || r.output == formJSON || s.BackupSchedule == nil || s.BackupSchedule.Directory == next.Directory {
+	if err != nil || r.output == formJSON || s.BackupSchedule == nil {
 		return
 	}
-	fmt.Fprintf(r.err, "Warning: a cluster has one schedule, so health no longer watches the backup %s.\n", s.BackupSchedule.Describe())
+	if s.BackupSchedule.Directory != next.Directory {
+		fmt.Fprintf(r.err, "Warning: a cluster has one schedule, so health no longer watches the backup %s.\n", s.BackupSchedule.Describe())
+	}
+	if s.BackupSchedule.OffSite && r.then == "" {
+		fmt.Fprintln(r.err, "Warning: the schedule expects an off-site copy, so health reports this run without --then as failed.")
+	}
 }
 
 // failure describes a run that has ended with err, or returns "" if its backup has everything.
@@ -167,8 +175,18 @@ func (r *backupRun) runThen(ctx context.Context, dir string) error {
 		cancelAsGroup(then)
 		then.WaitDelay = thenExitTime
 	}
-	if err := then.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+	if err := runAttached(then); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return cmp.Or(context.Cause(ctx), err)
+	}
+	return checkStillNewest(dir, r.result.Number)
+}
+
+// checkStillNewest finds a run that the lock has not reached. It ignores errors, because the command may have moved dir.
+func checkStillNewest(dir string, number int) error {
+	if d, err := nodebackup.Open(dir); err == nil {
+		if numbers, _ := d.Numbers(); slices.Max(append(numbers, 0)) > number {
+			return errors.New("another backup run changed the directory meanwhile, so the copy may be inconsistent")
+		}
 	}
 	return nil
 }

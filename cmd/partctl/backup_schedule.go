@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,7 @@ func (s *backupScheduler) changes(args []string) bool {
 }
 
 func (s *backupScheduler) checkArguments(cmd *cobra.Command, args []string) error {
+	s.then = strings.TrimSpace(s.then)
 	switch {
 	case !s.changes(args):
 		return nil
@@ -181,12 +183,11 @@ func (s *backupScheduler) expectOnly(ctx context.Context, c *admin.Client, curre
 	if err := tell(ctx, c, admin.ExpectBackups, expected); err != nil {
 		return err
 	}
-	if s.given("then") {
-		if err := reportRun(ctx, c, admin.BackupRun{Stage: admin.BackupsPlanned}); err != nil {
-			return err
-		}
+	offSite := current != nil && current.OffSite && !s.given("then")
+	if err := reportRun(ctx, c, admin.BackupRun{Stage: admin.BackupsPlanned, OffSite: offSite}); err != nil {
+		return err
 	}
-	return s.show(shownSchedule{Schedule: &expected, OffSite: current != nil && current.OffSite && !s.given("then")}, "")
+	return s.show(shownSchedule{Schedule: &expected, OffSite: offSite}, "")
 }
 
 func (s *backupScheduler) startTimer(ctx context.Context, c *admin.Client, expected admin.ExpectedBackups) error {

@@ -41,13 +41,15 @@ func TestOnlyARunWithItsOffSiteCopyCounts(t *testing.T) {
 	run(0, "--then", fmt.Sprintf("%[1]q backup verify %[2]q && ! %[1]q backup create %[2]q", s.program, dir)) // only readers are let in
 	s.wantNight(false, 5, 5)
 
-	run(-1, "--every", "24h", "--then", "kill -9 $PPID")
+	run(-1, "--every", "24h", "--then", "sleep 1; kill -9 $PPID; sleep 1000") // the output ends only once the command is stopped
 	run(-1, "--every", "24h", "--then", "kill -9 $PPID")
 	s.wantNight(true, 7, 5)
+	run(1, "--every", "24h", "--then", fmt.Sprintf("rm %[2]q/chunks/lock && %[1]q backup create %[2]q", s.program, dir))
+	s.wantNight(true, 9, 5)
 
 	s.partctl(0, nil, "backup", "schedule", "--no-timer", "--then", "")
 	run(0, "--every", "24h")
-	s.wantNight(false, 8, 5)
+	s.wantNight(false, 10, 5)
 }
 
 func TestDamageInAKeptBackupIsAFinding(t *testing.T) {
@@ -67,6 +69,7 @@ func TestDamageInAKeptBackupIsAFinding(t *testing.T) {
 	}
 	for _, damaged := range []bool{true, false} { // the second run deletes the first backup
 		s.partctl(0, nil, "backup", "create", dir)
+		s.partctl(0, nil, "backup", "create", dir+"-other")
 		s.AwaitStatus(1, fmt.Sprint("damage is ", damaged), func(s admin.Status) bool { return reports(s, admin.ReasonBackupDamaged) == damaged })
 	}
 }

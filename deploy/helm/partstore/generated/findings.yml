@@ -513,8 +513,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The last backup run knew of damage in backups that it has kept, and could not repair it."
-          description: "Impact: a restore from one of those backups fails, or lacks objects. Fix: check the backup drive. partctl backup verify DIR --backup NUMBER lists the objects. The finding ends with the first run after those backups have expired or you have deleted them."
+          summary: "The last backup run into a directory knew of damage in backups that it has kept, and could not repair it."
+          description: "Impact: a restore from one of those backups fails, or lacks objects. Fix: check the backup drive. partctl backup verify DIR --backup NUMBER lists the objects. The finding ends with the first run into that directory after those backups have expired or you have deleted them. If you have given the directory up, run partctl backup schedule with the new one, or with --off."
           runbook: docs/reference/health-codes.md#backup_damaged
       - alert: PartstoreBackupOld
         expr: max by (job) (max_over_time(partstore_finding{code="backup_old",severity="warning"}[2m])) > 0
