@@ -32,6 +32,11 @@ func (a *Answer) Gather(length int64) {
 	if length < minGathered || length > maxGathered || a.Status != 0 || a.method == http.MethodHead {
 		return
 	}
+	// Only net/http's own writer for HTTP/1 can be hijacked. Any other, such as that of a request which the console makes
+	// while it sends a ZIP, does not pass this response on unchanged.
+	if _, ownsConnection := a.ResponseWriter.(http.Hijacker); !ownsConnection {
+		return
+	}
 	if c, ok := a.ctx.Value(framedKey{}).(*framedConn); ok {
 		c.gathered, c.gatherUpTo = gatherBuffers.Get().(*gatherBuffer)[:0], int(length)
 	}

@@ -3,6 +3,7 @@ package apitest
 import (
 	"archive/zip"
 	"bytes"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"maps"
@@ -129,4 +130,26 @@ func TestZIPFailsWhenItsKeyIsDisabled(t *testing.T) {
 		t.Errorf("download: %v; open: %v", errRead, errOpen)
 	}
 	f.want(403, f.send(f.zipRequest(plan)))
+}
+
+// The sizes lie on both sides of each threshold of the data path: gathered writes, small parts, blocks and stripes.
+func TestDownloadsOfEverySizeArriveWhole(t *testing.T) {
+	testtier.Gate(t)
+	f := start(t, 3)
+	root, want := f.root(), map[string]string{}
+	f.put(root, "files", "", "")
+	for _, threshold := range []int{4 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10, 1 << 20} {
+		for size := threshold - 1; size <= threshold+1; size++ {
+			name, content := fmt.Sprint("all/", size), make([]byte, size)
+			rand.Read(content)
+			want[name] = string(content)
+			f.put(root, "files", name, want[name])
+			if got := f.want(200, f.get(f.ticket(root, "files", name))).body; got != want[name] {
+				t.Errorf("the download of %d bytes differs", size)
+			}
+		}
+	}
+	if got := f.unzip(f.post(root, "zip", fields{"bucket": "files", "folders": []string{"all/"}})); !maps.Equal(got, want) {
+		t.Error("the files in the ZIP differ")
+	}
 }
