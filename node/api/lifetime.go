@@ -41,6 +41,23 @@ func GuardWrites(ctx context.Context, j *object.Judge, reauthorize func(context.
 // listingMemory is for building a page of 1,000 typical entries.
 const listingMemory = 1 << 20
 
+// PlainPage makes a query keep only what a plain listing shows. Its page still has 1,000 entries with the longest keys.
+func PlainPage(q metadata.ListQuery) metadata.ListQuery {
+	q.OnlyHeader, q.MaxBytes = object.IsListed, listingMemory*3/2
+	return q
+}
+
+// DetailedPage makes the page of a query end before its metadata outgrows the memory of a listing.
+func DetailedPage(q metadata.ListQuery) metadata.ListQuery {
+	q.MaxBytes = listingMemory * 3 / 2
+	return q
+}
+
+// ReserveBucketList is ReserveListing for a list of buckets.
+func ReserveBucketList(ctx context.Context, body *front.Body, memory *shares.Pool) error {
+	return body.Reserve(ctx, memory, listingMemory)
+}
+
 // ReserveListing waits for memory before a listing is built, or each request in the queue would hold a
 // page. It does nothing for other actions.
 func ReserveListing(ctx context.Context, action policy.Action, body *front.Body, memory *shares.Pool) error {

@@ -113,3 +113,8 @@ func (a Attributes) checkKey(k *CustomerKey, kind error) error {
 	}
 	return nil
 }
+
+// IsListed reports whether a plain listing of either API needs the attribute.
+func IsListed(name string) bool {
+	return name == "content-type" || name == classAttribute || name == algorithmAttribute
+}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/api"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -54,7 +55,7 @@ func (c *call) listObjects(ctx context.Context) error {
 		Marker:    c.query.get("marker"),
 		Limit:     limit,
 	}
-	page, err := c.Registry.Objects(ctx, c.bucket.Name, q)
+	page, err := c.Registry.Objects(ctx, c.bucket.Name, api.PlainPage(q))
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/api"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -103,7 +104,7 @@ func (c *call) listUploads(ctx context.Context) error {
 	if _, err := layout.ParseUploadID(afterID); afterID != "" && err != nil {
 		return object.Refuse(object.ErrInvalid, "The parameter upload_id_marker is not an upload ID")
 	}
-	page, err := c.Registry.Uploads(ctx, c.bucket.Name, q, afterID)
+	page, err := c.Registry.Uploads(ctx, c.bucket.Name, api.PlainPage(q), afterID)
 	if err != nil {
 		return err
 	}

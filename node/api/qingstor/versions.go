@@ -122,6 +122,7 @@ func (c *call) listVersions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	q.ListQuery = api.PlainPage(q.ListQuery)
 	page, err := c.Objects.ListVersions(ctx, c.bucket.Name, q)
 	if err != nil {
 		return err

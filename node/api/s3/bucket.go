@@ -54,6 +54,9 @@ func (c *call) listBuckets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := api.ReserveBucketList(ctx, c.body.Body, c.Memory); err != nil {
+		return err
+	}
 	list := bucketList{Owner: userOf(c.caller.Owner), Buckets: []bucketItem{}, Prefix: c.query["prefix"]}
 	named := func(name string) bool { return strings.HasPrefix(name, list.Prefix) && name > after }
 	buckets, count, err := c.authorizer.Buckets(ctx, c.subject(), metadata.BucketQuery{Named: named, Limit: most})

@@ -14,6 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/api"
 	"github.com/partstore/partstore/node/auth/policy"
 	"github.com/partstore/partstore/node/object"
 )
@@ -62,11 +63,11 @@ func (c *call) objectPage(ctx context.Context, q metadata.ListQuery) (page metad
 		return page, nil, err
 	}
 	if !wanted {
-		page, err = c.Registry.Objects(ctx, c.bucket.Name, q)
+		page, err = c.Registry.Objects(ctx, c.bucket.Name, api.PlainPage(q))
 		return page, nil, err
 	}
 	details, err := c.readDetails(ctx, func() (_ []metadata.ListedVersion, err error) {
-		page, err = c.Registry.Objects(ctx, c.bucket.Name, q)
+		page, err = c.Registry.Objects(ctx, c.bucket.Name, api.DetailedPage(q))
 		versions := make([]metadata.ListedVersion, len(page.Objects))
 		for i, o := range page.Objects {
 			versions[i] = metadata.ListedVersion{Object: o, Latest: true}
@@ -87,9 +88,11 @@ func (c *call) versionPage(ctx context.Context, q metadata.VersionQuery) (page m
 		return page, nil, err
 	}
 	if !wanted {
+		q.ListQuery = api.PlainPage(q.ListQuery)
 		page, err = c.Objects.ListVersions(ctx, c.bucket.Name, q)
 		return page, nil, err
 	}
+	q.ListQuery = api.DetailedPage(q.ListQuery)
 	details, err := c.readDetails(ctx, func() (_ []metadata.ListedVersion, err error) {
 		page, err = c.Objects.ListVersions(ctx, c.bucket.Name, q)
 		return page.Versions, err

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/signature"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/api"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -120,7 +121,7 @@ func (c *call) listUploads(ctx context.Context) error {
 	if q.Limit == 0 {
 		return c.xml(list)
 	}
-	page, err := c.Registry.Uploads(ctx, c.bucket.Name, q, after)
+	page, err := c.Registry.Uploads(ctx, c.bucket.Name, api.PlainPage(q), after)
 	if err != nil {
 		return err
 	}

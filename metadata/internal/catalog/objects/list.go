@@ -22,6 +22,11 @@ type ListQuery struct {
 	Delimiter string
 	Marker    string // start after this key; if the key falls under a common prefix, start after all keys with that prefix
 	Limit     int
+
+	// MaxBytes, if set, ends a page with the entry at which its keys, headers and tags take that much memory.
+	MaxBytes int
+	// OnlyHeader, if set, selects the headers that the entries keep. They then have no tags either.
+	OnlyHeader func(name string) bool
 }
 
 // ObjectPage is one page of a listing, in byte order of keys and prefixes.
@@ -49,9 +54,9 @@ type listing struct {
 	after  []byte                                 // the row key at which the page starts; nil for the beginning
 }
 
-// walk reads one page. It passes the value of each listed row to the callback, and returns the common prefixes. If
-// more results follow the page, `next` is the last object key or common prefix of the page.
-func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) error) (prefixes []string, next string, err error) {
+// walk reads one page. It passes the value of each listed row to the callback, which returns the memory that it keeps.
+// walk returns the common prefixes. If more results follow the page, `next` is the last object key or common prefix of the page.
+func (l listing) walk(rows pebble.Reader, q ListQuery, row func([]byte) (int, error)) (prefixes []string, next string, err error) {
 	first := l.encode(bytes.Clone(l.base), q.Prefix)
 	upper := txn.Successor(first)
 	it, err := rows.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: upper})
@@ -63,7 +68,7 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 	if l.after != nil && bytes.Compare(l.after, first) > 0 {
 		ok = it.SeekGE(l.after)
 	}
-	for count, last := 0, ""; ok; {
+	for count, held, last := 0, 0, ""; ok; {
 		key, valid := l.decode(it.Key()[len(l.base):])
 		if !valid {
 			return nil, "", codec.ErrMalformed
@@ -71,14 +76,16 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 		prefix, grouped := commonPrefix(key, q)
 		switch {
 		case grouped && prefix <= q.Marker: // the marker is this prefix or a key within it, so an earlier page has returned the prefix
-		case count == q.Limit:
+		case q.isFull(count, held):
 			return prefixes, last, nil
 		case grouped:
 			prefixes, count, last = append(prefixes, prefix), count+1, prefix
 		default:
-			if err := row(it.Value()); err != nil {
+			size, err := row(it.Value())
+			if err != nil {
 				return nil, "", err
 			}
+			held += size
 			// Pebble may hold many obsolete values for a row that is overwritten often. NextPrefix seeks past
 			// them, whereas Next steps over each one. In the name NextPrefix, "prefix" is Pebble's term and here
 			// means the whole row key. It is unrelated to the query's prefix.
@@ -131,11 +138,12 @@ func ListObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPag
 	if q.Marker != "" {
 		l.after = append(ObjectKey(bucket, q.Marker), 0) // the key right after the marker
 	}
-	page.CommonPrefixes, page.Next, err = l.walk(rows, q, func(value []byte) error {
+	page.CommonPrefixes, page.Next, err = l.walk(rows, q, func(value []byte) (int, error) {
 		var o Object
 		err := codec.Decode(value, o.Code)
+		size := q.trim(o.Key, &o.Headers, &o.Tags)
 		page.Objects = append(page.Objects, o)
-		return err
+		return size, err
 	})
 	return page, err
 }
@@ -179,15 +187,16 @@ func ListUploads(rows pebble.Reader, bucket string, q ListQuery, afterID string)
 			return page, err
 		}
 	}
-	page.CommonPrefixes, page.NextKey, err = l.walk(rows, q, func(value []byte) error {
+	page.CommonPrefixes, page.NextKey, err = l.walk(rows, q, func(value []byte) (int, error) {
 		var id layout.UploadID
 		var u UploadRow
 		if err := codec.Decode(value, func(c *codec.Coder) { c.Fixed(id[:]) }); err != nil {
-			return err
+			return 0, err
 		}
 		err := txn.Find(rows, UploadKey(id), u.Code, codec.ErrMalformed)
+		size := q.trim(u.Key, &u.Headers, &u.Tags)
 		page.Uploads = append(page.Uploads, u.Upload)
-		return err
+		return size, err
 	})
 	// Set NextID only if the page ends with an upload. Comparing the last upload's key with NextKey is enough to
 	// tell. If the page ends with a common prefix, NextKey is that prefix, and an upload with such a key would

@@ -63,11 +63,11 @@ func ListVersions(rows pebble.Reader, bucket string, q VersionQuery) (page Versi
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	ok, err := resumeVersions(rows, c, q)
-	for count := 0; ok && err == nil; {
+	for count, held := 0, 0; ok && err == nil; {
 		prefix, grouped := commonPrefix(c.Key, q.ListQuery)
 		switch {
 		case grouped && prefix <= q.Marker: // an earlier page has returned this prefix
-		case count == q.Limit:
+		case q.isFull(count, held):
 			return page, nil
 		case grouped:
 			page.CommonPrefixes = append(page.CommonPrefixes, prefix)
@@ -75,6 +75,7 @@ func ListVersions(rows pebble.Reader, bucket string, q VersionQuery) (page Versi
 		default:
 			var v VersionRow
 			v, err = c.Version()
+			held += q.trim(v.Key, &v.Headers, &v.Tags)
 			page.Versions = append(page.Versions, ListedVersion{Object: v.Object, Latest: v.Current, Superseded: v.Superseded})
 			count, page.NextKey, page.NextVersion = count+1, v.Key, v.Version()
 			ok = c.Next()

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/partstore/partstore/internal/test/testtier"
 )
 
 type listing struct {
@@ -93,4 +95,29 @@ func TestDeleteMany(t *testing.T) {
 	s.refuses(post, 400, "BadDigest")
 	body = "<Delete>" + strings.Repeat("<Object><Key>k</Key></Object>", 1001) + "</Delete>"
 	s.refuses(request{method: "POST", target: "/bucket?delete", body: body, header: withMD5(body)}, 400, "MalformedXML")
+}
+
+// A plain page keeps no metadata, so it is full. A page with details ends when those have used its memory.
+func TestListsOfObjectsWithMuchMetadata(t *testing.T) {
+	testtier.Gate(t)
+	const objects = 300
+	s := newServer(t)
+	s.must(request{method: "PUT", target: "/bucket"}, 200)
+	long := strings.Repeat("v", 3500)
+	header := []string{"X-Amz-Storage-Class: REDUCED_REDUNDANCY", "Content-Disposition: " + long, "Cache-Control: " + long}
+	for i := range objects {
+		s.must(request{method: "PUT", target: fmt.Sprintf("/bucket/%03d", i), header: header}, 200)
+	}
+	plain := s.must(request{target: "/bucket?list-type=2"}, 200)
+	if page := decode[listing](t, plain); page.KeyCount != objects || strings.Count(string(plain.body), "REDUCED_REDUNDANCY") != objects {
+		t.Errorf("a plain page has %d keys, or lacks their storage class", page.KeyCount)
+	}
+	var keys []string
+	for next, more := "", true; more; {
+		page := decode[listing](t, s.must(request{target: "/bucket?list-type=2&metadata=true&continuation-token=" + next}, 200))
+		keys, next, more = append(keys, page.names()...), page.NextToken, page.IsTruncated
+	}
+	if len(slices.Compact(keys)) != objects {
+		t.Errorf("the pages with details have %d keys", len(keys))
+	}
 }
