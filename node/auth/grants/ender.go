@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/partstore/partstore/metadata"
 )
@@ -14,7 +13,7 @@ import (
 type store interface {
 	User(ctx context.Context, id string) (metadata.User, error)
 	Users(ctx context.Context) ([]metadata.User, error)
-	Keys(ctx context.Context) ([]metadata.AccessKey, error)
+	KeysOf(ctx context.Context, user string, most int, match func(metadata.AccessKey) bool) ([]metadata.AccessKey, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) (page []metadata.Bucket, total int, err error)
 	GrantDocuments(ctx context.Context) ([]metadata.GrantDocument, error)
 	Provisioned(ctx context.Context, ids ...metadata.ProvisionID) (map[metadata.ProvisionID]metadata.Provisioned, error)
@@ -63,12 +62,12 @@ func (r ender) checkUnused(ctx context.Context, id string) error {
 	if _, err := r.User(ctx, id); err != nil {
 		return err
 	}
-	keys, err := r.Keys(ctx)
+	keys, err := r.KeysOf(ctx, id, 1, func(metadata.AccessKey) bool { return true })
 	if err != nil {
 		return err
 	}
 	_, buckets, err := r.Buckets(ctx, metadata.BucketQuery{Owner: id, Limit: 1})
-	if err == nil && (buckets > 0 || slices.ContainsFunc(keys, func(k metadata.AccessKey) bool { return k.User == id })) {
+	if err == nil && (buckets > 0 || len(keys) > 0) {
 		return metadata.ErrUserInUse
 	}
 	return err

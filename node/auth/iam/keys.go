@@ -89,22 +89,15 @@ func (s *Service) SetKey(ctx context.Context, id string, disabled bool) error {
 // changeKey changes a key, however often somebody else changes it meanwhile.
 func (s *Service) changeKey(ctx context.Context, id string, change func(*metadata.AccessKey) error) error {
 	for {
-		keys, err := s.Registry.Keys(ctx)
+		was, err := s.Registry.CurrentKey(ctx, id)
 		if err != nil {
 			return err
 		}
-		err = metadata.ErrKeyNotFound
-		for _, was := range keys {
-			if was.ID != id {
-				continue
-			}
-			k := was
-			if err := change(&k); err != nil {
-				return err
-			}
-			err = s.Registry.ChangeKey(ctx, was, k)
+		k := was
+		if err := change(&k); err != nil {
+			return err
 		}
-		if !errors.Is(err, metadata.ErrKeyChanged) {
+		if err := s.Registry.ChangeKey(ctx, was, k); !errors.Is(err, metadata.ErrKeyChanged) {
 			return err
 		}
 	}

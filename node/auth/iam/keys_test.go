@@ -1,7 +1,9 @@
 package iam_test
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -197,4 +199,32 @@ func TestExpiringKeys(t *testing.T) {
 	expect("eight")
 	must(t, s.SetUser(ctx, "usr-alice", true))
 	expect("")
+}
+
+// withoutKeyList fails the test if all keys are read.
+type withoutKeyList struct {
+	iam.Registry
+	t *testing.T
+}
+
+func (r withoutKeyList) Keys(context.Context) ([]metadata.AccessKey, error) {
+	r.t.Error("all keys were read")
+	return nil, nil
+}
+
+func TestWorkOnOneKeyOrUserReadsNoOtherKeys(t *testing.T) {
+	s, ctx := newService(t), t.Context()
+	const user = "usr-guest"
+	own, second := addUser(t, s, "guest"), addKey(t, s, iam.KeySpec{User: iam.Root})
+	s.Registry = withoutKeyList{s.Registry, t}
+	for owner, want := range map[string][]string{user: {own}, iam.Root: {second, rootKey}} {
+		keys, err := s.KeysOf(ctx, owner)
+		if err != nil || !slices.EqualFunc(keys, want, func(k metadata.AccessKey, id string) bool { return k.ID == id }) {
+			t.Errorf("the keys of %s: %+v, %v", owner, keys, err)
+		}
+	}
+	must(t, errors.Join(s.SetKey(ctx, own, true), s.DeleteKey(ctx, own), s.SetKey(ctx, rootKey, true)))
+	if err := s.DeleteKey(ctx, second); !errors.As(err, new(iam.RefusedError)) {
+		t.Errorf("deleting the last key of root: %v", err)
+	}
 }

@@ -3,6 +3,7 @@ package iam
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -33,20 +34,43 @@ func (s *Service) Keys(ctx context.Context) ([]metadata.AccessKey, error) {
 	return keys, err
 }
 
+// KeysOf is like Keys for one user.
+func (s *Service) KeysOf(ctx context.Context, user string) ([]metadata.AccessKey, error) {
+	keys, err := s.Registry.KeysOf(ctx, user, math.MaxInt, func(metadata.AccessKey) bool { return true })
+	if err != nil || user != Root || slices.ContainsFunc(keys, func(k metadata.AccessKey) bool { return k.ID == s.RootKeyID }) {
+		return keys, err
+	}
+	configured, err := s.key(ctx, s.RootKeyID)
+	if err == nil && configured.User == Root {
+		keys = append(keys, configured)
+	}
+	return keys, err
+}
+
+// key returns one of Keys.
+func (s *Service) key(ctx context.Context, id string) (metadata.AccessKey, error) {
+	k, err := s.Registry.CurrentKey(ctx, id)
+	if errors.Is(err, metadata.ErrKeyNotFound) && id == s.RootKeyID {
+		return metadata.AccessKey{ID: id, User: Root}, nil
+	}
+	return k, err
+}
+
 // findKey returns an access key. If the key is about to end, it must not be the last one
 // that lets the root user in. Two operators at once can still end the last two; the
 // operator API takes no access key, so they can make another.
 func (s *Service) findKey(ctx context.Context, id string, ends bool) (metadata.AccessKey, error) {
-	keys, err := s.Keys(ctx)
-	if err != nil {
-		return metadata.AccessKey{}, err
+	k, err := s.key(ctx, id)
+	if err != nil || !ends || !s.admitsRoot(k) {
+		return k, err
 	}
-	i := slices.IndexFunc(keys, func(k metadata.AccessKey) bool { return k.ID == id })
-	if i < 0 {
-		return metadata.AccessKey{}, metadata.ErrKeyNotFound
+	isAnother := func(other metadata.AccessKey) bool { return other.ID != id && s.admitsRoot(other) }
+	configured, err := s.key(ctx, s.RootKeyID)
+	if err != nil || isAnother(configured) {
+		return k, err
 	}
-	k := keys[i]
-	if ends && s.admitsRoot(k) && !slices.ContainsFunc(slices.Delete(keys, i, i+1), s.admitsRoot) {
+	others, err := s.Registry.KeysOf(ctx, Root, 1, isAnother)
+	if err == nil && len(others) == 0 {
 		err = RefusedError(id + " is the last working key of " + Root + ` without a scope or an expiry; first create another with "partctl key create ` + Root + `"`)
 	}
 	return k, err

@@ -29,6 +29,8 @@ type Registry interface {
 	DeleteUser(ctx context.Context, id string) error
 
 	Keys(ctx context.Context) ([]metadata.AccessKey, error)
+	KeysOf(ctx context.Context, user string, most int, match func(metadata.AccessKey) bool) ([]metadata.AccessKey, error)
+	CurrentKey(ctx context.Context, id string) (metadata.AccessKey, error)
 	CreateKey(ctx context.Context, k metadata.AccessKey) error
 	ChangeKey(ctx context.Context, was, k metadata.AccessKey) error
 	DeleteKey(ctx context.Context, id string) error

@@ -84,13 +84,17 @@ func (c *call) impliedPolicy(ctx context.Context, userID string) (string, error)
 // keysByUser returns the service accounts by user ID.
 func (c *call) keysByUser(ctx context.Context) (map[string][]keyInfo, error) {
 	keys, err := c.IAM.Keys(ctx)
+	return c.describeByUser(keys), err
+}
+
+func (c *call) describeByUser(keys []metadata.AccessKey) map[string][]keyInfo {
 	byUser := map[string][]keyInfo{}
 	for _, k := range keys {
 		if c.isServiceAccount(k) && c.mayManage(k.User) {
 			byUser[k.User] = append(byUser[k.User], c.describeKey(k))
 		}
 	}
-	return byUser, err
+	return byUser
 }
 
 func (c *call) listKeys(ctx context.Context) (any, error) {
@@ -98,8 +102,8 @@ func (c *call) listKeys(ctx context.Context) (any, error) {
 	if err != nil && !errors.Is(err, metadata.ErrUserNotFound) { // in MinIO, an unknown user has no keys
 		return nil, err
 	}
-	keys, err := c.keysByUser(ctx)
-	return map[string]any{"accounts": keys[owner]}, err
+	keys, err := c.IAM.KeysOf(ctx, owner)
+	return map[string]any{"accounts": c.describeByUser(keys)[owner]}, err
 }
 
 // listKeysOfUsers lists no temporary credentials, because they are not stored.

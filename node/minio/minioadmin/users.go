@@ -242,14 +242,11 @@ func (c *call) removeUser(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := c.IAM.Keys(ctx)
+	keys, err := c.IAM.KeysOf(ctx, u.ID)
 	if err != nil {
 		return nil, err
 	}
 	for _, k := range keys {
-		if k.User != u.ID {
-			continue
-		}
 		if err := c.IAM.Registry.DeleteKey(ctx, k.ID); err != nil && !errors.Is(err, metadata.ErrKeyNotFound) {
 			return nil, err
 		}

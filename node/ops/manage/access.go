@@ -211,11 +211,9 @@ func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, erro
 			details.Groups = append(details.Groups, admin.UserGroup{Name: g.Name, Policies: g.Policies})
 		}
 	}
-	keys, err := o.IAM.Keys(ctx)
+	keys, err := o.IAM.KeysOf(ctx, id)
 	for _, k := range keys {
-		if k.User == id {
-			details.Keys = append(details.Keys, o.describeKey(k, u.Disabled))
-		}
+		details.Keys = append(details.Keys, o.describeKey(k, u.Disabled))
 	}
 	return details, err
 }

@@ -93,11 +93,16 @@ func (o *Operator) serveResealDataKeys(ctx context.Context, cursor string) (admi
 
 // visibleKeys lists the keys that the actor may see and change.
 func (o *Operator) visibleKeys(ctx context.Context) ([]admin.Key, error) {
-	keys, err := o.Keys(ctx)
-	if u := admin.ActorOf(ctx).User; u.OwnKeysOnly {
-		keys = slices.DeleteFunc(keys, func(k admin.Key) bool { return k.User != u.ID })
+	actor := admin.ActorOf(ctx).User
+	if !actor.OwnKeysOnly {
+		return o.Keys(ctx)
 	}
-	return keys, err
+	u, err := o.IAM.User(ctx, actor.ID)
+	if err != nil {
+		return nil, FromIAM(err)
+	}
+	keys, err := o.IAM.KeysOf(ctx, u.ID)
+	return describeAll(keys, func(k metadata.AccessKey) admin.Key { return o.describeKey(k, u.Disabled) }), err
 }
 
 // checkKeyVisible gives the same error for another user's key as for one that does not exist.

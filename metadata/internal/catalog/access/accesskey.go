@@ -46,8 +46,7 @@ func (k *AccessKey) hasTail() bool {
 // Code encodes or decodes the key. Nothing may follow the key in a row or command, because its last fields are
 // optional.
 func (k *AccessKey) Code(c *codec.Coder) {
-	c.String(&k.ID, maxKeyIDSize)
-	c.String(&k.User, txn.MaxNameSize)
+	k.codeOwner(c)
 	c.Bool(&k.Disabled)
 	c.Time(&k.Created)
 	c.Bytes(&k.Sealed, maxSealedSize)
@@ -57,6 +56,11 @@ func (k *AccessKey) Code(c *codec.Coder) {
 		c.Time(&k.Expires)
 		c.String(&k.Description, MaxDescriptionSize)
 	})
+}
+
+func (k *AccessKey) codeOwner(c *codec.Coder) {
+	c.String(&k.ID, maxKeyIDSize)
+	c.String(&k.User, txn.MaxNameSize)
 }
 
 // Validate returns an InvalidAccessError if the registry cannot store the key.
@@ -265,6 +269,33 @@ func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
 		return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) { keys = append(keys, k) })
 	})
 	return keys, err
+}
+
+// KeysOf returns the keys of a user that match, until it has `most` of them. It decodes no key of another user.
+func (r *Catalog) KeysOf(ctx context.Context, user string, most int, match func(AccessKey) bool) (keys []AccessKey, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return txn.Scan(rows, []byte{txn.RowAccess}, func(_, value []byte) error {
+			var k AccessKey
+			head := codec.Coder{Buf: value, Decoding: true}
+			if k.codeOwner(&head); head.Err == nil && k.User != user {
+				return nil
+			}
+			if err := codec.Decode(value, k.Code); err != nil || !match(k) {
+				return err
+			}
+			if keys = append(keys, k); len(keys) >= most {
+				return txn.ErrStop
+			}
+			return nil
+		})
+	})
+	return keys, err
+}
+
+// CurrentKey is like Key, but never stale.
+func (r *Catalog) CurrentKey(ctx context.Context, id string) (k AccessKey, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error { return txn.Find(rows, AccessKeyKey(id), k.Code, txn.ErrKeyNotFound) })
+	return k, err
 }
 
 // LocalKeys is like Keys, but reads this node's rows, which may lag. It never waits.
