@@ -91,12 +91,12 @@ func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
 	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
 		return nil, textfile.ExplainYAML(text, fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
 	}
+	if err := textfile.CheckYAMLKeys(&file); err != nil {
+		return nil, fmt.Errorf(`%w; to keep one value, run "partd config set KEY VALUE" for that key`, err)
+	}
 	err = file.Decode(&doc)
 	if list := new(yaml.TypeError); errors.As(err, &list) {
 		err = errors.New(list.Errors[0])
-		if strings.Contains(list.Errors[0], "already defined") {
-			err = fmt.Errorf(`%w; to keep one value, run "partd config set KEY VALUE" for that key`, err)
-		}
 	}
 	return doc, err
 }
@@ -142,12 +142,12 @@ func suspectYAML(b []byte, path string) map[string][]suspicion {
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(b))
 	for first := true; ; first = false {
-		var content any
+		var content yaml.Node
 		err := decoder.Decode(&content)
 		if errors.Is(err, io.EOF) || err != nil && first {
 			return found
 		}
-		if !first && (err != nil || content != nil) {
+		if !first && (err != nil || content.Content[0].Tag != "!!null") {
 			add(wholeFile, "only the first YAML document is read; remove the --- or ... line between the settings")
 			return found
 		}

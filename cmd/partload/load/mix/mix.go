@@ -101,6 +101,10 @@ func Load(names string) (mixes []Mix, err error) {
 // Parse reads a workload file.
 func Parse(file []byte) (Mix, error) {
 	m := Mix{Weight: 1, Keys: Keys{Count: 1000}}
+	var doc yaml.Node
+	if err := cmp.Or(yaml.Unmarshal(file, &doc), textfile.CheckYAMLKeys(&doc)); err != nil {
+		return m, err
+	}
 	d := yaml.NewDecoder(bytes.NewReader(file))
 	d.KnownFields(true)
 	if err := d.Decode(&m); err != nil && err != io.EOF {
