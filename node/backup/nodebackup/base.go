@@ -37,8 +37,12 @@ func (d *Dir) deltaFile(ctx context.Context, m *Manifest) twinFile {
 
 func (d *Dir) manifestFile(number int) twinFile {
 	return twinFile{d.numbered(number, manifestSuffix), func(r io.Reader) error {
-		text, err := readAtMost(r, maxManifestBytes)
-		if err == nil {
+		text, err := io.ReadAll(io.LimitReader(r, largeManifest+1))
+		switch {
+		case err != nil:
+		case len(text) > largeManifest:
+			err = checkLargeManifest(io.MultiReader(bytes.NewReader(text), r))
+		default:
 			_, err = decodeManifest(text, number)
 		}
 		return err

@@ -330,7 +330,7 @@ func (d *Dir) Manifest(number int) (*Manifest, error) {
 }
 
 func readManifest(path string, number int) (*Manifest, error) {
-	b, err := readSmallFile(path, maxManifestBytes)
+	b, err := readManifestText(path)
 	if errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
