@@ -168,9 +168,12 @@ func checkUndelete(key string, found []keyHistory) error {
 
 // confirmUndeleted checks that each version is current now. A client may have been faster.
 func (o *Operator) confirmUndeleted(ctx context.Context, bucket string, objects []admin.Undeleted) error {
-	for i := range objects {
-		u := &objects[i]
-		switch current, err := o.Registry.ObjectVersion(ctx, bucket, u.Key, ""); {
+	keys := make([]string, len(objects))
+	for i, u := range objects {
+		keys[i] = u.Key
+	}
+	return o.Registry.EachCurrent(ctx, bucket, keys, func(i int, current metadata.Object, err error) error {
+		switch u := &objects[i]; {
 		case err != nil && !object.IsAbsent(err):
 			return err
 		case err != nil || current.DeleteMarker:
@@ -180,6 +183,6 @@ func (o *Operator) confirmUndeleted(ctx context.Context, bucket string, objects 
 		default:
 			u.Current = true
 		}
-	}
-	return nil
+		return nil
+	})
 }

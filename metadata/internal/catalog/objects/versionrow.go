@@ -271,6 +271,19 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 	return o, err
 }
 
+// EachCurrent passes to visit what ObjectVersion would return for each key, from one consistent read.
+func (r *Catalog) EachCurrent(ctx context.Context, bucket string, keys []string, visit func(i int, o Object, err error) error) error {
+	return r.db.Read(ctx, func(rows pebble.Reader) error {
+		for i, key := range keys {
+			o, err := ReadVersion(rows, bucket, key, "")
+			if err := visit(i, o, err); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // VersionParts is like ObjectVersion, but also returns the version's part records in order, from the same
 // snapshot.
 func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id VersionID) (o Object, parts []Part, err error) {
