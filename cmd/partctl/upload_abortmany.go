@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/partstore/partstore/internal/units"
 	"github.com/partstore/partstore/internal/words"
@@ -56,31 +58,50 @@ type abortedUploads struct {
 	uploads []admin.Upload // those in Count
 }
 
-// visit counts an upload, and aborts it if a.Aborted is set. Unless idle is 0, it keeps one that was active since then.
-func (a *abortedUploads) visit(ctx context.Context, c *admin.Client, u admin.Upload, idle time.Duration) (err error) {
+// visit counts uploads, and aborts them if a.Aborted is set. Unless idle returns 0, it keeps those that were active since then.
+// Several requests run at once, so that the aborts share commits.
+func (a *abortedUploads) visit(ctx context.Context, c *admin.Client, uploads []admin.Upload, idle func() time.Duration) error {
+	found := make([]*admin.UploadIdleness, len(uploads)) // nil if the upload has ended
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(admin.MaxConcurrentCalls)
+	for i, u := range uploads {
+		calls.Go(func() error {
+			idleness, err := a.call(ctx, c, u, idle())
+			if err == nil {
+				found[i] = &idleness
+			} else if !hasEnded(err) {
+				return err
+			}
+			return nil
+		})
+	}
+	err := calls.Wait()
+	for i, u := range uploads {
+		switch {
+		case found[i] == nil:
+		case found[i].Idle:
+			a.Count++
+			a.Bytes += uploadSize(u)
+			a.uploads = append(a.uploads, u)
+		default:
+			a.Active++
+			a.ActiveBytes += uploadSize(u)
+		}
+	}
+	return err
+}
+
+func (a *abortedUploads) call(ctx context.Context, c *admin.Client, u admin.Upload, idle time.Duration) (admin.UploadIdleness, error) {
 	q := admin.IdleUploadQuery{Bucket: u.Bucket, Key: u.Key, ID: u.ID, For: idle}
-	found := admin.UploadIdleness{Idle: true}
 	switch {
 	case idle > 0 && a.Aborted:
-		found, err = admin.AbortIdleUpload.Call(ctx, c, q)
+		return admin.AbortIdleUpload.Call(ctx, c, q)
 	case idle > 0:
-		found, err = admin.CheckIdleUpload.Call(ctx, c, q)
+		return admin.CheckIdleUpload.Call(ctx, c, q)
 	case a.Aborted:
-		err = c.AbortUpload(ctx, q.Ref())
+		return admin.UploadIdleness{Idle: true}, c.AbortUpload(ctx, q.Ref())
 	}
-	switch {
-	case hasEnded(err):
-	case err != nil:
-		return err
-	case found.Idle:
-		a.Count++
-		a.Bytes += uploadSize(u)
-		a.uploads = append(a.uploads, u)
-	default:
-		a.Active++
-		a.ActiveBytes += uploadSize(u)
-	}
-	return nil
+	return admin.UploadIdleness{Idle: true}, nil
 }
 
 func (a *abortedUploads) print(w io.Writer) {
@@ -123,11 +144,14 @@ func (e *env) abortConfirmed(ctx context.Context, c *admin.Client, preview abort
 	}
 	p := e.newProgress("uploads")
 	defer p.end()
-	for _, u := range preview.uploads {
-		if idle > 0 {
-			idle = max(idle, time.Since(asked)) // any part since the question keeps the upload, however late the answer was
+	idleNow := func() time.Duration {
+		if idle == 0 {
+			return 0
 		}
-		if err := done.visit(ctx, c, u, idle); err != nil {
+		return max(idle, time.Since(asked)) // any part since the question keeps the upload, however late the answer was
+	}
+	for some := range slices.Chunk(preview.uploads, admin.MaxUploadLimit) {
+		if err := done.visit(ctx, c, some, idleNow); err != nil {
 			return done, err
 		}
 		p.say("%d", done.Count)
@@ -147,12 +171,10 @@ func (e *env) visitUploads(ctx context.Context, c *admin.Client, f uploadFilter,
 	p := e.newProgress("uploads")
 	defer p.end()
 	for _, b := range list.Buckets {
-		err := eachUpload(ctx, c, b.Name, func(u admin.Upload) error {
-			if !f.until.IsZero() && u.Created.After(f.until) {
-				return nil
-			}
+		err := eachUploadPage(ctx, c, b.Name, func(page []admin.Upload) error {
 			p.say("%d", done.Count)
-			return done.visit(ctx, c, u, f.idle)
+			page = slices.DeleteFunc(page, func(u admin.Upload) bool { return !f.until.IsZero() && u.Created.After(f.until) })
+			return done.visit(ctx, c, page, func() time.Duration { return f.idle })
 		})
 		if err != nil {
 			return done, err
@@ -161,22 +183,18 @@ func (e *env) visitUploads(ctx context.Context, c *admin.Client, f uploadFilter,
 	return done, nil
 }
 
-// eachUpload calls f with every unfinished upload of a bucket.
-func eachUpload(ctx context.Context, c *admin.Client, bucket string, f func(admin.Upload) error) error {
+// eachUploadPage passes all unfinished uploads of a bucket to f, which may change the page.
+func eachUploadPage(ctx context.Context, c *admin.Client, bucket string, f func([]admin.Upload) error) error {
 	q := admin.UploadQuery{Bucket: bucket, Limit: admin.MaxUploadLimit}
 	for {
 		page, err := c.Uploads(ctx, q)
-		if err != nil {
+		if err != nil || len(page.Uploads) == 0 {
 			return err
 		}
-		for _, u := range page.Uploads {
-			if err := f(u); err != nil {
-				return err
-			}
-			q.AfterKey, q.AfterID = u.Key, u.ID.String()
-		}
-		if !page.More || len(page.Uploads) == 0 {
-			return nil
+		last := page.Uploads[len(page.Uploads)-1]
+		q.AfterKey, q.AfterID = last.Key, last.ID.String()
+		if err := f(page.Uploads); err != nil || !page.More {
+			return err
 		}
 	}
 }

@@ -41,9 +41,13 @@ func NewClient(base, token string) (*Client, error) {
 	// Ignore proxies from the environment: they would see the token, and usually cannot reach the node.
 	direct := http.DefaultTransport.(*http.Transport).Clone()
 	direct.Proxy = nil
+	direct.MaxIdleConnsPerHost = MaxConcurrentCalls
 	direct.WriteBufferSize = 64 << 10 // sends each piece of a streamed body with one system call instead of three
 	return &Client{base: strings.TrimRight(base, "/"), token: token, http: &http.Client{Transport: direct}}, nil
 }
+
+// MaxConcurrentCalls is how many calls a client can make at once without opening connections again.
+const MaxConcurrentCalls = 32
 
 // FollowToken makes the client use the current token of the file from which its token was read, so that a long
 // command survives a change of the token. Call it before the first request.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net/http"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/iam"
 )
@@ -91,14 +93,17 @@ func (s *Service) DeleteBucket(ctx context.Context, d DeleteBucket) error {
 		if err != nil || len(contents.Versions) > 0 {
 			return cmp.Or(err, refusal)
 		}
-		page, err := s.cfg.Registry.Uploads(ctx, d.Name, metadata.ListQuery{Limit: 1000}, "")
+		page, err := s.cfg.Registry.Uploads(ctx, d.Name, metadata.ListQuery{Limit: 1000, OnlyHeader: IsListed}, "")
 		if err != nil {
 			return err
 		}
+		aborts, aborting := errgroup.WithContext(ctx)
+		aborts.SetLimit(deletesAtOnce) // they share commits
 		for _, u := range page.Uploads {
-			if err := s.Abort(ctx, u.UploadRef); err != nil {
-				return err
-			}
+			aborts.Go(func() error { return s.Abort(aborting, u.UploadRef) })
+		}
+		if err := aborts.Wait(); err != nil {
+			return err
 		}
 		d.AbortUploads = len(page.Uploads) > 0
 	}
