@@ -195,12 +195,14 @@ func (op *randomOperator) tolerance() admin.Tolerance {
 
 // cleanUp follows health, and ends what the status lists as paused or held.
 func (op *randomOperator) cleanUp() {
-	for range 2 {
+	for round := range 2 {
 		s, err := op.node(1).status()
 		op.must(err)
 		for _, r := range s.Reasons {
 			for _, command := range r.Ends {
-				op.node(1).must("%s", strings.Join(command, " "))
+				if !op.do(command[1:]...) && round > 0 { // at first, a node may be down, and the command says that it has missed it
+					op.t.Fatalf("%q failed", command)
+				}
 			}
 		}
 		op.follow(incident{repairs: op.repairs, lost: true})
