@@ -12,7 +12,8 @@ import (
 )
 
 // pathWord guesses from a name that it stands for a path. It shares no list with the programs.
-var pathWord = regexp.MustCompile(`(?i)(^|[-_|])(file|dir|dirs|directory|directories|path|archive|binary|cert|segment|mountpoint)($|[.|])|\.json$`)
+var pathWord = regexp.MustCompile(
+	`(?i)(^|[-_|])(file|dir|dirs|directory|directories|path|archive|binary|cert|segment|mountpoint)($|[.|])|\.json$`)
 
 // PathsAreLocal walks the commands below root, and gives each path a URL and a host:path. run executes a command line, and
 // returns what it printed. skip names the flags and arguments that are no local paths.
