@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/internal/yamlkeys"
 )
 
 // unreadableFile is a configuration file that gives no settings at all. It is reported alone,
@@ -91,7 +92,7 @@ func parseMapping(b []byte) (doc map[string]yaml.Node, err error) {
 	if top := file.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
 		return nil, textfile.ExplainYAML(text, fmt.Errorf(`line %d: expected one "name: value" setting per line`, top.Line))
 	}
-	if err := textfile.CheckYAMLKeys(&file); err != nil {
+	if err := yamlkeys.Check(&file); err != nil {
 		return nil, fmt.Errorf(`%w; to keep one value, run "partd config set KEY VALUE" for that key`, err)
 	}
 	err = file.Decode(&doc)

@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/partstore/partstore/internal/textfile"
+	"github.com/partstore/partstore/internal/yamlkeys"
 )
 
 // Mix is a workload file.
@@ -102,7 +103,7 @@ func Load(names string) (mixes []Mix, err error) {
 func Parse(file []byte) (Mix, error) {
 	m := Mix{Weight: 1, Keys: Keys{Count: 1000}}
 	var doc yaml.Node
-	if err := cmp.Or(yaml.Unmarshal(file, &doc), textfile.CheckYAMLKeys(&doc)); err != nil {
+	if err := cmp.Or(yaml.Unmarshal(file, &doc), yamlkeys.Check(&doc)); err != nil {
 		return m, err
 	}
 	d := yaml.NewDecoder(bytes.NewReader(file))

@@ -1,4 +1,4 @@
-package textfile
+package yamlkeys
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ func TestOnlyTheFirstRepeatedKeyIsReported(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(CheckYAMLKeys(&doc)); got != want {
+		if got := fmt.Sprint(Check(&doc)); got != want {
 			t.Errorf("%.30q: %s", text, got)
 		}
 	}

@@ -1,4 +1,5 @@
-package textfile
+// Package yamlkeys finds repeated keys in a YAML document.
+package yamlkeys
 
 import (
 	"fmt"
@@ -6,9 +7,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// CheckYAMLKeys returns the first repeated key. Call it before decoding, which describes every pair of equal keys, and so
+// Check returns the first repeated key. Call it before decoding, which describes every pair of equal keys, and so
 // needs quadratic memory.
-func CheckYAMLKeys(n *yaml.Node) error {
+func Check(n *yaml.Node) error {
 	lines := map[string]int{}
 	for i, child := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 0 {
@@ -17,7 +18,7 @@ func CheckYAMLKeys(n *yaml.Node) error {
 			}
 			lines[child.Value] = child.Line
 		}
-		if err := CheckYAMLKeys(child); err != nil {
+		if err := Check(child); err != nil {
 			return err
 		}
 	}
