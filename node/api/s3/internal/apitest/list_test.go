@@ -109,7 +109,7 @@ func TestListsOfObjectsWithMuchMetadata(t *testing.T) {
 		s.must(request{method: "PUT", target: fmt.Sprintf("/bucket/%03d", i), header: header}, 200)
 	}
 	plain := s.must(request{target: "/bucket?list-type=2"}, 200)
-	if page := decode[listing](t, plain); page.KeyCount != objects || strings.Count(string(plain.body), "REDUCED_REDUNDANCY") != objects {
+	if page := decode[listing](t, plain); page.KeyCount != objects || strings.Count(plain.body, "REDUCED_REDUNDANCY") != objects {
 		t.Errorf("a plain page has %d keys, or lacks their storage class", page.KeyCount)
 	}
 	var keys []string
