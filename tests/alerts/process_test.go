@@ -122,6 +122,7 @@ var inProcess = []scenario{
 	{"backups cannot be written", "BackupOld", blockedBackups},
 	{"a scheduled backup fails", "BackupFailed", failedBackup},
 	{"a backup goes to a mount without file modes", "BackupExposed!", exposedBackup},
+	{"a kept backup loses its description", "BackupDamaged", damagedBackup},
 	{"a scheduled backup never starts", "BackupOverdue", overdueBackup},
 	{"a provisioned bucket is deleted", "ProvisioningDiffers", deletedProvisionedBucket},
 	{"one node has its own region", "SettingsDiffer", ownRegion},
@@ -523,6 +524,15 @@ func exposedBackup(x *trial) func() {
 	_, err = admin.ReportBackup.Call(x.Context(), x.admin(), report)
 	x.must(err)
 	return func() { x.partctl("backup", "create", x.TempDir()) }
+}
+
+func damagedBackup(x *trial) func() {
+	x.nodes(1)
+	dir := x.TempDir()
+	x.partctl("backup", "create", dir)
+	x.must(os.Truncate(filepath.Join(dir, "1.json"), 10), os.Truncate(filepath.Join(dir, "1.json.copy"), 10))
+	x.partctl("backup", "create", dir)
+	return func() { x.partctl("backup", "create", dir, "--keep", "2") }
 }
 
 func overdueBackup(x *trial) func() {

@@ -53,8 +53,13 @@ func backUp(t *testing.T, c *testcluster.Cluster) {
 	c.Must(err)
 	client, err := admin.NewClient("http://"+c.Addrs(1).Admin, strings.TrimSpace(string(token)))
 	c.Must(err)
-	_, err = nodebackup.Create(t.Context(), client, t.TempDir(), nodebackup.CreateOptions{Progress: func(nodebackup.Status) {}})
+	dir := t.TempDir()
+	b, err := nodebackup.Create(t.Context(), client, dir, nodebackup.CreateOptions{Progress: func(nodebackup.Status) {}})
 	c.Must(err, "back up the cluster")
+	_, err = admin.ReportBackupRun.Call(t.Context(), client, admin.BackupRun{
+		Stage: admin.BackupEnded, OffSite: true, Directory: dir, Number: uint64(b.Number), Created: b.Created, Complete: true, Copied: true,
+	})
+	c.Must(err, "report an off-site copy")
 }
 
 // startWatched starts a cluster whose nodes have all that a metric can be about. Work has
