@@ -200,8 +200,10 @@ func (op *randomOperator) cleanUp() {
 		op.must(err)
 		for _, r := range s.Reasons {
 			for _, command := range r.Ends {
-				if !op.do(command[1:]...) && round > 0 { // at first, a node may be down, and the command says that it has missed it
-					op.t.Fatalf("%q failed", command)
+				if round == 0 { // a node may still be down, and the command then fails
+					op.do(command[1:]...)
+				} else {
+					op.node(1).must("%s", strings.Join(command, " "))
 				}
 			}
 		}
