@@ -86,3 +86,14 @@ func TestAReasonThatLooksLikeAMarkIsQuotedBelowVersion12(t *testing.T) {
 		}
 	}
 }
+
+// A cluster that is forming is below version 7, so its first events have no time.
+func TestAnEventWithoutATimeKeepsItsSubject(t *testing.T) {
+	c, r := newCatalog(t, txn.Version7-1)
+	finding := topology.Event{Kind: topology.EventFindingBegins, Subject: "no_groups", Reason: "no_groups: none yet"}
+	noErrors(t, c.RecordEvents(t.Context(), testRequest(1), []topology.Event{finding}))
+	r.b.must(&RaiseVersion{To: txn.Version12})
+	if events, _, err := c.Events(1); err != nil || !events[0].At.IsZero() || events[0].Subject != finding.Subject {
+		t.Errorf("%+v, %v", events, err)
+	}
+}

@@ -225,7 +225,7 @@ func LastEvents(rows pebble.Reader, limit int) (events []Event, now layout.Regis
 		if err != nil {
 			return nil, 0, err
 		}
-		if m.Version() < txn.Version12 {
+		if m.Version() < txn.Version12 || e.At.IsZero() { // see putEvent
 			e.Subject = e.markedSubject()
 		}
 		if found { // unless rows is a snapshot, a concurrent command may have deleted the event to stay within MaxEvents
