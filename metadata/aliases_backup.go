@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
+	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
 // ScanBackup reads a backup of the registry, and passes its part records and object versions to v. It verifies the
@@ -32,4 +33,13 @@ type BackupListing = verify.BackupListing
 // pass the backup to read, from its beginning. Up to three calls of it overlap.
 func ListBackup(open func(read func(io.Reader) error) error, q BackupListing, visit func(o Object, current bool) error) error {
 	return verify.ListBackup(open, q, visit)
+}
+
+// EncodePart returns a compact form of a part record, for temporary files.
+func EncodePart(p Part) ([]byte, error) { return codec.Encode(p.Code) }
+
+// DecodePart is the inverse of EncodePart.
+func DecodePart(b []byte) (p Part, err error) {
+	err = codec.Decode(b, p.Code)
+	return p, err
 }

@@ -192,7 +192,7 @@ func (f File) isAt(dir *os.Root, name string) bool {
 }
 
 func (f File) create(dir *os.Root, name string) error {
-	temp := ".partstore-" + rand.Text() + ".partial"
+	temp := tempName()
 	out, err := dir.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -220,4 +220,16 @@ func publish(dir *os.Root, temp, name string) error {
 		return err
 	}
 	return dir.Rename(temp, name)
+}
+
+func tempName() string { return ".partstore-" + rand.Text() + ".partial" }
+
+// Scratch creates a temporary file in the directory. Call remove before Close.
+func (t *Tree) Scratch() (_ *os.File, remove func(), _ error) {
+	dir, name := t.folders[0], tempName()
+	file, err := dir.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, nil, err
+	}
+	return file, func() { _, _ = file.Close(), dir.Remove(name) }, nil // if it stays, its name says what it is
 }

@@ -18,9 +18,9 @@ type Contents struct {
 	Backup  *Manifest
 	Buckets []metadata.Bucket
 
-	dir     *Dir
-	kmsKeys map[string]*metadata.KMSKey
-	batch   int // see extractBatch
+	dir      *Dir
+	kmsKeys  map[string]*metadata.KMSKey
+	inMemory int // see extractMemory
 }
 
 // Contents reads the buckets and KMS keys of a backup.
@@ -28,7 +28,7 @@ func (d *Dir) Contents(ctx context.Context, m *Manifest) (*Contents, error) {
 	if m.OfLaterVersion() {
 		return nil, m.errLaterVersion()
 	}
-	c := &Contents{Backup: m, dir: d, kmsKeys: map[string]*metadata.KMSKey{}, batch: extractBatch}
+	c := &Contents{Backup: m, dir: d, kmsKeys: map[string]*metadata.KMSKey{}, inMemory: extractMemory}
 	err := d.scan(ctx, m, metadata.BackupVisitor{
 		Bucket: func(b metadata.Bucket) { c.Buckets = append(c.Buckets, b) },
 		KMSKey: func(k *metadata.KMSKey) { c.kmsKeys[k.Name] = k },

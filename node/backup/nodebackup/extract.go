@@ -1,6 +1,7 @@
 package nodebackup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,13 +10,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/filetree"
 )
-
-// extractBatch limits the objects and part records in memory. Each batch costs one more read of the registry.
-const extractBatch = 100_000
 
 // ExtractOptions says what Extract writes, and where.
 type ExtractOptions struct {
@@ -80,8 +77,7 @@ type extraction struct {
 	options ExtractOptions
 	reader  *objectReader
 	tree    *filetree.Tree // nil for a stream
-	pending []*wantedObject
-	records int // of the pending objects and their parts
+	records partRecords
 	status  Status
 	result  Extracted
 }
@@ -100,14 +96,16 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 		}
 		defer func() { err = errors.Join(err, x.tree.Close()) }()
 	}
+	remove, err := x.loadRecords(ctx)
+	defer remove()
+	if err != nil {
+		return x.result, cmp.Or(c.dir.checkNotPruned(c.Backup.Number), err)
+	}
 	if x.reader, err = c.newObjectReader(x.advance); err != nil {
 		return x.result, err
 	}
 	defer func() { _ = x.reader.store.Close() }() // it was only read
 	err = c.walk(ctx, o.Selection, func(o metadata.Object, _ bool) error { return x.add(ctx, o) })
-	if err == nil {
-		err = x.flush(ctx)
-	}
 	if err != nil {
 		err = cmp.Or(c.dir.checkNotPruned(c.Backup.Number), err)
 	}
@@ -119,6 +117,7 @@ func (x *extraction) measure(o metadata.Object, _ bool) error {
 		return fmt.Errorf("version %q of %q is a delete marker, which has no data; choose an older version", o.Version(), o.Key)
 	}
 	x.status.Total += o.Size
+	x.records.want(&o)
 	return nil
 }
 
@@ -129,58 +128,39 @@ func (x *extraction) advance(bytes int64) {
 	}
 }
 
-func (x *extraction) add(ctx context.Context, o metadata.Object) error {
-	x.pending = append(x.pending, x.reader.want(&o))
-	x.records += 1 + o.Parts
-	if x.records < x.batch {
-		return nil
+// loadRecords returns a function that removes the temporary file, if it needed one.
+func (x *extraction) loadRecords(ctx context.Context) (remove func(), err error) {
+	if x.tree == nil || x.records.count <= x.inMemory {
+		var records bytes.Buffer
+		err := x.records.load(ctx, x.Contents, &records)
+		x.records.stored = bytes.NewReader(records.Bytes())
+		return func() {}, err
 	}
-	return x.flush(ctx)
+	file, remove, err := x.tree.Scratch()
+	if err != nil {
+		return func() {}, err
+	}
+	x.records.stored = file
+	return remove, x.records.load(ctx, x.Contents, file)
 }
 
-// flush writes the pending objects.
-func (x *extraction) flush(ctx context.Context) error {
-	if err := x.findParts(ctx); err != nil {
-		return err
+func (x *extraction) add(ctx context.Context, object metadata.Object) (err error) {
+	o, end := x.reader.want(&object), x.status.Done+object.Size
+	if o.parts, err = x.records.of(object.ID); err == nil {
+		err = x.write(ctx, o)
 	}
-	for _, o := range x.pending {
-		end := x.status.Done + o.size
-		err := x.write(ctx, o)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if reason := skipReason(err); reason != "" && x.tree != nil {
-			x.result.Skipped++
-			err = x.options.Skipped(SkippedObject{o.key, o.version, reason, err.Error()})
-		}
-		if err != nil {
-			return fmt.Errorf("cannot extract %q: %w", o.key, err)
-		}
-		x.advance(end - x.status.Done)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
-	x.pending, x.records = nil, 0
+	if reason := skipReason(err); reason != "" && x.tree != nil {
+		x.result.Skipped++
+		err = x.options.Skipped(SkippedObject{o.key, o.version, reason, err.Error()})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot extract %q: %w", o.key, err)
+	}
+	x.advance(end - x.status.Done)
 	return nil
-}
-
-func (x *extraction) findParts(ctx context.Context) error {
-	parts := make(map[layout.UploadID][]metadata.Part, len(x.pending))
-	for _, o := range x.pending {
-		parts[o.upload] = nil
-	}
-	err := x.dir.scan(ctx, x.Backup, metadata.BackupVisitor{
-		WantsUpload: func(upload layout.UploadID) bool {
-			_, wanted := parts[upload]
-			return wanted
-		},
-		Record: func(upload layout.UploadID, p metadata.Part) error {
-			parts[upload] = append(parts[upload], p)
-			return nil
-		},
-	})
-	for _, o := range x.pending {
-		o.parts = parts[o.upload]
-	}
-	return err
 }
 
 func (x *extraction) write(ctx context.Context, o *wantedObject) error {

@@ -5,8 +5,8 @@ import "context"
 // Only package clustertest uses these. If its tests were beside this package, the go command would compile much of the
 // node a second time.
 
-// SetBatch replaces extractBatch.
-func (c *Contents) SetBatch(records int) { c.batch = records }
+// SetRecordsInMemory replaces extractMemory.
+func (c *Contents) SetRecordsInMemory(records int) { c.inMemory = records }
 
 // WithoutTimeToCatchUp makes a small directory behave like one that takes hours to read.
 func (o CreateOptions) WithoutTimeToCatchUp() CreateOptions {

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/node/backup/nodebackup"
 )
 
-func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
+func TestAnExtractionWithATemporaryFileOverlapsABackup(t *testing.T) {
 	testtier.Gate(t)
 	s := startSite(t, 1)
 	node := s.intercept(nil)
@@ -25,7 +25,7 @@ func TestAnExtractionInBatchesOverlapsABackup(t *testing.T) {
 	s.Must(err)
 	c, err := d.Contents(t.Context(), m)
 	s.Must(err)
-	c.SetBatch(4)
+	c.SetRecordsInMemory(4)
 	nightly := sync.OnceFunc(func() {
 		s.put(1, 2, 3, 4, 5)
 		if b := s.backUp(node, nodebackup.CreateOptions{Keep: 1}); len(b.Deleted) != 1 {
