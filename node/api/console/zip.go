@@ -52,17 +52,21 @@ func (h *handler) prepareZIP(w http.ResponseWriter, r *http.Request, s *sts.Cons
 		return err
 	}
 	plan := zipPlan{Selection: base64.RawURLEncoding.EncodeToString(sent)}
-	err = job.walk(func(key string, folder bool) error {
-		if !folder {
+	err = job.walk(func(f zipFile) (t zipTask) {
+		if !f.folder {
 			plan.Files++
 		}
-		if !folder && plan.Files <= zipSample {
-			if _, err := h.checkReadable(w, r, s, objectName{Bucket: job.selection.Bucket, Key: key}); err != nil {
-				return err
-			}
+		var refused error
+		if !f.folder && plan.Files <= zipSample {
+			t.prepare = func() { _, refused = h.checkReadable(nil, r, s, objectName{Bucket: job.selection.Bucket, Key: f.key}) }
 		}
-		_, err := job.entryName(key, folder)
-		return err
+		t.finish = func() (err error) {
+			if refused == nil {
+				_, err = job.entryName(f.key, f.folder)
+			}
+			return cmp.Or(refused, err)
+		}
+		return t
 	})
 	switch {
 	case err != nil:

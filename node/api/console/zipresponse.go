@@ -1,7 +1,10 @@
 package console
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,15 +23,17 @@ type zipResponse struct {
 
 // stream sends the ZIP. If it fails after the first byte, it resets the connection.
 func (j *zipJob) stream() error {
-	z, complete := &zipResponse{zipJob: j, archive: zipstream.NewWriter(j.w)}, false
+	out := bufio.NewWriterSize(j.w, zipStep)
+	z, complete := &zipResponse{zipJob: j, archive: zipstream.NewWriter(out)}, false
 	defer func() { // the S3 handler also panics if a read fails
 		if z.started && !complete {
 			z.archive.Abort()
+			_ = out.Flush() // the connection may be what failed
 		}
 	}()
-	err := j.walk(z.add)
+	err := j.walk(z.taskFor)
 	if err == nil {
-		err = z.finish()
+		err = cmp.Or(z.finish(), out.Flush())
 	}
 	if complete = err == nil; complete || !z.started {
 		return err
@@ -57,12 +62,30 @@ func (z *zipResponse) create(key string, folder bool, size uint64, modified time
 	return z.archive.Create(name, size, modified)
 }
 
-// add takes a file's size and time from GetObject, because it may have changed since the listing.
-func (z *zipResponse) add(key string, folder bool) error {
-	if folder {
-		return z.create(key, true, 0, time.Now())
+// Files up to these sizes are read ahead. A file that was selected by name has no listed size.
+const (
+	zipSmallFile    = zipAheadBytes / 2
+	zipSmallUnknown = zipAheadBytes / 16
+)
+
+func (z *zipResponse) taskFor(f zipFile) zipTask {
+	switch {
+	case f.folder:
+		return zipTask{finish: func() error { return z.create(f.key, true, 0, time.Now()) }}
+	case f.size > zipSmallFile:
+		return zipTask{finish: func() error { return z.add(f.key) }}
 	}
-	entry := &zipEntry{archive: z.archive}
+	small := &smallFile{zipResponse: z, zipFile: f, limit: f.size}
+	if f.size < 0 {
+		small.limit = zipSmallUnknown
+	}
+	return zipTask{prepare: small.read, bytes: small.limit, finish: small.add}
+}
+
+// download writes a file to the writer that open returns. It takes the size and time from GetObject, because the file
+// may have changed since the listing.
+func (z *zipResponse) download(key string, open func(size uint64, modified time.Time) (io.Writer, error)) error {
+	entry := &zipEntry{}
 	_, err := z.get("GetObject", pathStyle(z.selection.Bucket, key, nil), entry, func(status int, from http.Header) bool {
 		if status != http.StatusOK {
 			return false
@@ -70,11 +93,64 @@ func (z *zipResponse) add(key string, folder bool) error {
 		size, errSize := strconv.ParseUint(from.Get("Content-Length"), 10, 64)
 		modified, errTime := http.ParseTime(from.Get("Last-Modified"))
 		if entry.err = cmp.Or(errSize, errTime); entry.err == nil {
-			entry.err = z.create(key, false, size, modified)
+			entry.out, entry.err = open(size, modified)
 		}
 		return true
 	})
 	return cmp.Or(entry.err, err)
+}
+
+func (z *zipResponse) add(key string) error {
+	return z.download(key, func(size uint64, modified time.Time) (io.Writer, error) {
+		return z.archive, z.create(key, false, size, modified)
+	})
+}
+
+// smallFile is a file that is read into memory before its turn.
+type smallFile struct {
+	*zipResponse
+	zipFile
+	limit int64
+
+	ended    bool // with data or a refusal; otherwise the file is read in its turn
+	err      error
+	data     bytes.Buffer
+	length   uint64
+	modified time.Time
+}
+
+var errFileHasGrown = errors.New("the file has grown")
+
+func (f *smallFile) read() {
+	if f.size < 0 {
+		request := readRequest(f.r, f.session.Load(), objectName{Bucket: f.selection.Bucket, Key: f.key})
+		head := f.h.probe(nil, request, http.MethodHead, nil)
+		if size, err := strconv.ParseInt(head.header.Get("Content-Length"), 10, 64); err != nil || size > f.limit {
+			return
+		}
+	}
+	f.err = f.download(f.key, func(size uint64, modified time.Time) (io.Writer, error) {
+		if f.length, f.modified = size, modified; size > uint64(f.limit) {
+			return nil, errFileHasGrown
+		}
+		f.data.Grow(int(size))
+		return &f.data, nil
+	})
+	f.ended = !errors.Is(f.err, errFileHasGrown)
+}
+
+func (f *smallFile) add() error {
+	if !f.ended {
+		return f.zipResponse.add(f.key)
+	}
+	if f.err != nil {
+		return f.err
+	}
+	if err := f.create(f.key, false, f.length, f.modified); err != nil {
+		return err
+	}
+	_, err := f.archive.Write(f.data.Bytes())
+	return err
 }
 
 func (z *zipResponse) finish() error {
@@ -103,10 +179,10 @@ func (z *zipResponse) report(name string, lines []string) error {
 	return err
 }
 
-// zipEntry is a ResponseWriter that writes a body into the archive.
+// zipEntry is a ResponseWriter that passes on only the body.
 type zipEntry struct {
-	archive *zipstream.Writer
-	err     error // why the entry was not created
+	out io.Writer
+	err error // why the entry was not created
 }
 
 func (*zipEntry) Header() http.Header { return http.Header{} }
@@ -116,5 +192,5 @@ func (e *zipEntry) Write(p []byte) (int, error) {
 	if e.err != nil {
 		return 0, e.err
 	}
-	return e.archive.Write(p)
+	return e.out.Write(p)
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/front"
@@ -18,11 +19,11 @@ import (
 )
 
 const (
-	maxZIPIndex = 64 << 20 // memory for the directory, names and reports of one ZIP
-	zipStep     = 64 << 10 // in which that memory is taken from the budget
-	zipPage     = "200"    // keys in a listing
-	zipBuffers  = 1 << 20  // memory for one listing
-	zipAttempts = 4        // of a request that gets status 503
+	maxZIPIndex = 64 << 20              // memory for the directory, names and reports of one ZIP
+	zipStep     = 64 << 10              // in which that memory is taken from the budget
+	zipPage     = "200"                 // keys in a listing
+	zipBuffers  = 1<<20 + zipAheadBytes // memory for one listing, and for the files that are read ahead
+	zipAttempts = 4                     // of a request that gets status 503
 )
 
 // zipJob walks through a selection with the user's S3 requests.
@@ -30,7 +31,7 @@ type zipJob struct {
 	h         *handler
 	w         http.ResponseWriter
 	r         *http.Request
-	session   sts.ConsoleSession
+	session   atomic.Pointer[sts.ConsoleSession]
 	selection zipSelection
 
 	names   *zipstream.Names
@@ -50,7 +51,8 @@ type omission struct {
 
 // newZIPJob returns a job without a selection. The caller must release its memory.
 func (h *handler) newZIPJob(w http.ResponseWriter, r *http.Request, s *sts.ConsoleSession) (*zipJob, error) {
-	j := &zipJob{h: h, w: w, r: r, session: *s, names: zipstream.NewNames(), memory: front.NewBody(r, 0)}
+	j := &zipJob{h: h, w: w, r: r, names: zipstream.NewNames(), memory: front.NewBody(r, 0)}
+	j.session.Store(s)
 	j.memory.Share(r.Context(), shares.Client{User: s.User.ID, Address: h.client(r)}, h.Memory, h.Logger)
 	length := r.ContentLength
 	if length < 0 {
@@ -89,11 +91,18 @@ func (j *zipJob) entryName(key string, folder bool) (string, error) {
 	return name, j.keep(zipstream.RecordSize(name) + 2*len(line))
 }
 
-// walk visits each selected file and folder marker. It notes what S3 refuses, and stops at any other error.
-func (j *zipJob) walk(visit func(key string, folder bool) error) error {
+// walk runs a task for each selected file and folder marker. It notes what S3 refuses, and stops at any other error.
+func (j *zipJob) walk(taskFor func(zipFile) zipTask) error {
+	q := newZIPQueue()
+	defer q.close()
+	visit := func(f zipFile) error {
+		t := taskFor(f)
+		finish := t.finish
+		t.finish = func() error { return j.omitIfRefused(f.key, finish()) }
+		return q.add(&t)
+	}
 	for _, name := range j.selection.Files {
-		key := j.selection.Prefix + name
-		if err := j.omitIfRefused(key, visit(key, false)); err != nil {
+		if err := visit(zipFile{key: j.selection.Prefix + name, size: -1}); err != nil {
 			return err
 		}
 	}
@@ -102,10 +111,10 @@ func (j *zipJob) walk(visit func(key string, folder bool) error) error {
 			return err
 		}
 	}
-	return nil
+	return q.finishAll()
 }
 
-func (j *zipJob) walkFolder(prefix string, visit func(key string, folder bool) error) error {
+func (j *zipJob) walkFolder(prefix string, visit func(zipFile) error) error {
 	query := url.Values{"list-type": {"2"}, "prefix": {prefix}, "encoding-type": {"url"}, "max-keys": {zipPage}}
 	for {
 		response, err := j.get("ListObjectsV2", pathStyle(j.selection.Bucket, "", query), nil, func(int, http.Header) bool { return false })
@@ -125,7 +134,7 @@ func (j *zipJob) walkFolder(prefix string, visit func(key string, folder bool) e
 		for _, o := range page.Contents {
 			key, err := url.QueryUnescape(o.Key)
 			if folder := o.Size == 0 && strings.HasSuffix(key, "/"); err == nil && (!folder || key != j.selection.Prefix) {
-				err = j.omitIfRefused(key, visit(key, folder))
+				err = visit(zipFile{key, folder, o.Size})
 			}
 			if err != nil {
 				return err
@@ -155,14 +164,16 @@ func (j *zipJob) omitIfRefused(key string, err error) error {
 func (j *zipJob) get(operation string, target *url.URL, w http.ResponseWriter, begin func(int, http.Header) bool) (*relay, error) {
 	ctx := j.r.Context()
 	for attempt := 1; ctx.Err() == nil; attempt++ {
-		credential, valid, err := j.session.Credential.Refresher.Refresh(ctx)
+		session := *j.session.Load()
+		credential, valid, err := session.Credential.Refresher.Refresh(ctx)
 		if err != nil {
 			return nil, err
 		} else if !valid {
 			return nil, sts.ErrSessionEnded
 		}
-		j.session.Credential = credential
-		inner, response := bareRequest(j.r, &j.session, target, operation), newRelay(w, begin)
+		session.Credential = credential
+		j.session.Store(&session)
+		inner, response := bareRequest(j.r, &session, target, operation), newRelay(w, begin)
 		inner.Method = http.MethodGet
 		switch j.h.S3.ServeHTTP(response, inner); {
 		case response.status == http.StatusOK:
