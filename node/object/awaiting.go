@@ -30,7 +30,7 @@ func (o *Reader) checkRestored(offset, length int64) error {
 		return nil
 	}
 	for end := offset + length; offset < end && o.info.Stub == metadata.NoStub; {
-		run, err := o.runAt(offset, end-offset)
+		run, err := o.runAt(metadata.PartSelection{Offset: offset, Length: end - offset})
 		if err != nil {
 			return err
 		}

@@ -205,7 +205,7 @@ func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, erro
 	if p.run > 0 && p.length >= 8*openedBlocks*layout.SealedBlock {
 		blocks = openedBlocks
 	}
-	o.buf = make([]byte, blocks*layout.SealedBlock+layout.SealOverhead)
+	o.buf = make([]byte, min(blocks*layout.SealedBlock, p.part.Size)+layout.SealOverhead)
 	// Decrypt the first blocks now, so that a wrong key fails before the response status is sent.
 	if o.next(); o.err != nil {
 		return nil, errors.Join(o.err, sealed.Close())
@@ -252,7 +252,7 @@ func (o *openingReader) Next() ([]byte, error) {
 func (o *openingReader) next() {
 	filled, end := 0, int(min(int64(o.skip)+o.length, int64(len(o.buf)-layout.SealOverhead)))
 	for ; filled < end; o.block++ {
-		block := o.buf[filled:][:layout.SealedBlock+layout.SealOverhead]
+		block := o.buf[filled:min(filled+layout.SealedBlock+layout.SealOverhead, len(o.buf))]
 		n, err := io.ReadFull(o.sealed, block)
 		// The last block of a part may be short, in which case ReadFull returns io.ErrUnexpectedEOF itself. An
 		// error that only wraps io.ErrUnexpectedEOF comes from o.sealed, and means that the read failed.

@@ -156,10 +156,10 @@ type piece struct {
 }
 
 // runAt returns the first of the parts of a byte range, which must not be empty.
-func (o *Reader) runAt(offset, length int64) (metadata.PartRun, error) {
-	run, err := o.list.Run(metadata.PartSelection{Offset: offset, Length: length})
+func (o *Reader) runAt(s metadata.PartSelection) (metadata.PartRun, error) {
+	run, err := o.list.Run(s)
 	if err == nil && len(run.Parts) == 0 {
-		err = fmt.Errorf("no part has the byte at offset %d", offset)
+		err = fmt.Errorf("no part has the byte at offset %d", s.Offset)
 	}
 	return run, err
 }
@@ -175,7 +175,7 @@ func endOf(run metadata.PartRun) int64 {
 
 // pieces returns the pieces of a byte range that starts within a run, up to the end of that run.
 func (o *Reader) pieces(run metadata.PartRun, offset, length int64) []piece {
-	var ps []piece
+	ps := make([]piece, 0, min(int64(len(run.Parts)), length))
 	start := run.Offset
 	for i := 0; i < len(run.Parts) && length > 0; i++ {
 		from := offset - start
@@ -203,23 +203,25 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 	if layout.AwaitsData(s.cfg.Holders.View().Groups, p.part.Layout) {
 		return nil, ErrAwaitsData
 	}
-	return s.cfg.Engine.Open(ctx, erasure.Source{
-		Scheme: p.part.Layout.Scheme,
-		Size:   p.part.Layout.Size,
-		Last:   s.unlikelyChunks(p.part.Layout),
-		Prefer: s.cfg.Holders.Prefer(p.part.Layout),
-		Run:    p.run,
-		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			return holders.Open(ctx, s.cfg.Holders, p.part.Layout, i, first, count)
-		},
-		Report: func(i int, err error) {
-			s.logUnreadable(ctx, p.part.Layout.Chunk(i), err)
-			if id, known := s.cfg.Holders.ID(p.part.Layout, i); known && (errors.Is(err, erasure.ErrSlow) || errors.Is(err, chunkstore.ErrUnavailable)) {
-				s.cfg.AvoidReads.Add(id, err)
-			}
-			s.cfg.Suspect(p.upload, p.part, i, err)
-		},
-	}, p.offset, p.length)
+	src := s.rankChunks(p.part.Layout)
+	src.Run = p.run
+	src.Open = func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
+		return holders.Open(ctx, s.cfg.Holders, p.part.Layout, i, first, count)
+	}
+	src.Report = func(i int, err error) {
+		s.logUnreadable(ctx, p.part.Layout.Chunk(i), err)
+		id, known := s.cfg.Holders.ID(p.part.Layout, i)
+		if known && (errors.Is(err, erasure.ErrSlow) || errors.Is(err, chunkstore.ErrUnavailable)) {
+			s.cfg.AvoidReads.Add(id, err)
+		}
+		s.cfg.Suspect(p.upload, p.part, i, err)
+	}
+	return s.cfg.Engine.Open(ctx, src, p.offset, p.length)
+}
+
+// rankChunks returns a Source that says which chunks of a part to read, but not how.
+func (s *Service) rankChunks(l layout.Layout) erasure.Source {
+	return erasure.Source{Scheme: l.Scheme, Size: l.Size, Last: s.unlikelyChunks(l), Prefer: s.cfg.Holders.Prefer(l)}
 }
 
 // unlikelyChunks returns a bit mask of the chunks that probably cannot be read. A chunk is included if it was

@@ -165,7 +165,8 @@ func (r *rangeReader) loadRun() error {
 	if r.offset < endOf(r.run) {
 		return nil
 	}
-	run, err := r.object.runAt(r.offset, r.end-r.offset)
+	long := r.sent >= fastAfterBytes && !r.reserved && r.object.service.cfg.Engine.Ample() // the read will probably be wide
+	run, err := r.object.runAt(metadata.PartSelection{Offset: r.offset, Length: r.end - r.offset, Long: long})
 	if err != nil {
 		return err
 	}
@@ -203,7 +204,7 @@ func (r *rangeReader) advance() error {
 	}
 	var o opened
 	if r.next == nil {
-		o.r, o.err = r.object.service.openPiece(r.ctx, r.nextPiece())
+		o.r, o.err = r.object.service.openPieces(r.ctx, r.nextPieces())
 	} else {
 		o, r.next = <-r.next, nil
 	}
@@ -215,26 +216,31 @@ func (r *rangeReader) advance() error {
 	return nil
 }
 
-// nextPiece removes the first piece from r.pieces and returns it.
-func (r *rangeReader) nextPiece() piece {
-	p := r.located(r.pieces[0])
-	r.pieces = r.pieces[1:]
+// nextPieces removes the first piece from r.pieces and returns it, with those that can be read in the same batch.
+func (r *rangeReader) nextPieces() []piece {
+	run, n := 0, 1
 	if r.wide {
-		p.run = erasure.WideRun(r.widest)
+		run = erasure.WideRun(r.widest)
 	}
-	return p
+	if !r.relocated {
+		n = max(1, countBatch(r.pieces, run))
+	}
+	pieces := r.pieces[:n]
+	r.pieces, pieces[0] = r.pieces[n:], r.located(pieces[0])
+	pieces[0].run = run
+	return pieces
 }
 
 func (r *rangeReader) prefetch() {
 	if len(r.pieces) == 0 {
 		return
 	}
-	p := r.nextPiece()
+	pieces := r.nextPieces()
 	next := make(chan opened, 1)
 	ctx, cancelPrefetch := context.WithCancel(r.ctx)
 	r.next, r.cancelPrefetch = next, cancelPrefetch
 	go func() { // r.advance receives the result, or r.drop does if the prefetch is canceled
-		piece, err := r.object.service.openPiece(ctx, p)
+		piece, err := r.object.service.openPieces(ctx, pieces)
 		next <- opened{piece, err}
 	}()
 }
@@ -384,6 +390,7 @@ func (r *rangeReader) releaseReadAhead() {
 	if !r.stepMode {
 		_ = r.drop() // the data was verified as it was read, so a close error does not matter
 		r.memory.Keep(r.held())
+		r.run = metadata.PartRun{} // it may be a long one
 	}
 }
 

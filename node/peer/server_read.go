@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
@@ -15,7 +16,8 @@ import (
 // response early.
 
 // read serves a request to read a chunk from store. It sends the requested blocks, several per write, and then an
-// end record. If the drive fails, read sends a failure record instead of the remaining blocks.
+// end record. If the drive fails, read sends a failure record instead of the remaining blocks. Further reads that
+// have already arrived are served too, and their responses share the writes.
 //
 // refusal is the error that the caller got when it looked up the drive, or nil. If it is not nil, read sends only
 // a failure record with that error.
@@ -26,45 +28,90 @@ func (c *serverConn) read(ctx context.Context, drive chunkstore.Store, request c
 	if refusal != nil {
 		return c.send(appendFailure(nil, refusal)) == nil
 	}
-	in, err := drive.Open(ctx, request.chunk, request.first, request.count)
-	if err != nil {
-		return c.send(appendFailure(nil, err)) == nil
-	}
-	defer in.Close()
-	send := c.send
-	if !links.IsLoopback(c.conn) {
-		stream := c.server.links.Begin(ctx, c.from, request.drive, links.Send)
-		defer stream.End(false)
-		stream.ServeRead()
-		stream.Use(c.conn, links.Socket(c.conn))
-		send = func(b []byte) error {
-			if err := stream.Admit(ctx, int64(len(b))); err != nil {
-				return err
-			}
-			defer stream.Done(int64(len(b)))
-			return c.send(b)
-		}
-	}
 	buffer := sendBuffers.Get().(*[sendBufferSize]byte)
 	defer sendBuffers.Put(buffer)
-	out := outgoing{seal: chunkstore.NewSeal(request.chunk), next: request.first}
-	buf := buffer[:0]
-	for {
-		record, err := out.appendNext(buf, in)
-		if errors.Is(err, io.EOF) {
-			return send(appendEnd(buf, out.seal, out.next-request.first)) == nil
+	out := responder{serverConn: c, buf: buffer[:0], flushed: time.Now()}
+	if !links.IsLoopback(c.conn) {
+		out.stream = c.server.links.Begin(ctx, c.from, request.drive, links.Send)
+		defer out.stream.End(false)
+		out.stream.ServeRead()
+		out.stream.Use(c.conn, links.Socket(c.conn))
+	}
+	for out.respond(ctx, drive, request) {
+		var more bool
+		if request, more = c.takeRead(request.drive); !more {
+			return out.flush(ctx)
 		}
-		if err != nil {
-			return c.send(appendFailure(buf, err)) == nil
-		}
-		buf = record
-		if len(buf)+maxRecordSize > cap(buf)-2*maxErrorText {
-			if send(buf) != nil {
-				return false
-			}
-			buf = buffer[:0]
+		if (out.isFull() || time.Since(out.flushed) > maxResponseDelay) && !out.flush(ctx) {
+			break
 		}
 	}
+	return false
+}
+
+// takeRead consumes the next request if it has already arrived, and is a read from the same drive.
+func (c *serverConn) takeRead(drive layout.DriveID) (chunkRequest, bool) {
+	if c.in.Buffered() < requestSize {
+		return chunkRequest{}, false
+	}
+	b, _ := c.in.Peek(requestSize) // it is buffered
+	request, err := parseChunkRequest((*[requestSize]byte)(b))
+	if err != nil || request.op != opRead || request.drive != drive {
+		return chunkRequest{}, false
+	}
+	_, _ = c.in.Discard(requestSize)
+	return request, true
+}
+
+// maxResponseDelay is how long a response may wait for those to later requests, so that the client sees a slow drive's progress.
+const maxResponseDelay = 2 * time.Millisecond
+
+// responder collects the responses to reads, and sends them with few system calls.
+type responder struct {
+	*serverConn
+	stream  *links.Stream // nil on loopback
+	buf     []byte
+	flushed time.Time
+}
+
+// respond adds the response to a request. It returns false if the connection has failed.
+func (r *responder) respond(ctx context.Context, drive chunkstore.Store, request chunkRequest) bool {
+	in, err := drive.Open(ctx, request.chunk, request.first, request.count)
+	if err != nil {
+		r.buf = appendFailure(r.buf, err)
+		return true
+	}
+	defer in.Close()
+	out := outgoing{seal: chunkstore.NewSeal(request.chunk), next: request.first}
+	for {
+		record, err := out.appendNext(r.buf, in)
+		if errors.Is(err, io.EOF) {
+			r.buf = appendEnd(r.buf, out.seal, out.next-request.first)
+			return true
+		}
+		if err != nil {
+			r.buf = appendFailure(r.buf, err)
+			return true
+		}
+		if r.buf = record; r.isFull() && !r.flush(ctx) {
+			return false
+		}
+	}
+}
+
+// isFull reports whether a block and a failure might not fit.
+func (r *responder) isFull() bool { return len(r.buf)+maxRecordSize > cap(r.buf)-2*maxErrorText }
+
+func (r *responder) flush(ctx context.Context) bool {
+	if r.stream != nil {
+		if r.stream.Admit(ctx, int64(len(r.buf))) != nil {
+			return false
+		}
+		defer r.stream.Done(int64(len(r.buf)))
+	}
+	err := r.send(r.buf)
+	r.buf, r.flushed = r.buf[:0], time.Now()
+	return err == nil
 }
 
 // outgoing encodes the blocks of a chunk as records for the wire.

@@ -22,6 +22,8 @@ type PartSelection struct {
 	// Nth counts the object's parts from 1. It can differ from the part number, because part numbers may have
 	// gaps.
 	Nth int
+	// Long allows a run of up to maxLongRunParts, as long as they are small.
+	Long bool
 }
 
 // PartRun is a sequence of consecutive parts of an object.
@@ -36,6 +38,9 @@ const (
 	fewParts = 4
 	// maxRunParts limits the parts of a PartRun.
 	maxRunParts = 32
+	// A long run has more parts only within its first longRunBytes.
+	maxLongRunParts = 256
+	longRunBytes    = 4 << 20
 )
 
 // PartList is the list of parts that an object version had when it was looked up. Later appends do not change it.
@@ -70,7 +75,12 @@ func (r *Catalog) VersionPartList(ctx context.Context, bucket, key string, id Ve
 	return o, list, err
 }
 
-// Run returns the selected parts, or the first maxRunParts of them. The caller must not modify them.
+// isFull reports whether a run with that many parts and bytes may have no more.
+func (s PartSelection) isFull(parts int, bytes int64) bool {
+	return parts >= maxRunParts && (!s.Long || parts == maxLongRunParts || bytes >= longRunBytes)
+}
+
+// Run returns the selected parts, or the first few of them. The caller must not modify them.
 func (l *PartList) Run(s PartSelection) (run PartRun, err error) {
 	if l.catalog == nil {
 		return runOf(l.loaded, s), nil
@@ -90,7 +100,7 @@ func runOf(parts []Part, s PartSelection) (run PartRun) {
 			if run.Parts == nil {
 				run.Before, run.Offset = i, start
 			}
-			if run.Parts = parts[run.Before : i+1]; len(run.Parts) == maxRunParts {
+			if run.Parts = parts[run.Before : i+1]; s.isFull(len(run.Parts), end-run.Offset) {
 				break
 			}
 		}
@@ -154,8 +164,11 @@ func (l *PartList) readRun(rows pebble.Reader, s PartSelection) (PartRun, error)
 	if err != nil {
 		return PartRun{}, err
 	}
-	first, end := x.find(s)
-	end = min(end, first+maxRunParts)
+	first, last := x.find(s)
+	end := first
+	for end < last && !s.isFull(end-first, x.starts[end]-x.starts[first]) {
+		end++
+	}
 	run := PartRun{Before: first, Offset: x.starts[first]}
 	if first == end {
 		return run, nil
