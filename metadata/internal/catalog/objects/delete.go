@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -129,6 +131,11 @@ func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
 // version as the caller read it, or nil for an unconditional delete. If the current version differs from the one
 // that the caller read, DeleteCurrent changes nothing and returns ErrObjectNotFound.
 func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *Object) (d Deleted, err error) {
+	if seen == nil {
+		if needless, err := r.deleteIsNeedless(ctx, bucket, key); needless || err != nil {
+			return d, err
+		}
+	}
 	var cmd txn.Command = &DeleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key}
 	if seen != nil {
 		from, err := AsSeen(*seen)
@@ -140,6 +147,35 @@ func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *O
 	}
 	err = r.db.ProposeFor(ctx, cmd, d.CodeMarker)
 	return d, err
+}
+
+// deleteIsNeedless reports whether a delete would succeed and change nothing, so that it needs no commit.
+func (r *Catalog) deleteIsNeedless(ctx context.Context, bucket, key string) (needless bool, err error) {
+	// The local row spares an ordinary delete the linearizable read.
+	if found, err := txn.LocalRow(r.db.Replica, ObjectKey(bucket, key), new(Object).Code); found || err != nil {
+		return false, err
+	}
+	var at txn.Position
+	check := func(rows pebble.Reader) error {
+		var b Bucket
+		exists, err := txn.GetRow(rows, txn.BucketKey(bucket), b.Code)
+		needless = exists && b.Versioning == Unversioned && !b.Migrating && b.Closed() == nil && b.ReadOnly() == nil
+		if err != nil || !needless {
+			return err
+		}
+		found, errObject := txn.GetRow(rows, ObjectKey(bucket, key), new(Object).Code)
+		needless = !found
+		at, err = txn.ReadPosition(rows)
+		return errors.Join(errObject, err)
+	}
+	if err := txn.View(r.db.Replica, check); err != nil || !needless {
+		return false, err
+	}
+	if err := r.db.Read(ctx, check); err != nil || !needless {
+		return false, err
+	}
+	// Another client's delete may have removed the key. With one voter, a read sees that before a second node has it.
+	return r.db.Replica.AwaitCopy(ctx, at.Index) == nil, nil
 }
 
 // DeleteWhen is a condition that the state machine checks when it deletes a version.
