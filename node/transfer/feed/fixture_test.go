@@ -32,7 +32,7 @@ type fixture struct {
 	limits *testsetting.Setting[Limits]
 	worker *Worker
 	leads  atomic.Bool
-	reads  atomic.Int64 // of FeedStatus
+	reads  atomic.Int64 // calls of BucketFeedStatus, and the consumers that they returned
 	node   layout.Incarnation
 	puts   atomic.Uint64
 
@@ -163,9 +163,10 @@ func (f *fixture) wantDrained() {
 	}
 }
 
-func (f *fixture) FeedStatus() ([]metadata.ConsumerStatus, error) {
-	f.reads.Add(1)
-	return f.Registry.FeedStatus()
+func (f *fixture) BucketFeedStatus(bucket string) ([]metadata.ConsumerStatus, error) {
+	all, err := f.Registry.BucketFeedStatus(bucket)
+	f.reads.Add(1 + int64(len(all)))
+	return all, err
 }
 
 func (f *fixture) RecentTarget(_ context.Context, name string) (t metadata.Target, err error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
@@ -91,14 +90,18 @@ type keeper struct {
 	trimAt map[feedKey]time.Time // of the feeds that have something to trim
 }
 
-func (k *keeper) run(ctx context.Context, latest *atomic.Pointer[[]metadata.ConsumerStatus]) {
-	var checked *[]metadata.ConsumerStatus
+func (k *keeper) run(ctx context.Context, r *roster) {
+	var feeds map[feedKey]*feedState
+	var checked uint64
 	for pending := false; ctx.Err() == nil; _ = tick.Sleep(ctx, tick.Left(k.Interval)) {
 		if limits := k.LiveLimits.Or(k.Limits).Get(); limits != k.limits {
 			k.limits, pending = limits, true
 		}
-		if all := latest.Load(); all != nil && (all != checked || pending) && k.Leads() {
-			checked, pending = all, k.check(ctx, groupByFeed(*all))
+		if all, version := r.statusesAfter(checked); version != checked {
+			feeds, checked, pending = groupByFeed(all), version, true
+		}
+		if pending && k.Leads() {
+			pending = k.check(ctx, feeds)
 		}
 	}
 }

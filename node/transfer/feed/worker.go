@@ -3,7 +3,6 @@ package feed
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,7 +40,8 @@ const (
 // Registry is the part of the registry that a Worker uses.
 type Registry interface {
 	FeedSignal() <-chan struct{}
-	FeedStatus() ([]metadata.ConsumerStatus, error)
+	TakeChangedFeeds() (buckets []string)
+	BucketFeedStatus(bucket string) ([]metadata.ConsumerStatus, error)
 	FeedEntries(ctx context.Context, id metadata.ConsumerID, after uint64, limit int) ([]metadata.FeedEntry, error)
 	Retries(id metadata.ConsumerID, after string, limit int) ([]metadata.Retry, error)
 	Advance(ctx context.Context, a metadata.Advance) error
@@ -97,69 +97,35 @@ func (w *Worker) Run(ctx context.Context) error {
 	return nil
 }
 
-// lead returns when this node no longer leads and all calls have ended. It reads rows only after
+// lead returns when this node no longer leads and all calls have ended. It reads only the rows of buckets for which
 // the registry has signalled a change.
 func (w *Worker) lead(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
+	r := &roster{Worker: w, consumers: map[string]map[consumerKey]*consumer{}, statuses: map[string][]metadata.ConsumerStatus{}}
+	defer r.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	r.running.Go(func() { (&keeper{Worker: w}).run(ctx, r) })
 
-	var latest atomic.Pointer[[]metadata.ConsumerStatus]
-	wg.Go(func() { (&keeper{Worker: w}).run(ctx, &latest) })
-
-	consumers := map[consumerKey]*consumer{}
-	for changed := true; ctx.Err() == nil && w.Leads(); {
-		if changed {
-			began := time.Now()
-			if all, err := w.Registry.FeedStatus(); err == nil { // else the node reports its registry
-				changed = false
-				latest.Store(&all)
-				consumers = w.distribute(ctx, &wg, consumers, all)
-			}
-			// However fast clients write, this loop takes at most 5% of a core.
-			_ = tick.Sleep(ctx, min(max(w.Interval/20, 20*time.Since(began)), w.Interval))
+	var restUntil time.Time
+	for stale := true; ctx.Err() == nil && w.Leads(); {
+		began, changed := time.Now(), w.Registry.TakeChangedFeeds()
+		if stale {
+			changed = []string{allBuckets}
+		}
+		if stale = r.refresh(ctx, changed) != nil; stale { // the node reports its registry
+			_ = tick.Sleep(ctx, w.Interval)
+			continue
+		}
+		// However fast clients write, this loop takes at most 10% of a core. It saves up its idle time, so that it need
+		// not rest after a short burst.
+		restUntil = later(restUntil, began.Add(-w.Interval/10)).Add(min(10*time.Since(began), w.Interval))
+		if rest := time.Until(restUntil); rest > 0 {
+			_ = tick.Sleep(ctx, rest)
 		}
 		select {
 		case <-ctx.Done():
 		case <-tick.EndOf(w.Interval):
 		case <-w.Registry.FeedSignal():
-			changed = true
 		}
 	}
-}
-
-// consumerKey includes the kind, because a target's name can be used again for another type.
-type consumerKey struct {
-	metadata.ConsumerID
-	kind metadata.ConsumerKind
-}
-
-// distribute gives each consumer its status. It starts new consumers and stops removed ones.
-func (w *Worker) distribute(ctx context.Context, wg *sync.WaitGroup, old map[consumerKey]*consumer, all []metadata.ConsumerStatus) map[consumerKey]*consumer {
-	current := make(map[consumerKey]*consumer, len(all))
-	var starts []func()
-	for _, s := range all {
-		id := consumerKey{s.ConsumerID, s.Kind}
-		c := old[id]
-		if c == nil {
-			ctx, stop := context.WithCancel(ctx)
-			c = newConsumer(w, s, stop)
-			starts = append(starts, func() { c.run(ctx) })
-		}
-		c.offer(s)
-		current[id] = c
-	}
-	if len(starts) > 0 || len(current) != len(old) {
-		introduce(current)
-	}
-	for _, start := range starts {
-		wg.Go(start)
-	}
-	for id, c := range old {
-		if current[id] == nil {
-			c.stop()
-		}
-	}
-	return current
 }

@@ -184,7 +184,7 @@ func (m *Machine) PutItem(it Item) (txn.Result, error) {
 			return txn.Result{}, err
 		}
 	}
-	return txn.Result{}, m.Put(ItemKey(it.ItemID()), it.Code)
+	return m.putLimited(ItemKey(it.ItemID()), 2, it.Code)
 }
 
 type CreateItem struct {

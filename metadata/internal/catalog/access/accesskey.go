@@ -90,7 +90,7 @@ func (m *Machine) PutKey(k AccessKey) (txn.Result, error) {
 	case u.IsRole():
 		return txn.Refuse(txn.ErrRoleWithKeys), nil
 	}
-	return txn.Result{}, m.Put(AccessKeyKey(k.ID), k.Code)
+	return m.putLimited(AccessKeyKey(k.ID), 1, k.Code)
 }
 
 // keyOf returns the ID of one of a user's keys, or "" if the user has none.

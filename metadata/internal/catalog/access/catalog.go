@@ -7,8 +7,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Machine extends the registry's state machine with the methods of this package. It adds no in-memory state.
-type Machine struct{ *topology.Machine }
+// Machine extends the registry's state machine with the methods of this package.
+type Machine struct {
+	*topology.Machine
+	MaxRows int // MaxOfAKind; only tests change it
+
+	// Counts has upper bounds of the numbers of rows, by the prefix of their keys. A bound that reaches MaxRows is replaced
+	// by a count, so no decision depends on when a node has counted. Clear it when a batch is abandoned.
+	Counts map[string]int
+}
 
 // Catalog proposes the commands and runs the queries of this package.
 type Catalog struct {

@@ -143,7 +143,7 @@ func (m *Machine) PutUser(u User, request layout.RequestID) (txn.Result, error) 
 	if u.Epoch == old.Epoch && (!found || u.Trust != old.Trust) && m.Meta.Version() >= txn.Version7 {
 		u.Epoch = Epoch(request)
 	}
-	return txn.Result{}, m.Put(UserKey(u.ID), u.Code)
+	return m.putLimited(UserKey(u.ID), 1, u.Code)
 }
 
 // RegisterRoot creates the row of the root user if it does not exist. An access key can be stored only for a user

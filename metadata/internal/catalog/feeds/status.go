@@ -36,16 +36,23 @@ type ConsumerStatus struct {
 
 // FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. Its cost for
 // each consumer does not depend on the size of the backlog.
-func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
+func (r *Catalog) FeedStatus() ([]ConsumerStatus, error) { return r.BucketFeedStatus(txn.AllBuckets) }
+
+// BucketFeedStatus is FeedStatus for the buckets that have or had the given name, or for all if it is "".
+func (r *Catalog) BucketFeedStatus(bucket string) (all []ConsumerStatus, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
-		all, err = FeedStatus(rows)
+		all, err = bucketFeedStatus(rows, bucket)
 		return err
 	})
 	return all, err
 }
 
 func FeedStatus(rows pebble.Reader) ([]ConsumerStatus, error) {
-	consumers, err := ReadConsumers(rows, []byte{txn.RowConsumer})
+	return bucketFeedStatus(rows, txn.AllBuckets)
+}
+
+func bucketFeedStatus(rows pebble.Reader, bucket string) ([]ConsumerStatus, error) {
+	consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))
 	all := make([]ConsumerStatus, len(consumers))
 	for i := 0; i < len(consumers) && err == nil; i++ {
 		all[i], err = consumers[i].status(rows)

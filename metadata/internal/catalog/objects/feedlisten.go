@@ -3,6 +3,8 @@ package objects
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,6 +82,7 @@ type Hub struct {
 	Listeners map[string]map[*Listener]struct{} // by bucket
 	lastSeq   uint64                            // the last Seq that the hub assigned to an entry that had none
 	closed    bool
+	changed   txn.BucketSet // see TakeChangedFeeds
 
 	Watchers     map[string]map[*Watcher]struct{} // by bucket
 	watchedBytes int                              // the total size of the changes in the watchers' queues
@@ -95,6 +98,7 @@ func (h *Hub) Attach(m *Machine) {
 	defer h.mu.Unlock()
 	h.removeAll()
 	m.hub = h
+	m.FeedsTouched.Add(txn.AllBuckets)
 }
 
 // Close closes all current and future listeners and watchers.
@@ -144,17 +148,23 @@ func (m *Machine) announce(b *Bucket, e FeedEntry) {
 	last.Entries = append(last.Entries, e)
 }
 
-// publishFeeds delivers the entries that announce has buffered. If wake is true, it also signals the channel that
-// Catalog.FeedSignal returns.
-func (m *Machine) publishFeeds(wake bool) {
+// publishFeeds delivers the entries that announce has buffered, and notes the touched buckets for
+// Catalog.TakeChangedFeeds.
+func (m *Machine) publishFeeds() {
 	announced := m.announced
 	m.announced, m.committed = nil, 0
 	for _, c := range announced {
 		m.hub.Deliver(c)
 	}
-	if wake && m.hub != nil {
-		tick.Wake(m.hub.Signal)
+	if len(m.FeedsTouched) == 0 || m.hub == nil {
+		return
 	}
+	m.hub.mu.Lock()
+	for bucket := range m.FeedsTouched {
+		m.hub.changed.Add(bucket)
+	}
+	m.hub.mu.Unlock()
+	tick.Wake(m.hub.Signal)
 }
 
 func (h *Hub) Deliver(c *Changes) {
@@ -204,3 +214,13 @@ func (r *Catalog) Listen(bucket string) *Listener {
 // FeedSignal returns a channel that receives a value after this node has applied a change to a feed, a consumer, a
 // bucket or a bucket setting. Only one goroutine may receive from it.
 func (r *Catalog) FeedSignal() <-chan struct{} { return HubOf(r).Signal }
+
+// TakeChangedFeeds returns the buckets for which FeedSignal has fired since the last call. If there are too many to
+// remember, it returns only "", which means all.
+func (r *Catalog) TakeChangedFeeds() []string {
+	h := &r.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	defer clear(h.changed)
+	return slices.Collect(maps.Keys(h.changed))
+}

@@ -43,9 +43,9 @@ type Machine struct {
 // Reads and proposals wait until the state machine has applied a given log index. Publish must run before those
 // waiting goroutines are woken, because they could otherwise get outdated results from the cache.
 func (m *Machine) Publish(g *txn.Generations) {
-	wake := m.FeedsTouched || m.Touched[txn.BucketTable]
 	m.RaiseGenerations(g)
-	m.publishFeeds(wake)
+	m.publishFeeds()
+	clear(m.FeedsTouched)
 }
 
 // OpenMachine returns a Machine that continues from the last log entry applied to db.
@@ -54,7 +54,8 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Machine{Machine: &access.Machine{Machine: below}, Tallies: TallySet{}, IndexStepRows: IndexStepRows}
+	limited := &access.Machine{Machine: below, MaxRows: access.MaxOfAKind, Counts: map[string]int{}}
+	m := &Machine{Machine: limited, Tallies: TallySet{}, IndexStepRows: IndexStepRows}
 	m.Index = m
 	m.IndexState, err = ReadIndexState(db)
 	return m, errors.Join(err, m.loadLimitedUsers())
@@ -72,6 +73,7 @@ func (m *Machine) Commit(index, term uint64) error {
 // Abandon discards the open Pebble batch.
 func (m *Machine) Abandon() error {
 	clear(m.Tallies)
+	clear(m.Counts)
 	m.announced = m.announced[:m.committed]
 	return m.Batch.Close()
 }

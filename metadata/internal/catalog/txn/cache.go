@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -52,7 +53,7 @@ func (g *Generations) unchanged(t table, generation uint64) bool {
 }
 
 // touch records that the row with this key was written, so that the cached queries on its table are invalidated.
-// Change feeds are not cached, but touch records writes to them too, so that the worker that delivers their
+// It also records the buckets whose change feeds may need attention, so that the worker that delivers their
 // entries can be woken.
 func (m *Machine) touch(key []byte) {
 	switch key[0] {
@@ -60,8 +61,10 @@ func (m *Machine) touch(key []byte) {
 		m.Touched[AccessTable] = true
 	case RowBucket, RowSetting:
 		m.Touched[BucketTable] = true
+		fallthrough
 	case RowFeed, RowConsumer:
-		m.FeedsTouched = true
+		bucket, _, _ := bytes.Cut(key[1:], []byte{0})
+		m.FeedsTouched.Add(string(bucket))
 	}
 }
 
@@ -74,7 +77,7 @@ func (m *Machine) RaiseGenerations(g *Generations) {
 		}
 	}
 	g.unpublished.Store(false)
-	m.Touched, m.FeedsTouched = [Tables]bool{}, false
+	m.Touched = [Tables]bool{}
 }
 
 // Freshness says how old the result of a read may be.

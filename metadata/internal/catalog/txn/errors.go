@@ -61,6 +61,7 @@ var (
 	ErrProviderNotFound  = errors.New("provider not found")
 	ErrProviderExists    = errors.New("provider exists")
 	ErrProviderInUse     = errors.New("provider is in use")
+	ErrTooManyItems      = errors.New("the cluster has reached its limit of 100,000 items of this kind; delete some first")
 	ErrIssuerTaken       = errors.New("another provider has this issuer")
 	ErrRoleWithKeys      = errors.New("a role cannot have access keys")
 	ErrRestrictedFixed   = errors.New("whether a user is restricted cannot change after creation")

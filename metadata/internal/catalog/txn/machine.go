@@ -59,7 +59,7 @@ type Machine struct {
 	// set when a row of the table is written. RaiseGenerations invalidates the caches of the flagged tables and
 	// clears the flags.
 	Touched      [Tables]bool
-	FeedsTouched bool // whether a change feed or one of its consumers was written since the last call of RaiseGenerations
+	FeedsTouched BucketSet // the buckets whose row, settings, feeds or consumers were written since the last Publish
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
 	decoder    codec.Coder         // reused by Get

@@ -86,6 +86,7 @@ var resultErrors = []struct {
 	{75, ErrIssuerTaken},
 	{76, ErrRoleWithKeys},
 	{77, ErrRestrictedFixed},
+	{78, ErrTooManyItems},
 	{130, ErrTargetNotFound},
 	{131, ErrTargetExists},
 	{170, ErrKMSKeyNotFound},
