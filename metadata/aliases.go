@@ -224,6 +224,8 @@ const (
 	MaxRetentionDays     = objects.MaxRetentionDays
 	MaxRetentionYears    = objects.MaxRetentionYears
 	MaxSettingSize       = objects.MaxSettingSize
+	MaxRulesSize         = objects.MaxRulesSize
+	MaxOfAKind           = access.MaxOfAKind
 	MaxTrustClaims       = access.MaxTrustClaims
 	MaxTrustRuleSize     = access.MaxTrustRuleSize
 	MaxTrustRules        = access.MaxTrustRules
@@ -316,6 +318,7 @@ var (
 	ErrIncarnationStale  = txn.ErrIncarnationStale
 	ErrInvalid           = txn.ErrInvalid
 	ErrInvalidVersionID  = txn.ErrInvalidVersionID
+	ErrTooManyItems      = txn.ErrTooManyItems
 	ErrIssuerTaken       = txn.ErrIssuerTaken
 	ErrKeyChanged        = txn.ErrKeyChanged
 	ErrKeyExists         = txn.ErrKeyExists

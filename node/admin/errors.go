@@ -83,6 +83,7 @@ var errorTable = []struct {
 	{metadata.ErrPolicyInUse, http.StatusConflict, "policy_in_use", ErrRefused},
 	{metadata.ErrUserGroupInUse, http.StatusConflict, "group_in_use", ErrRefused},
 	{metadata.ErrProviderInUse, http.StatusConflict, "provider_in_use", ErrRefused},
+	{metadata.ErrTooManyItems, http.StatusConflict, "too_many_items", ErrRefused},
 	{metadata.ErrIssuerTaken, http.StatusConflict, "issuer_taken", ErrRefused},
 	{ErrMargin, http.StatusConflict, "no_margin", ErrMargin},
 	{metadata.ErrDriveStateChanged, http.StatusConflict, "duty_changed", ErrConflict},

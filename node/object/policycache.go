@@ -1,6 +1,8 @@
 package object
 
 import (
+	"reflect"
+
 	"github.com/partstore/partstore/internal/cache"
 	"github.com/partstore/partstore/node/auth/policy"
 )
@@ -33,6 +35,9 @@ func (c *policyCache[T]) get(document []byte, parse func([]byte) (T, error)) (T,
 func parsedSize(v any, document int) int {
 	if p, ok := v.(policy.Policy); ok {
 		return 2*document + p.Overhead()
+	}
+	if rules, ok := v.([]LifecycleRule); ok { // tags and text take no more than their XML
+		return document + cap(rules)*int(reflect.TypeFor[LifecycleRule]().Size())
 	}
 	return 10 * document
 }

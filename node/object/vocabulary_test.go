@@ -47,7 +47,7 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 	others := strings.Fields(`ErrPartChanged ErrGroupsExist ErrIncarnationStale
 		ErrUserNotFound ErrUserExists ErrUserInUse ErrKeyNotFound ErrKeyExists ErrKeyChanged
 		ErrAccessChanged ErrPolicyNotFound ErrPolicyExists ErrPolicyInUse ErrUserGroupNotFound ErrUserGroupExists ErrUserGroupInUse
-		ErrProviderNotFound ErrProviderExists ErrProviderInUse ErrIssuerTaken ErrRoleWithKeys ErrRestrictedFixed
+		ErrProviderNotFound ErrProviderExists ErrProviderInUse ErrIssuerTaken ErrTooManyItems ErrRoleWithKeys ErrRestrictedFixed
 		ErrDomainTaken ErrTooManyDomains ErrDriveStateChanged
 		ErrSlotChanged ErrClassChanged ErrMembersChanged ErrMembersUnsafe ErrRemoved ErrInvalid
 		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
@@ -233,13 +234,22 @@ func EncodeCommand(cmd txn.Command) (Proposal, error) {
 		c.Buf[0] = x.Version()
 	}
 	cmd.Code(c)
-	if c.Err == nil && len(c.Buf) > txn.MaxCommandSize {
-		c.Fail("command of %d bytes", len(c.Buf))
-	}
+	checkSize(c, cmd, len(c.Buf))
 	if c.Err != nil {
 		return Proposal{}, fmt.Errorf("%w: %w", txn.ErrInvalid, c.Err)
 	}
 	return Proposal{c.Buf, txn.Version(c.Needs)}, nil
+}
+
+func checkSize(c *codec.Coder, cmd txn.Command, size int) {
+	if size <= txn.UsualCommandSize {
+		return
+	}
+	txn.Needs(c, txn.Version12)
+	hasRules := []txn.Kind{txn.KindChangeSetting, txn.KindSubscribe, txn.KindProvision}
+	if size > txn.MaxCommandSize || !slices.Contains(hasRules, cmd.CommandKind()) {
+		c.Fail("command of %d bytes", size)
+	}
 }
 
 // DecodeCommand decodes a command, and returns the cluster version that the command requires.
@@ -266,6 +276,7 @@ func DecodeCommand(b []byte) (txn.Command, txn.Version, error) {
 		cmd = &txn.ClockedCommand{Command: cmd, Pinned: true, Trusted: true}
 	}
 	c := &codec.Coder{Buf: b[2:], Decoding: true, Needs: uint8(kindSince(cmd.CommandKind()))}
+	checkSize(c, cmd, len(b))
 	if err := c.DecodeAll(cmd.Code); err != nil {
 		return nil, txn.Never, fmt.Errorf("command kind %d: %w", b[1], err)
 	}

@@ -261,7 +261,7 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	x, ctx := newRestoreBench(t), t.Context()
 	x.versioning(objects.VersioningEnabled)
 	key := func(i int) string { return fmt.Sprintf("%0*d", txn.MaxKeySize, i) }
-	for i := range 130 { // these keys total more than MaxCommandSize
+	for i := range 130 { // these keys total more than UsualCommandSize
 		x.put(key(i))
 	}
 	then, to := x.state(), x.mark()

@@ -165,7 +165,7 @@ func (c *call) readConfiguration() ([]tag, error) {
 }
 
 // maxSettingBody bounds the document of a bucket.
-const maxSettingBody = 1 << 20
+const maxSettingBody = 2 * metadata.MaxRulesSize
 
 // headBucket only has to confirm that the bucket still exists.
 func (c *call) headBucket(ctx context.Context) error {

@@ -1,14 +1,12 @@
 package s3
 
 import (
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/partstore/partstore/internal/sse"
-	"github.com/partstore/partstore/metadata"
 )
 
 // MigratedTags returns the stored form of another store's bucket tags.
@@ -20,7 +18,7 @@ func MigratedTags(document []byte) ([]byte, error) {
 	if err := checkTags(d.Tags, maxBucketTags); err != nil {
 		return nil, err
 	}
-	return migratedXML(tagging{Tags: d.Tags})
+	return storedXML(tagging{Tags: d.Tags})
 }
 
 // MigratedCORS returns the stored form of another store's CORS rules.
@@ -37,12 +35,12 @@ func MigratedCORS(document []byte) ([]byte, error) {
 			return nil, errors.New(why)
 		}
 	}
-	return migratedXML(d)
+	return storedXML(d)
 }
 
 // MigratedSSE returns the stored form of the default encryption m.
 func MigratedSSE(m sse.Mode) ([]byte, error) {
-	return migratedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}))
+	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}))
 }
 
 // MigratedLifecycle returns the stored form of another store's lifecycle rules, or nil if none is
@@ -55,7 +53,7 @@ func MigratedLifecycle(document, before []byte, locked bool, now time.Time) (sto
 			Inner []byte `xml:",innerxml"`
 		} `xml:"Rule"`
 	}
-	if err := parseXML(document, maxSettingElements, &raw); err != nil {
+	if err := parseXML(document, maxRulesElements, &raw); err != nil {
 		return nil, nil, err
 	}
 	var d lifecycle
@@ -86,7 +84,7 @@ func MigratedLifecycle(document, before []byte, locked bool, now time.Time) (sto
 			d.Rules[i].Given = earlier.Rules[i].Given
 		}
 	}
-	stored, err = migratedXML(d)
+	stored, err = storedXML(d)
 	return stored, omitted, err
 }
 
@@ -109,12 +107,4 @@ func migratedRule(inner []byte, locked bool) (r lifecycleRule, transitions bool,
 		return r, transitions, errors.New("it deletes all versions, which MinIO does not do in a bucket with object lock")
 	}
 	return r, transitions, lifecycle{Rules: []lifecycleRule{r}}.check()
-}
-
-func migratedXML(v any) ([]byte, error) {
-	document, err := xml.Marshal(v)
-	if len(document) >= metadata.MaxSettingSize {
-		return nil, fmt.Errorf("the document is larger than %d bytes", metadata.MaxSettingSize)
-	}
-	return marked(document), err
 }

@@ -117,7 +117,7 @@ func CheckObjectTags(tags metadata.Tags) error {
 
 // parseRules explains the error that a request would get only as a code.
 func parseRules(body []byte, v any) error {
-	err := parseStrictXML(body, maxSettingElements, v)
+	err := parseStrictXML(body, maxElementsOf(v), v)
 	if err != nil && !errors.As(err, new(*object.Refusal)) {
 		return fmt.Errorf("%w: check the syntax, and that days, sizes and seconds are whole numbers without a unit", err)
 	}
@@ -126,8 +126,12 @@ func parseRules(body []byte, v any) error {
 
 func storedXML(v any) ([]byte, error) {
 	document, err := xml.Marshal(v)
-	if len(document) >= metadata.MaxSettingSize {
-		return nil, fmt.Errorf("the rules have more than %d KiB when stored", metadata.MaxSettingSize>>10)
+	limit := metadata.MaxSettingSize
+	if _, ok := v.(lifecycle); ok {
+		limit = metadata.MaxRulesSize
+	}
+	if len(document) >= limit {
+		return nil, fmt.Errorf("the document has more than %d KiB when stored", limit>>10)
 	}
 	return marked(document), err
 }

@@ -18,6 +18,9 @@ import (
 // maxSettingElements bounds the document of a bucket.
 const maxSettingElements = 10_000
 
+// maxRulesElements is enough for 1,000 rules with ten tags each.
+const maxRulesElements = 60_000
+
 // fixed lists the settings that cannot be changed. Each value is the text of the only element that has any.
 var fixed = map[string]struct{ root, element, text string }{
 	"accelerate":     {"AccelerateConfiguration", "", ""},
@@ -151,8 +154,8 @@ func (c *call) kept(ctx context.Context) ([]byte, error) {
 // keep replaces a setting, whichever API stored it. The document starts with a marker that distinguishes it from
 // QingStor documents.
 func (c *call) keep(ctx context.Context, document []byte, status int) error {
-	if len(document) > metadata.MaxSettingSize {
-		return object.Refuse(errMalformedXML, "The document is larger than %d bytes", metadata.MaxSettingSize)
+	if limit := documents[c.route.params].MaxSize(); len(document) > limit {
+		return object.Refuse(errMalformedXML, "The document is larger than %d bytes", limit)
 	}
 	return api.Empty(c.w, status, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: documents[c.route.params], Document: document}))
 }
@@ -173,7 +176,16 @@ func (c *call) readXML(v any) error {
 	if err != nil {
 		return err
 	}
-	return parseStrictXML(text, maxSettingElements, v)
+	return parseStrictXML(text, maxElementsOf(v), v)
+}
+
+// maxElementsOf returns the most elements of the document that v points to.
+func maxElementsOf(v any) int {
+	switch v.(type) {
+	case *lifecycle, *replicationDocument:
+		return maxRulesElements
+	}
+	return maxSettingElements
 }
 
 // Settings reads the documents that this dialect has written.

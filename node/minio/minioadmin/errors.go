@@ -72,6 +72,7 @@ var errorTable = []struct {
 	{metadata.ErrPolicyNotFound, noSuchPolicy, "The canned policy does not exist. (Specified canned policy does not exist)"},
 	{metadata.ErrKeyNotFound, noSuchKey, "The specified service account is not found (Specified service account does not exist)"},
 	{metadata.ErrBucketNotFound, noSuchBucket, "The specified bucket does not exist"},
+	{metadata.ErrTooManyItems, invalidArgument, "The cluster has reached its limit of items of this kind. Remove some first."},
 	{metadata.ErrKeyExists, keyNotAllowed, "The access key is already taken."},
 	{metadata.ErrPolicyInUse, policyInUse, "The policy cannot be removed, as it is in use. Detach it first."},
 	{metadata.ErrUserGroupInUse, groupNotEmpty, "The specified group is not empty. Remove its members first."},

@@ -187,7 +187,7 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 // refusals are the conflicts that arise when another item changes after it was read.
 var refusals = []error{
 	metadata.ErrUserNotFound, metadata.ErrPolicyNotFound, metadata.ErrUserGroupNotFound, metadata.ErrProviderNotFound,
-	metadata.ErrIssuerTaken, metadata.ErrRoleWithKeys, metadata.ErrBucketNotFound,
+	metadata.ErrIssuerTaken, metadata.ErrRoleWithKeys, metadata.ErrBucketNotFound, metadata.ErrTooManyItems,
 }
 
 // decide returns the row to write, or nil, and the outcome that writing it has.

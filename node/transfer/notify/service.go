@@ -135,8 +135,8 @@ func Stored(given []Rule) (document []byte, subs []metadata.Subscription, err er
 func store(rules []Rule, byTarget map[string][]Rule) ([]byte, []metadata.Subscription, error) {
 	document := encode(rules)
 	switch {
-	case len(document) > metadata.MaxSettingSize:
-		return nil, nil, object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxSettingSize)
+	case len(document) > metadata.MaxRulesSize:
+		return nil, nil, object.Refuse(ErrInvalid, "The notification rules are larger than %d bytes", metadata.MaxRulesSize)
 	case len(byTarget) > metadata.MaxSubscriptions:
 		return nil, nil, object.Refuse(ErrInvalid, "A bucket can use at most %d targets", metadata.MaxSubscriptions)
 	}

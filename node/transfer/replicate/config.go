@@ -123,8 +123,8 @@ func Decode(document []byte) (c Config, ok bool, err error) {
 
 func (c Config) encode() ([]byte, error) {
 	text, err := json.Marshal(c)
-	if err == nil && len(text) >= metadata.MaxSettingSize {
-		err = object.Refuse(ErrInvalid, "The replication configuration is larger than %d KiB when stored", metadata.MaxSettingSize>>10)
+	if err == nil && len(text) >= metadata.MaxRulesSize {
+		err = object.Refuse(ErrInvalid, "The replication configuration is larger than %d KiB when stored", metadata.MaxRulesSize>>10)
 	}
 	return append([]byte{metadata.SubscriptionForm}, text...), err
 }

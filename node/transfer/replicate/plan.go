@@ -108,7 +108,7 @@ func (p *plan) prefix() string {
 }
 
 // maxPlanBytes limits the encoded size of the plans in a planCache.
-const maxPlanBytes = 4 << 20
+const maxPlanBytes = 8 * metadata.MaxRulesSize
 
 // planCache saves decoding a plan for each request. The zero value is ready.
 type planCache struct{ plans cache.Map[string, *plan] }

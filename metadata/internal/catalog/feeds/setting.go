@@ -28,7 +28,7 @@ func (x *ChangeSetting) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.String(&x.Bucket, txn.MaxNameSize)
 	c.String((*string)(&x.Setting), txn.MaxNameSize)
-	c.Bytes(&x.Document, objects.MaxSettingSize)
+	objects.CodeSetting(&x.Document)(c)
 	if len(x.Document) > 0 && x.Document[0] == objects.LaterForm {
 		txn.Needs(c, txn.Version2)
 	}

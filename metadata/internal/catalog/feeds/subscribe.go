@@ -45,7 +45,7 @@ func (x *Subscribe) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.String(&x.Bucket, txn.MaxNameSize)
 	codec.Uint(c, &x.Kind, objects.ConsumerReplication)
-	c.Bytes(&x.Document, objects.MaxSettingSize)
+	objects.CodeSetting(&x.Document)(c)
 	objects.CodeSubscriptions(c, &x.Subscriptions)
 	txn.CodeEnd(c, &x.Replaces, func(digest *[sha256.Size]byte, c *codec.Coder) {
 		txn.Needs(c, txn.Version8)

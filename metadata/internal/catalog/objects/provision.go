@@ -82,7 +82,7 @@ const MaxSubscriptions = 16
 func CodeSubscriptions(c *codec.Coder, list *[]Subscription) {
 	codec.List(c, list, MaxSubscriptions, func(s *Subscription, c *codec.Coder) {
 		c.String(&s.Target, txn.MaxNameSize)
-		c.Bytes(&s.Rules, MaxSettingSize)
+		CodeSetting(&s.Rules)(c)
 	})
 }
 

@@ -45,8 +45,19 @@ const LaterForm = 2
 // a policy can apply to every S3 action.
 const PolicyForm = 7
 
-// MaxSettingSize limits the size of one document, in bytes.
-const MaxSettingSize = 128 << 10
+// Limits of one document, in bytes.
+const (
+	MaxSettingSize = 128 << 10
+	MaxRulesSize   = 1 << 20 // of lifecycle, notification and replication rules, from cluster version 12 on
+)
+
+// MaxSize returns the limit that the client APIs apply to the setting's document.
+func (s Setting) MaxSize() int {
+	if s == SettingLifecycle || s == SettingNotification || s == SettingReplication {
+		return MaxRulesSize
+	}
+	return MaxSettingSize
+}
 
 func settingsPrefix(bucket string) []byte {
 	return append(txn.RowKey(txn.RowSetting, []byte(bucket)), 0)
@@ -56,7 +67,11 @@ func SettingKey(bucket string, s Setting) []byte {
 }
 
 func CodeSetting(document *[]byte) func(*codec.Coder) {
-	return func(c *codec.Coder) { c.Bytes(document, MaxSettingSize) }
+	return func(c *codec.Coder) {
+		if c.Bytes(document, MaxRulesSize); len(*document) > MaxSettingSize {
+			txn.Needs(c, txn.Version12)
+		}
+	}
 }
 
 func (m *Machine) PutSetting(bucket string, s Setting, document []byte) error {

@@ -25,7 +25,7 @@ const (
 	maxRestoreChanges = 256  // keys that change or are skipped
 	maxRestoreChecks  = 4096 // keys that are compared
 	// total size of the stored metadata of the versions that the step writes; also keeps the command below
-	// txn.MaxCommandSize
+	// txn.UsualCommandSize
 	maxRestoreBytes = 256 << 10
 )
 

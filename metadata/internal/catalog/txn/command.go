@@ -195,6 +195,10 @@ const (
 	MaxSlots        = 255
 	MaxDrives       = 1024
 	MaxGroups       = 4096
-	MaxDesiredRoles = 2         // the number of members whose desired Raft role (voter or non-voter) one command may set
-	MaxCommandSize  = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
+	MaxDesiredRoles = 2 // the number of members whose desired Raft role (voter or non-voter) one command may set
+
+	// UsualCommandSize is below the 512 KiB that the Raft library recommends as the limit for an entry. Only a command with
+	// a bucket's rules, which it has twice, exceeds it. That needs cluster version 12.
+	UsualCommandSize = 480 << 10
+	MaxCommandSize   = 2<<20 + 64<<10
 )

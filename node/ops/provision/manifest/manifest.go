@@ -11,13 +11,13 @@ import (
 
 // Limits of a document.
 const (
-	MaxSize      = 512 << 10 // bytes of the document
-	MaxFileSize  = 128 << 10 // bytes of one file or environment variable that it refers to
-	MaxTotalSize = 1 << 20   // bytes of all its values, with aliases expanded and files read
-	MaxItems     = 1000
+	MaxSize      = 2 << 20 // bytes of the document
+	MaxFileSize  = 1 << 20 // bytes of one file or environment variable that it refers to
+	MaxTotalSize = 3 << 20 // bytes of all its values, with aliases expanded and files read
+	MaxItems     = 20_000
 	MaxRevision  = 1<<63 - 1
 
-	maxValues = 100_000 // with aliases expanded
+	maxValues = 400_000 // with aliases expanded
 	maxDepth  = 16
 	maxErrors = 20 // that are reported
 )
