@@ -3,6 +3,7 @@ package chunkstoretest
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"testing"
 
 	"github.com/partstore/partstore/chunkstore"
@@ -86,6 +87,27 @@ func testRuns(t *testing.T, s chunkstore.Store) {
 				t.Errorf("blocks %d+%d, %d at a time = %d bytes, %v; want %d bytes, equal: %t",
 					r.first, r.count, atOnce, len(got), err, to-from, bytes.Equal(got, content[from:to]))
 			}
+		}
+	}
+}
+
+func testFirstBlocks(t *testing.T, s chunkstore.Store) {
+	const absent = -1
+	var ids []layout.ChunkID
+	want := map[int]string{}
+	for i, size := range []int{1, absent, 2048, 0, layout.BlockSize, layout.BlockSize + 1, absent, 2 * layout.BlockSize, 60_000, 5, absent} {
+		if ids = append(ids, ID(i+1)); size != absent {
+			mustWrite(t, s, ids[i], nil, Content(ids[i], size))
+		}
+		if size > 0 {
+			want[i] = string(Content(ids[i], size)[:min(size, layout.BlockSize)])
+		}
+	}
+	for range 2 { // a remote store uses its connection again
+		got := map[int]string{}
+		chunkstore.ReadFirstBlocks(t.Context(), s, ids, make([]byte, layout.BlockBufferSize), func(i int, b []byte) { got[i] = string(b) })
+		if !maps.Equal(got, want) {
+			t.Errorf("got %d blocks, want %d, or their contents differ", len(got), len(want))
 		}
 	}
 }

@@ -26,6 +26,7 @@ func Run(t *testing.T, open func(t *testing.T) chunkstore.Store) {
 		{"labels round-trip", testLabels},
 		{"ranges are exact", testRanges},
 		{"runs are exact", testRuns},
+		{"first blocks are read together", testFirstBlocks},
 		{"nothing is seen before commit", testInvisible},
 		{"abort leaves nothing", testAbort},
 		{"writer ends once", testEnded},

@@ -94,3 +94,34 @@ func TestBlocksAreReadTogetherAndFailAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstBlocksSkipADamagedChunk(t *testing.T) {
+	fsys := &wornFS{FS: vfs.NewMem()}
+	d, err := chunkstore.OpenDisk(chunkstore.DiskConfig{FS: fsys, Dir: "/store", Cluster: testCluster})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { d.Close() })
+	ids := make([]layout.ChunkID, chunkstore.MaxFirstBlocks)
+	for i := range ids {
+		ids[i] = chunkstoretest.ID(i + 1)
+		if err := chunkstoretest.Write(t.Context(), d, ids[i], nil, chunkstoretest.Content(ids[i], 3000)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const damaged = 70
+	for _, drive := range []chunkstore.Store{d, remote(t, d, true)} {
+		for _, silent := range []bool{false, true} {
+			fsys.bad.Store(&badSector{content: chunkstoretest.Content(ids[damaged], 3000), silent: silent})
+			found := 0
+			chunkstore.ReadFirstBlocks(t.Context(), drive, ids, make([]byte, layout.BlockBufferSize), func(i int, block []byte) {
+				if found++; i == damaged || !bytes.Equal(block, chunkstoretest.Content(ids[i], 3000)) {
+					t.Errorf("chunk %d arrived although it is damaged, or with wrong bytes", i)
+				}
+			})
+			if found != len(ids)-1 {
+				t.Errorf("%T, silent %t: %d of %d chunks arrived", drive, silent, found, len(ids))
+			}
+		}
+	}
+}

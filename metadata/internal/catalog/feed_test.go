@@ -389,9 +389,17 @@ func TestListenersSeeOnlyCommittedChanges(t *testing.T) {
 	w.subscribe("b", objects.ConsumerNotification, "hook")
 	publish()
 	<-w.FeedSignal()
+	w.equal(w.TakeChangedFeeds(), []string{txn.AllBuckets}) // because of Attach
 	w.put("b", "k", 1)
 	publish()
 	w.equal([]any{<-one.C, len(w.FeedSignal())}, []any{w.backlog("hook")[0], 1})
+	w.equal([][]string{w.TakeChangedFeeds(), w.TakeChangedFeeds()}, [][]string{{"b"}, nil})
+
+	var many txn.BucketSet
+	for i := range 5000 {
+		many.Add(fmt.Sprint("bucket", i))
+	}
+	w.equal(many, txn.BucketSet{txn.AllBuckets: {}})
 }
 
 // newFeedBench returns a bench with one row of each kind that feeds use.

@@ -2,8 +2,11 @@ package catalog
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
@@ -67,4 +70,48 @@ func TestSealedParts(t *testing.T) {
 			t.Errorf("kept as %+v, %v", kept, err)
 		}
 	}
+}
+
+func TestUsersKeysAndItemsAreLimitedFromVersion12On(t *testing.T) {
+	b, requests := newStockedBench(t), uint64(1000)
+	apply := func(command func(id layout.RequestID) txn.Command) error {
+		requests++
+		return b.apply(command(testRequest(requests)))[0].Err()
+	}
+	create := func(name string) (errs []error) {
+		for _, command := range []func(layout.RequestID) txn.Command{
+			func(id layout.RequestID) txn.Command {
+				return &access.CreateUser{Request: id, User: access.User{ID: name}}
+			},
+			func(id layout.RequestID) txn.Command {
+				return &access.CreateKey{Request: id, Key: access.AccessKey{ID: name, User: "a"}}
+			},
+			func(id layout.RequestID) txn.Command {
+				return &access.CreateItem{Request: id, Item: &access.UserGroup{Name: name}}
+			},
+		} {
+			errs = append(errs, apply(command))
+		}
+		return errs
+	}
+	want := func(name string, want ...error) {
+		t.Helper()
+		if got := create(name); !slices.EqualFunc(got, want, errors.Is) {
+			t.Errorf("create %q: %v, want %v", name, got, want)
+		}
+	}
+	b.MaxRows = 2
+	b.must(&RaiseVersion{To: txn.Version11})
+	for _, name := range []string{"a", "b", "c"} {
+		want(name, nil, nil, nil)
+	}
+	b.must(&RaiseVersion{To: txn.Version12})
+	full := txn.ErrTooManyItems
+	want("d", full, full, full)
+	b.MaxRows = 4
+	want("d", nil, nil, nil)
+	want("e", full, full, full)
+	b.must(&access.DeleteKey{Request: testRequest(900), ID: "b"})
+	want("e", full, nil, full)
+	want("a", txn.ErrUserExists, txn.ErrKeyExists, txn.ErrUserGroupExists)
 }

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	zipWorkers    = 8
-	zipAheadFiles = 32      // that may wait for their turn
+	zipWorkers    = 32      // each request waits for a few round trips between nodes
+	zipAheadFiles = 64      // that may wait for their turn
 	zipAheadBytes = 1 << 20 // of their data
 )
 

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/api/console/internal/zipstream"
 )
 
@@ -72,8 +73,8 @@ func (z *zipResponse) taskFor(f zipFile) zipTask {
 	switch {
 	case f.folder:
 		return zipTask{finish: func() error { return z.create(f.key, true, 0, time.Now()) }}
-	case f.size > zipSmallFile:
-		return zipTask{finish: func() error { return z.add(f.key) }}
+	case f.size > zipSmallFile: // nothing after it is read ahead, because that would be outdated by its turn
+		return zipTask{bytes: zipAheadBytes + 1, finish: func() error { return z.add(f.key) }}
 	}
 	small := &smallFile{zipResponse: z, zipFile: f, limit: f.size}
 	if f.size < 0 {
@@ -112,7 +113,7 @@ type smallFile struct {
 	zipFile
 	limit int64
 
-	ended    bool // with data or a refusal; otherwise the file is read in its turn
+	ended    time.Time // when it got the data or a refusal; zero if neither
 	err      error
 	data     bytes.Buffer
 	length   uint64
@@ -136,11 +137,13 @@ func (f *smallFile) read() {
 		f.data.Grow(int(size))
 		return &f.data, nil
 	})
-	f.ended = !errors.Is(f.err, errFileHasGrown)
+	if !errors.Is(f.err, errFileHasGrown) {
+		f.ended = time.Now()
+	}
 }
 
 func (f *smallFile) add() error {
-	if !f.ended {
+	if time.Since(f.ended) > metadata.PermissionsAge { // the user may have lost access meanwhile
 		return f.zipResponse.add(f.key)
 	}
 	if f.err != nil {

@@ -162,7 +162,12 @@ func (c *compiler) contradictions() (errs []error) {
 // ids returns every item that the plan reads.
 func (p *Plan) ids() (ids []metadata.ProvisionID) {
 	for _, it := range p.items {
-		ids = append(append(ids, it.id), slices.Concat(it.needs, it.reads, it.sees)...)
+		ids = append(ids, it.ids()...)
 	}
 	return ids
+}
+
+// ids returns the item itself, and those that it reads.
+func (it item) ids() []metadata.ProvisionID {
+	return slices.Concat([]metadata.ProvisionID{it.id}, it.needs, it.reads, it.sees)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
@@ -85,6 +86,7 @@ const skipped = "skipped"
 // run is one pass over a plan.
 type run struct {
 	Service
+	turn      sync.Mutex // held by the item that runs, except during its commit
 	review    review
 	mode      mode
 	state     map[metadata.ProvisionID]metadata.Provisioned // includes what a preview would write
@@ -104,21 +106,67 @@ func (s Service) run(ctx context.Context, p *Plan, m mode) (*run, error) {
 	if err := r.load(ctx, p); err != nil {
 		return r, err
 	}
-	for _, it := range p.items {
-		outcome, err := r.item(ctx, it)
-		if err != nil {
-			return r, fmt.Errorf("%s %q: %w", it.kind, it.Name, err)
+	for rest := p.items; len(rest) > 0; {
+		n := countIndependent(rest)
+		if err := r.together(ctx, rest[:n]); err != nil {
+			return r, err
 		}
-		r.conflicts[it.id] = outcome.Result == admin.ProvisionConflict
-		r.result.Items = append(r.result.Items, outcome)
-		if m == byRevision && !r.conflicts[it.id] {
-			s.Record.settle(it)
-		}
+		rest = rest[n:]
 	}
 	if m == byRevision { // Converge returns no warnings
 		return r, nil
 	}
 	return r, r.review.missingGrants(p.items, r.state, r.KMS, r.Now())
+}
+
+// writesAtOnce is how many items may share a commit.
+const writesAtOnce = 64
+
+// countIndependent returns how many of the first items can be written together.
+func countIndependent(items []item) (n int) {
+	if items[0].id.Kind == metadata.ProvisionProvider { // each is compared with all others
+		return 1
+	}
+	earlier := map[metadata.ProvisionID]bool{}
+	for _, it := range items[:min(len(items), writesAtOnce)] {
+		if it.id.Kind != items[0].id.Kind || slices.ContainsFunc(it.ids(), func(id metadata.ProvisionID) bool { return earlier[id] }) {
+			break
+		}
+		earlier[it.id] = true
+	}
+	return len(earlier)
+}
+
+// together decides independent items in order, and overlaps their commits. After an error it starts no more.
+func (r *run) together(ctx context.Context, items []item) (failure error) {
+	outcomes := make([]*admin.ProvisionedItem, len(items))
+	var running sync.WaitGroup
+	for i, it := range items {
+		if r.turn.Lock(); failure != nil {
+			r.turn.Unlock()
+			break
+		}
+		running.Go(func() {
+			defer r.turn.Unlock()
+			if outcome, err := r.item(ctx, it); err == nil {
+				outcomes[i] = &outcome
+			} else if failure == nil {
+				failure = fmt.Errorf("%s %q: %w", it.kind, it.Name, err)
+			}
+		})
+	}
+	running.Wait()
+	for i, it := range items {
+		if outcomes[i] == nil {
+			continue
+		}
+		r.conflicts[it.id] = outcomes[i].Result == admin.ProvisionConflict
+		r.result.Items = append(r.result.Items, *outcomes[i])
+		if r.mode == byRevision && !r.conflicts[it.id] {
+			r.Record.settle(it)
+		}
+	}
+	return failure
 }
 
 // load reads the items of the plan, those they refer to, and the providers whose issuers are taken.
@@ -166,7 +214,9 @@ func (r *run) item(ctx context.Context, it item) (admin.ProvisionedItem, error) 
 				return outcome, err
 			}
 		}
+		r.turn.Unlock()
 		err := r.Registry.Provision(ctx, was, r.result.Revision, row)
+		r.turn.Lock()
 		switch {
 		case err == nil:
 			r.state[it.id] = metadata.Provisioned{Item: row}

@@ -1,12 +1,15 @@
 package provision
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/partstore/partstore/internal/sealing"
@@ -365,4 +368,43 @@ func FuzzDocument(f *testing.F) {
 			x.apply(text, "")
 		}
 	})
+}
+
+// gatheringRegistry counts how often writes overlap.
+type gatheringRegistry struct {
+	*metadatatest.Registry
+	rounds atomic.Int64
+	open   atomic.Int64
+}
+
+func (r *gatheringRegistry) Provision(ctx context.Context, was metadata.Provisioned, revision uint64, it metadata.ProvisionItem) error {
+	if r.open.Add(1) == 1 {
+		r.rounds.Add(1)
+	}
+	defer r.open.Add(-1)
+	time.Sleep(time.Second)
+	return r.Registry.Provision(ctx, was, revision, it)
+}
+
+func TestTenantsShareTheirCommits(t *testing.T) {
+	for _, tenants := range []int{40, 400} {
+		synctest.Test(t, func(t *testing.T) {
+			var users, buckets, keys strings.Builder
+			for i := range tenants {
+				fmt.Fprintf(&users, "  t%d: {}\n", i)
+				fmt.Fprintf(&buckets, "  bucket%d: {owner: t%[1]d}\n", i)
+				fmt.Fprintf(&keys, "  key%d: {user: t%[1]d, secret_env: OLD}\n", i)
+			}
+			plan, err := compile("users:\n"+users.String()+"buckets:\n"+buckets.String()+"keys:\n"+keys.String(), keySettings(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := &gatheringRegistry{Registry: metadatatest.New(t, metadata.Known)}
+			result, err := Service{Registry: r, Now: time.Now}.Apply(t.Context(), plan)
+			created := len(result.Names(admin.ProvisionCreated))
+			if err != nil || created != 3*tenants || r.rounds.Load() > int64(3*(1+tenants/writesAtOnce)) {
+				t.Errorf("%d tenants: %d items in %d rounds of commits: %v", tenants, created, r.rounds.Load(), err)
+			}
+		})
+	}
 }

@@ -158,6 +158,31 @@ func TestAnIdleWorkerTouchesNoRows(t *testing.T) {
 	})
 }
 
+func TestAnEventCostsTheSameWithManyOtherBuckets(t *testing.T) {
+	for _, others := range []int{0, 1100} { // more than the registry remembers by name
+		t.Run(fmt.Sprint(others), func(t *testing.T) {
+			test(t, largeLimits, func(f *fixture) {
+				f.subscribe(bucket, metadata.ConsumerNotification, hook)
+				for _, name := range numbered("other", others) {
+					f.must(f.CreateBucket(t.Context(), metadata.Bucket{Name: name}))
+					f.subscribe(name, metadata.ConsumerNotification, hook)
+				}
+				f.pass(2 * time.Second)
+				reads := f.reads.Load()
+				for i, key := range numbered("k", 10) {
+					f.put(key)
+					if f.pass(0); len(f.got) != i+1 {
+						f.Fatalf("%d events after %d writes, although no time may pass", len(f.got), i+1)
+					}
+				}
+				if got := f.reads.Load() - reads; got > 50 {
+					f.Errorf("10 writes cost %d reads", got)
+				}
+			})
+		})
+	}
+}
+
 func TestAFormerLeaderStops(t *testing.T) {
 	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,6 +107,25 @@ func TestZIPOfManyFiles(t *testing.T) {
 	for _, selection := range []fields{{"bucket": "files", "files": names}, {"bucket": "files", "folders": []string{""}}} {
 		if got := f.unzip(f.post(root, "zip", selection)); len(got) != len(names) {
 			t.Errorf("%d entries", len(got))
+		}
+	}
+}
+
+// Files are read ahead up to a size, which is smaller for those that are selected by name.
+func TestZIPOfFilesAroundTheReadAheadLimits(t *testing.T) {
+	testtier.Gate(t)
+	f := start(t, 1)
+	root, want := f.root(), map[string]string{}
+	f.put(root, "files", "", "")
+	for i, size := range slices.Repeat([]int{0, 1, 64 << 10, 64<<10 + 1, 100, 512 << 10, 512 << 10, 512<<10 + 1, 7}, 2) {
+		name := fmt.Sprintf("%02d", i)
+		want[name] = strings.Repeat(name, size)[:size]
+		f.put(root, "files", name, want[name])
+	}
+	names := slices.Collect(maps.Keys(want))
+	for _, selection := range []fields{{"bucket": "files", "files": names}, {"bucket": "files", "folders": []string{""}}} {
+		if got := f.unzip(f.post(root, "zip", selection)); !maps.Equal(got, want) {
+			t.Errorf("entries %.20q", got)
 		}
 	}
 }
