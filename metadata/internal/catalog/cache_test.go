@@ -24,8 +24,9 @@ func TestRepeatedReadsDoNotTouchTheRows(t *testing.T) {
 		return p, b, encrypts
 	}
 	first, _, _ := read()
+	_, err := c.DeleteVersions(ctx, "b", []objects.VersionDelete{{Key: "k"}}, false)
+	noErrors(t, err)
 	r.snapshots = 0
-	noErrors(t, c.DeleteObject(ctx, "b", "k"))
 	if p, _, _ := read(); p != first || r.snapshots != 0 {
 		t.Errorf("after an unrelated command: same pointer %t, %d snapshots", p == first, r.snapshots)
 	}
