@@ -102,6 +102,7 @@ func TestDeleteMultipleRefuses(t *testing.T) {
 // What is not known is an error of its key, not of the whole request.
 func TestDeleteMultipleAdmits(t *testing.T) {
 	s := newServer(t)
+	s.must(t, request{method: "PUT", target: "/mybucket/a", body: "data"}, 201)
 	s.SetHook(func(write bool) error {
 		if write {
 			return fmt.Errorf("propose: %w", metadata.ErrUnavailable)
