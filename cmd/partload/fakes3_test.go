@@ -34,6 +34,7 @@ type fakeS3 struct {
 	t        *testing.T
 	verifier signature.Verifier
 	payload  string // that the bytes of parts must come in, "" for any
+	encrypts bool   // as with SSE-KMS, an ETag is then not the MD5
 	fakeServer
 }
 
@@ -61,6 +62,9 @@ func (f *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.t.Errorf("%s %s: %v", r.Method, r.URL, err)
 		failS3(w, http.StatusForbidden, "SignatureDoesNotMatch")
 		return
+	}
+	if f.encrypts {
+		w.Header().Set("X-Amz-Server-Side-Encryption", "aws:kms")
 	}
 	if f.fault != nil && f.fault(w, r) {
 		return
@@ -150,8 +154,15 @@ func (f *fakeS3) putPart(w http.ResponseWriter, parts map[int][]byte, number str
 		return
 	}
 	parts[n] = body
-	sum := md5.Sum(body)
-	w.Header().Set("ETag", `"`+hex.EncodeToString(sum[:])+`"`)
+	w.Header().Set("ETag", `"`+f.etag(body)+`"`)
+}
+
+func (f *fakeS3) etag(part []byte) string {
+	sum := md5.Sum(part)
+	if f.encrypts {
+		sum[0]++
+	}
+	return hex.EncodeToString(sum[:])
 }
 
 func (f *fakeS3) listParts(w http.ResponseWriter, parts map[int][]byte, marker string) {
@@ -167,9 +178,8 @@ func (f *fakeS3) listParts(w http.ResponseWriter, parts map[int][]byte, marker s
 	numbers = numbers[:min(len(numbers), s3Page)]
 	fmt.Fprintf(w, "<ListPartsResult><IsTruncated>%v</IsTruncated>", truncated)
 	for _, n := range numbers {
-		sum := md5.Sum(parts[n])
 		fmt.Fprintf(w, "<NextPartNumberMarker>%d</NextPartNumberMarker>", n)
-		fmt.Fprintf(w, "<Part><PartNumber>%d</PartNumber><Size>%d</Size><ETag>&quot;%x&quot;</ETag></Part>", n, len(parts[n]), sum)
+		fmt.Fprintf(w, "<Part><PartNumber>%d</PartNumber><Size>%d</Size><ETag>&quot;%s&quot;</ETag></Part>", n, len(parts[n]), f.etag(parts[n]))
 	}
 	io.WriteString(w, "</ListPartsResult>")
 }
@@ -205,7 +215,7 @@ func TestEveryWorkloadPassesOnAGoodS3Store(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeS3{}
 			status, r, stderr := s3Load(t, startFakeS3(t, f), "--workload", name, "--ops", "50", "--clients", "4",
-				"--part-size", "0:1,1:1,7000:2", "--parts", "5")
+				"--part-size", "0:10,1:10,7000:20,5MiB:1", "--parts", "5")
 			if status != 0 || r.Errors != 0 || r.Failed != 0 || r.Dialect != "s3" {
 				t.Fatalf("status %d, report %+v, stderr %q", status, r, stderr)
 			}

@@ -93,7 +93,6 @@ func (f *fakeServer) serve(w http.ResponseWriter, r *http.Request) {
 		f.list(w, parts, q.Get("part_number_marker"))
 	case q.Has("upload_id"):
 		f.complete(w, r, parts, key)
-		delete(f.uploads, q.Get("upload_id"))
 	case r.Method == http.MethodDelete:
 		delete(f.objects, key)
 		w.WriteHeader(http.StatusNoContent)
@@ -148,6 +147,7 @@ func (f *fakeServer) complete(w http.ResponseWriter, r *http.Request, parts map[
 		whole = append(whole, part...)
 	}
 	f.objects[key] = whole
+	delete(f.uploads, r.URL.Query().Get("upload_id"))
 	w.WriteHeader(http.StatusCreated)
 }
 

@@ -11,8 +11,8 @@ import (
 // checkReports finds out before the run what would lose its report.
 func (o *options) checkReports() error {
 	for _, path := range o.reports {
-		if ext := filepath.Ext(path); ext != ".html" && ext != ".json" {
-			return fmt.Errorf("invalid --report %q; use NAME.html or NAME.json", path)
+		if ext := filepath.Ext(path); ext != ".html" && ext != ".json" && ext != ".csv" {
+			return fmt.Errorf("invalid --report %q; use NAME.html, NAME.json or NAME.csv", path)
 		}
 		if err := probeReport(path, o.ledgerPath); err != nil {
 			return unwritable("--report", path, err)

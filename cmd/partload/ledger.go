@@ -18,8 +18,8 @@ func newVerify(e env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify --ledger FILE", Short: "Verify every write in a ledger through every endpoint",
 		Long: `Read everything in a ledger through every endpoint, and compare it with what was
-written. Nothing is changed unless you add --complete. The endpoints, API and
-region default to those of the ledger's last run. The exit status is 1 if any
+written. Nothing is changed unless you add --complete. Each run is checked in the
+store that it wrote to, unless you give --endpoint. The exit status is 1 if any
 data is lost, wrong or unreadable.`,
 		Example: "  partload verify --ledger run.ledger",
 	}
@@ -42,7 +42,7 @@ data is lost, wrong or unreadable.`,
 		if j.output.form == summaryForm {
 			return ledgerResult{v, summarizeVerification(v), v.Err()}, nil
 		}
-		return ledgerResult{v, render(v.Table()) + lines("  ", v.FindingDetails), v.Err()}, nil
+		return ledgerResult{v, render(v.Table()) + lines("  ", v.FindingDetails) + fmt.Sprintln(v.Verdict()), v.Err()}, nil
 	})
 }
 
@@ -52,8 +52,12 @@ func newClean(e env) *cobra.Command {
 		Example: "  partload clean --ledger run.ledger",
 	}
 	return onLedger(cmd, e, ledger.Append, func(ctx context.Context, j ledgerJob) (ledgerResult, error) {
-		n, err := load.Clean(ctx, j.Config, j.book, j.progress.counting("deleting"))
-		return ledgerResult{value: map[string]int{"deleted": n}, text: fmt.Sprintf("deleted %d objects and uploads\n", n)}, err
+		n, left, err := load.Clean(ctx, j.Config, j.book, j.progress.counting("deleting"))
+		result := ledgerResult{value: map[string]int{"deleted": n}, text: fmt.Sprintf("deleted %d objects and uploads\n", n)}
+		if said := left.String(); said != "" {
+			result.text, result.failure = result.text+said+"\n", errors.New(said)
+		}
+		return result, err
 	})
 }
 
@@ -120,8 +124,11 @@ func (j *ledgerJob) aim(f *pflag.FlagSet) error {
 		return err
 	}
 	last := heads[len(heads)-1]
-	if !f.Changed("endpoint") {
+	if j.Redirected = f.Changed("endpoint"); !j.Redirected {
 		j.Endpoints = last.Endpoints
+	}
+	if !f.Changed("virtual-host") {
+		j.VirtualHost = last.VirtualHost && !j.Redirected
 	}
 	if !f.Changed("api") {
 		j.Dialect = last.Dialect

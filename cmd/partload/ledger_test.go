@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"net/http"
@@ -82,7 +83,9 @@ func TestCompletingReadsThePartsOfOpenUploads(t *testing.T) {
 		"small parts": {"10", func(exchange) {}, report.Harm{}, 2},
 		"other bytes": {"4MiB", func(x exchange) { x.store.objects[x.key][5<<20] ^= 1 }, report.Harm{Wrong: 1}, 3},
 		"no bytes":    {"10", func(x exchange) { delete(x.store.objects, x.key) }, report.Harm{Lost: 1}, 3},
-		"refused":     {"10", func(x exchange) { x.Code = http.StatusBadRequest }, report.Harm{Lost: 1}, 3},
+		"invalid part": {"10", func(x exchange) {
+			x.Code, x.Body = http.StatusBadRequest, bytes.NewBufferString(`{"code": "InvalidPart"}`)
+		}, report.Harm{Lost: 1}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, path := &fakeServer{}, file(t, "")

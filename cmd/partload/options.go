@@ -49,6 +49,7 @@ func declareTarget(f *pflag.FlagSet, c *load.Config) {
 	f.StringVar(&c.Dialect, "api", c.Dialect, "`API` of the endpoints: qingstor or s3")
 	f.Lookup("api").DefValue = "detected"
 	f.StringVar(&c.Region, "region", c.Region, "`region` for S3 signatures (env: AWS_REGION, AWS_DEFAULT_REGION)")
+	f.BoolVar(&c.VirtualHost, "virtual-host", false, "address the S3 bucket as BUCKET.HOST instead of HOST/BUCKET")
 	f.IntVar(&c.Clients, "clients", c.Clients, "`number` of concurrent clients")
 	f.IntVar(&c.Retries, "retries", c.Retries, "`number` of retries after a 503 response or a broken connection")
 	f.DurationVar(&c.Timeout, "timeout", c.Timeout, "maximum `duration` of one request")
@@ -58,6 +59,7 @@ func (o *options) declare(f *pflag.FlagSet, e env) {
 	declareTarget(f, &o.Config)
 	f.StringVar(&o.Bucket, "bucket", o.Bucket, "`bucket` to use; created if it does not exist")
 	f.StringVar(&o.Payload, "payload", o.Payload, "signing `mode` of S3 request bodies: unsigned, signed, signed-chunks, or unsigned-crc32 (with a trailing checksum)")
+	f.StringVar((*string)(&o.Encryption), "encrypt", "", "`type` of server-side encryption to request: sse-s3, sse-kms, sse-kms:KEY or sse-c")
 	f.StringVar(&o.Workload, "workload", o.Workload, "`name` of a workload, or a list of mixes and files as NAME[:WEIGHT],...")
 	f.StringVar(&o.rate, "rate", "", "send requests at this fixed `rate` (open loop), such as 200/s, or a ramp such as 50/s-400/s:5m; --clients then defaults to 64")
 	f.StringVar(&o.Nodes, "nodes", o.Nodes, "`strategy` for choosing an endpoint: random, sticky, leader or followers")
@@ -72,6 +74,7 @@ func (o *options) declare(f *pflag.FlagSet, e env) {
 	f.StringArrayVar(&o.agents, "agent", nil, "`command` that starts an agent, such as 'ssh HOST partload agent'; repeat for several")
 
 	f.DurationVar(&o.Duration, "duration", 0, "stop after this `duration` (default: 10s, unless --ops, --faults, --until-stable or a ramp ends the run)")
+	f.DurationVar(&o.WarmUp, "warm-up", 0, "first run for this `duration`, which counts for the verdict but not for the figures")
 	f.Int64Var(&o.Ops, "ops", 0, "stop after this `number` of operations")
 	f.StringVar(&o.stable, "until-stable", "", "stop when the rate and median latency are known within this `percentage`, or after 10m")
 	f.Lookup("until-stable").NoOptDefVal = "5%"
@@ -89,8 +92,8 @@ func (o *options) declare(f *pflag.FlagSet, e env) {
 
 	f.StringVar(&o.objectives, "slo", "", "service level `objectives`, such as 'put.p99<80ms,errors<0.1%,lost==0'")
 	f.BoolVar(&o.strict, "strict", false, "exit with status 1 if any request fails")
-	o.output.declareWithSummary(f, e, "table", "json", "html")
-	f.StringArrayVar(&o.reports, "report", nil, "also write the report to this `file`, NAME.html or NAME.json; repeat for both")
+	o.output.declareWithSummary(f, e, "table", "json", "html", "csv")
+	f.StringArrayVar(&o.reports, "report", nil, "also write the report to this `file`, NAME.html, NAME.json, or NAME.csv for the time series; repeat for several")
 	f.IntSliceVar(&o.serverPIDs, "server-pid", nil, "process `ID` of a node on this machine, to report its CPU time and memory; repeat for several")
 	f.StringVar(&o.profile, "cpu-profile", "", "write a CPU profile of partload itself to this `file`, for go tool pprof")
 }
@@ -212,6 +215,7 @@ func (o *options) checkTogether(f *pflag.FlagSet) error {
 	refuse(o.start == 0 && f.Changed("drives"), "--drives requires --start")
 	refuse(o.start == 0 && o.partd+o.dir != "", "--partd and --dir require --start")
 	refuse(o.Duration > 0 && o.Duration < o.plan.Length(), "--duration %s ends before the plan, which takes %s or more", o.Duration, o.plan.Length())
+	refuse(o.WarmUp != 0 && o.planPath != "", "--warm-up cannot be used with --faults; let the first fault begin later")
 	refuse(o.Stable > 0 && (o.planPath != "" || o.agents != nil), "--until-stable cannot be used with --faults or --agent")
 	refuse((o.needsLeader() || o.admins != nil) && len(o.admins) != len(o.Endpoints), "to find the leader, give one --admin for each --endpoint, in the same order")
 	refuse(o.agents != nil && len(o.agents) > o.Clients, "invalid --clients %d; use at least one client for each agent", o.Clients)
@@ -230,6 +234,15 @@ func (o *options) settings() map[string]string {
 	}
 	if o.Mixes == nil {
 		maps.Copy(all, map[string]any{"part-size": o.PartSize, "parts": o.Parts, "parallel": o.Parallel, "objects": o.Objects, "range-size": o.RangeSize})
+	}
+	if o.Encryption != "" {
+		all["encrypt"] = o.Encryption
+	}
+	if o.VirtualHost {
+		all["virtual-host"] = true
+	}
+	if o.WarmUp > 0 {
+		all["warm-up"] = o.WarmUp
 	}
 	if o.planPath != "" {
 		all["faults"] = filepath.Base(o.planPath)

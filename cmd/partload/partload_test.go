@@ -59,7 +59,7 @@ func TestEveryWorkloadPassesOnAGoodServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeServer{}
 			status, r, stderr := partload(t, startFake(t, f), "--workload", name, "--ops", "150", "--clients", "4",
-				"--part-size", "0:1,1:1,70000:2", "--parts", "5")
+				"--part-size", "0:20,1:20,70000:40,5MiB:1", "--parts", "5")
 			if status != 0 || r.Errors != 0 || r.Failed != 0 {
 				t.Fatalf("status %d, %d errors, stderr %q", status, r.Errors, stderr)
 			}
@@ -143,6 +143,7 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 		{"part missing at complete", report.LostPart, func(f *fakeServer) {
 			f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodPost && known(r) {
+					f.locked(func() { clear(f.uploads[r.URL.Query().Get("upload_id")]) })
 					fail(w, http.StatusBadRequest, "invalid_argument")
 					return true
 				}

@@ -44,6 +44,7 @@ type exchange struct {
 	*httptest.ResponseRecorder
 	store       *fakeServer
 	kind        string // the method, or what the query makes of it
+	method      string
 	key, upload string
 	before      []byte // what the key held
 	earlier     []byte // the last answer to the same URL
@@ -54,7 +55,7 @@ func plant(f *fakeServer, harm func(exchange)) {
 	answers := map[string][]byte{}
 	f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 		q := r.URL.Query()
-		x := exchange{ResponseRecorder: httptest.NewRecorder(), store: f, kind: r.Method, key: r.URL.Path, upload: q.Get("upload_id")}
+		x := exchange{ResponseRecorder: httptest.NewRecorder(), store: f, kind: r.Method, method: r.Method, key: r.URL.Path, upload: q.Get("upload_id")}
 		switch {
 		case q.Has("prefix"):
 			x.kind = "list"

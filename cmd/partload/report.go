@@ -31,14 +31,14 @@ func newReport(e env) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("%w: --slo: %w", errUsage, err)
 				}
-				r.SLO = slo.Evaluate(r)
+				slo.Apply(r)
 			}
 			return e.conclude(r, output.form)
 		},
 		Example: `  partload report run.json -o html > run.html
   partload report run.json --slo 'put.p99<50ms'`,
 	}
-	output.declareWithSummary(cmd.Flags(), e, "table", "json", "html")
+	output.declareWithSummary(cmd.Flags(), e, "table", "json", "html", "csv")
 	cmd.Flags().StringVar(&objectives, "slo", "", "check these `objectives` instead of those of the run")
 	return cmd
 }
@@ -77,13 +77,15 @@ func writeReport(w io.Writer, r *report.Report, form string) error {
 	switch form {
 	case "html":
 		return r.WriteHTML(w)
+	case "csv":
+		return r.WriteCSV(w)
 	case summaryForm:
 		return write(w, form, r, summarize(r))
 	}
 	return write(w, form, r, describe(r))
 }
 
-// describe returns the form "table". Scripts may parse it, so it must not change.
+// describe returns the form "table". Scripts may parse it, so it only gets new lines at its end, before the verdict.
 func describe(r *report.Report) string {
 	var b strings.Builder
 	for _, t := range r.Tables() {
@@ -102,7 +104,12 @@ func describe(r *report.Report) string {
 	for _, kind := range report.Kinds() {
 		fmt.Fprintf(&b, "%s %d  ", kind, r.Findings[kind])
 	}
-	return b.String() + "\n" + lines("  ", r.Details()) + lines("warning: ", r.Warnings)
+	b.WriteString("\n" + lines("  ", r.Details()) + lines("warning: ", r.Warnings))
+	for _, t := range r.DetailTables() {
+		b.WriteString(render(t))
+	}
+	totals := slices.DeleteFunc(r.Totals(), func(f report.Figure) bool { return f.Label != "Capacity" })
+	return b.String() + lines("", totals) + fmt.Sprintln(r.Verdict())
 }
 
 func describeServers(r *report.Report) string {

@@ -44,7 +44,8 @@ Workloads:
                   prints one. Combine mixes with weights: backup:1,logs:20
 
 Exit status and verdict:
-  0  OK, or WARNING if operations failed or none succeeded (see --strict)
+  0  OK, or WARNING if operations failed, none succeeded, the store stalled or data
+     is left in it (see --strict)
   1  FAILED: the run failed, or found lost data or incorrect responses
   2  invalid command line
   3  MISSED: the run did not fail, but --slo was missed`

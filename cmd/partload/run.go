@@ -36,6 +36,7 @@ type trial struct {
 	cluster   *faults.Cluster // nil unless --start or --allow-faults
 	operators []*admin.Client // of the endpoints, or none
 	book      *ledger.File    // or nil
+	left      string          // what the cleanup could not remove
 }
 
 // run runs the trial and reports it. The verdict is printed last, so that it covers everything that can fail.
@@ -82,8 +83,11 @@ func (o *options) runTrial(ctx context.Context, e env) (r *report.Report, err er
 	}
 	t.progress.clear()
 	if r != nil {
-		r.Strict, r.Settings, r.SLO = o.strict, o.settings(), o.slo.Evaluate(r)
+		r.Strict, r.Settings, r.Left = o.strict, o.settings(), t.left
+		o.slo.Apply(r)
 		r.Settings["store version"] = t.storeVersion(ctx)
+	} else if t.left != "" {
+		err = errors.Join(err, errors.New(t.left))
 	}
 	return r, err
 }
@@ -139,9 +143,11 @@ func (t *trial) verifyLedger(ctx context.Context, r *report.Report) (err error) 
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
 	}
-	if _, left := load.Clean(ctx, cfg, t.book, t.progress.counting("deleting")); left != nil {
-		return errors.Join(err, fmt.Errorf("objects are left under %s/%s: %w", t.Bucket, t.Prefix, left))
+	_, left, errClean := load.Clean(ctx, cfg, t.book, t.progress.counting("deleting"))
+	if errClean != nil {
+		return errors.Join(err, fmt.Errorf("objects are left under %s/%s: %w", t.Bucket, t.Prefix, errClean))
 	}
+	t.left = left.String()
 	return err
 }
 
@@ -165,6 +171,10 @@ func (t *trial) load(ctx context.Context) (r *report.Report, err error) {
 	defer func() {
 		defer t.progress.during(ctx, func() string { return "cleaning up" })()
 		err = cmp.Or(err, run.CleanUp(ctx))
+		if started := r != nil || t.agents != nil; started && !t.Keep && t.start == 0 {
+			left, errSweep := load.Sweep(ctx, t.Config)
+			t.left, err = left.String(), cmp.Or(err, errSweep)
+		}
 	}()
 	prepared := t.progress.during(ctx, func() string { return "preparing" })
 	err = run.Prepare(ctx)

@@ -50,7 +50,7 @@ func TestBoundsAreNeverExceeded(t *testing.T) {
 	} {
 		var spent atomic.Int64
 		f := &fakeServer{fault: func(_ http.ResponseWriter, r *http.Request) bool {
-			if r.Method != http.MethodDelete {
+			if q := r.URL.Query(); r.Method != http.MethodDelete && !q.Has("versions") && !q.Has("uploads") { // the cleanup
 				spent.Add(cost(r))
 			}
 			return false

@@ -39,7 +39,7 @@ func inTerminal(t *testing.T, line string) string {
 
 func TestATerminalGetsTheSummaryAndAPipeTheCounters(t *testing.T) {
 	book := " --ledger " + file(t, "")
-	line := "--workload upload --ops 6 --clients 1 --part-size 10 --slo p99<1us --endpoint " + startFake(t, &fakeServer{}) + book
+	line := "--workload upload --ops 6 --clients 1 --parts 1 --part-size 10 --slo p99<1us --endpoint " + startFake(t, &fakeServer{}) + book
 	const counters = "\nwrong_bytes 0  lost_part 0  false_404 0  false_hit 0  lost_object 0  foreign_part 0  cut_body 0  " +
 		"stale_read 0  stale_list 0  skipped_key 0  duplicate 0  \n"
 	expectText(t, inTerminal(t, line), `\nThroughput: .*\nLatency: .*\nMISSED: .*\n +No data was read back.\n$`)

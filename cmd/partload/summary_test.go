@@ -83,7 +83,7 @@ func TestTheVerdictAgreesWithTheExitStatus(t *testing.T) {
 			interrupt = cancel
 			f := &fakeServer{}
 			plant(f, c.harm)
-			status, text := summary(ctx, "--workload upload --clients 1 --ops 12 --part-size 10 --endpoint "+startFake(t, f)+" "+c.args)
+			status, text := summary(ctx, "--workload upload --clients 1 --ops 12 --parts 1 --part-size 10 --endpoint "+startFake(t, f)+" "+c.args)
 			if status != c.status {
 				t.Errorf("status %d, want %d", status, c.status)
 			}
@@ -97,7 +97,7 @@ func TestASavedReportKeepsAStrictVerdict(t *testing.T) {
 	plant(f, busyOnce)
 	path := filepath.Join(t.TempDir(), "run.json")
 	for _, line := range []string{
-		"--workload upload --clients 1 --ops 12 --part-size 10 --strict --report " + path + " --endpoint " + startFake(t, f),
+		"--workload upload --clients 1 --ops 12 --parts 1 --part-size 10 --strict --report " + path + " --endpoint " + startFake(t, f),
 		"report " + path,
 	} {
 		status, text := summary(t.Context(), line)
@@ -128,7 +128,7 @@ func TestTheVerdictOfAVerification(t *testing.T) {
 	if status != 1 || !strings.Contains(stderr.String(), "serves the s3 API") {
 		t.Errorf("through the other API: status %d, %s", status, &stderr)
 	}
-	expect(path+" --endpoint "+good+","+mute, 1, `Verified: +0 of`, `FAILED: \d+ items could not be read`)
+	expect(path+" --endpoint "+good+","+mute, 1, `Verified: +0 objects read`, `FAILED: \d+ items could not be read`)
 	f.locked(func() { clear(f.objects) })
 	expect(path, 1, `FAILED: An acknowledged object was lost`)
 	summary(t.Context(), "clean --ledger "+path)
@@ -154,7 +154,7 @@ func TestTotalsEqualWhatTheServerCounted(t *testing.T) {
 		requests++
 	})
 	saved, book := filepath.Join(t.TempDir(), "r.json"), file(t, "")
-	_, text := summary(t.Context(), fmt.Sprintf("--api qingstor --endpoint %s --workload upload --clients 2 --ops 24 --part-size %d "+
+	_, text := summary(t.Context(), fmt.Sprintf("--api qingstor --endpoint %s --workload upload --clients 2 --ops 24 --parts 1 --part-size %d "+
 		"--report %s --ledger %s", startFake(t, f), partSize, saved, book))
 	r, err := report.Read(saved)
 	if err != nil {
@@ -162,7 +162,11 @@ func TestTotalsEqualWhatTheServerCounted(t *testing.T) {
 	}
 	f.locked(func() {
 		expectText(t, text, fmt.Sprintf("Uploaded: +%s in %d parts\n", units.FormatBytes(parts*partSize), parts),
-			fmt.Sprintf("Throughput: %.1f MiB/s, %.1f operations/s\n", float64(parts)/4/r.Seconds, float64(requests)/r.Seconds))
+			fmt.Sprintf("Throughput: %.1f MiB/s, %.1f operations/s\n", r.BytesPerSec/(1<<20), r.Total().PerSecond))
+		// The two clients finish at most three requests each after the end of the load.
+		if underLoad := r.Total().PerSecond * r.LoadSeconds; underLoad > float64(requests) || underLoad < 23 || r.Total().Count > 30 {
+			t.Errorf("%.1f of %d requests were made under load", underLoad, requests)
+		}
 	})
 	if strings.Contains(text, "delete_object") != (r.Operations["delete_object"].Count > 0) {
 		t.Errorf("the rows are not those of the operations that ran:\n%s", text)

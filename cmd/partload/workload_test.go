@@ -40,8 +40,8 @@ func TestUploadPutsItsPartsInParallel(t *testing.T) {
 		}
 		return false
 	}}
-	status, r, stderr := partload(t, startFake(t, f), "--workload", "upload", "--ops", "30", "--clients", "1",
-		"--part-size", "100", "--parts", "4", "--parallel", "2")
+	status, r, stderr := partload(t, startFake(t, f), "--workload", "upload", "--ops", "7", "--clients", "1",
+		"--part-size", "4MiB", "--parts", "4", "--parallel", "2")
 	if status != 0 || r.Operations["upload"].Count == 0 {
 		t.Errorf("status %d, operations %v, stderr %q", status, r.Operations, stderr)
 	}

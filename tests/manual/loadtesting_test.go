@@ -14,7 +14,10 @@ func TestLoadTesting(t *testing.T) {
 	t.Parallel()
 	m := withoutClient(t)
 	// Shorten the runs, do not depend on the speed of the machine, and print what a terminal gets.
-	m.run(`partload() { set -- "${@/#10s/2s}"; command partload "${@/<500ms/<10m}" -o summary; }`)
+	m.run(`partload() {
+		set -- "${@/#[13]0s/2s}"; set -- "${@/<2s/<600s}"; set -- "${@/2000\/s:2m/20/s:2s}"; set -- "${@/minio.example.com/127.0.0.1}"
+		if [ "$1" = cmp ]; then command partload "${@/#10%/10000%}"; else command partload "$@" -o summary; fi
+	}`)
 	for _, ref := range []string{
 		"guides/load-testing.md#measure-throughput",
 		"guides/load-testing.md#check-a-latency-objective",
@@ -30,6 +33,14 @@ func TestLoadTesting(t *testing.T) {
 			if b.Language == "text" && !strings.Contains(withoutLoadFigures(out), withoutLoadFigures(b.Text)) {
 				t.Errorf("%s does not print:\n%s", ref, b.Text)
 			}
+		}
+	}
+	for ref, want := range map[string]string{
+		"guides/load-testing.md#find-the-highest-rate":          "Capacity:   at least",
+		"guides/load-testing.md#compare-two-stores-or-releases": "OK: No figure of B is significantly worse",
+	} {
+		if out := m.follow(ref); !strings.Contains(out, want) {
+			t.Errorf("%s printed:\n%s", ref, out)
 		}
 	}
 	m.run("grep -q 'throughput, MiB/s' run.html && grep -q kill faults.html")

@@ -73,19 +73,18 @@ func makeRecurring(_ context.Context, c *client) error {
 // uploadSession uploads an object with several parts in parallel, and then deletes it. The whole upload is also
 // measured as one operation.
 func uploadSession(ctx context.Context, c *client) error {
-	whole := c.sample(report.WholeUpload)
-	u, err := c.openWithParts(ctx, c.newKey(), c.allParts(), c.cfg.Parallel)
+	whole, parts := c.sample(report.WholeUpload), c.objectParts()
+	u, err := c.openWithParts(ctx, c.newKey(), parts, c.cfg.Parallel)
 	if err != nil {
+		c.recordWhole(whole, 0, err)
 		return err
 	}
-	if err := c.completeOrDrop(ctx, u); err != nil {
-		return err
-	}
-	c.meter.Record(whole)
-	if c.cfg.Keep {
+	err = c.complete(ctx, u, nil)
+	c.recordWhole(whole, parts.Size(), err)
+	if err == nil && c.cfg.Keep {
 		return c.hold(ctx, stored{u.key, u.object()})
 	}
-	return tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, u.key, nil) })
+	return errors.Join(err, c.drop(ctx, u.key))
 }
 
 // completeOrDrop completes an upload. After a failure the object may still exist, so it is deleted.
@@ -94,13 +93,22 @@ func (c *client) completeOrDrop(ctx context.Context, u *upload) error {
 	if err == nil {
 		return nil
 	}
-	return errors.Join(err, tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, u.key, nil) }))
+	return errors.Join(err, c.drop(ctx, u.key))
 }
 
 // allParts generates the configured number of parts for an upload.
 func (c *client) allParts() (parts content.Object) {
 	for range c.cfg.Parts {
 		parts = append(parts, c.newContent(c.sizes.Pick(c.rng)))
+	}
+	return parts
+}
+
+// objectParts is like allParts, but ends with the first part that is too small to be followed by another.
+func (c *client) objectParts() content.Object {
+	parts := c.allParts()
+	if small := slices.IndexFunc(parts, func(p content.Content) bool { return p.Size < c.cfg.Rules().MinPartSize }); small >= 0 {
+		return parts[:small+1]
 	}
 	return parts
 }
@@ -132,11 +140,7 @@ func listSession(ctx context.Context, c *client) error { return c.list(ctx, c.li
 // makeObjects creates the objects that the get and range workloads read.
 func makeObjects(ctx context.Context, c *client) error {
 	for range c.cfg.Objects {
-		parts := c.allParts()
-		if small := slices.IndexFunc(parts, func(p content.Content) bool { return p.Size < c.cfg.Rules().MinPartSize }); small >= 0 {
-			parts = parts[:small+1]
-		}
-		u, err := c.openWithParts(ctx, c.newKey(), parts, 1)
+		u, err := c.openWithParts(ctx, c.newKey(), c.objectParts(), 1)
 		if err != nil {
 			return err
 		}

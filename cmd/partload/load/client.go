@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,10 +19,13 @@ type client struct {
 	id     int
 	rng    *rand.Rand
 	meter  *report.Meter
-	only   int       // restricts it to this endpoint, counted from 1; 0 for no restriction
-	due    time.Time // when its next operation is due; zero means when it starts
-	serial int       // counts the keys that it has created
-	held   []stored  // objects kept for a while to be read again
+	only   int      // restricts it to this endpoint, counted from 1; 0 for no restriction
+	serial int      // counts the keys that it has created
+	held   []stored // objects kept for a while to be read again
+
+	// With a rate: when the current session was due, and how much later it began. That delays each of its operations.
+	arrival time.Time
+	waited  time.Duration
 }
 
 func (l *Load) newClient(id int, meter *report.Meter) *client {
@@ -31,7 +35,7 @@ func (l *Load) newClient(id int, meter *report.Meter) *client {
 
 // fork returns a client that does part of this client's work concurrently.
 func (c *client) fork() *client {
-	return &client{Load: c.Load, id: c.id, meter: c.meter, rng: rand.New(rand.NewPCG(c.rng.Uint64(), 0))}
+	return &client{Load: c.Load, id: c.id, meter: c.meter, rng: rand.New(rand.NewPCG(c.rng.Uint64(), 0)), arrival: c.arrival, waited: c.waited}
 }
 
 // inParallel calls do n times, with as many forks as the run has clients. It stops at the first error.
@@ -72,19 +76,27 @@ func (c *client) loop(ctx context.Context, arrivals *schedule) (err error) {
 	return cmp.Or(err, tidy(ctx, c.dropHeld))
 }
 
-// pickNode chooses the endpoint for an attempt, counted from 1. A retry may go to any endpoint.
-func (c *client) pickNode(try int) int {
+// pickNode chooses the endpoint for an attempt, counted from 1. A retry avoids those that have failed, as long as others remain.
+func (c *client) pickNode(failed []int) int {
 	n, leader := len(c.stores), int(c.leader.Load())
 	switch {
 	case c.only > 0:
 		return c.only
 	case c.cfg.Nodes == "sticky":
-		return 1 + (max(c.id, 0)+try)%n
-	case c.cfg.Nodes == "leader" && leader > 0 && try == 0:
+		return 1 + (max(c.id, 0)+len(failed))%n
+	case c.cfg.Nodes == "leader" && leader > 0 && failed == nil:
 		return leader
-	case c.cfg.Nodes == "followers" && leader > 0 && n > 1:
-		return 1 + (leader+rand.IntN(n-1))%n
 	}
-	// Do not use c.rng: the workload of a seed must not depend on the number of nodes or retries.
-	return 1 + rand.IntN(n)
+	followers := c.cfg.Nodes == "followers" && leader > 0 && n > 1
+	usable := n
+	if followers {
+		usable--
+	}
+	round := failed[len(failed)/usable*usable:]
+	for {
+		// Do not use c.rng: the workload of a seed must not depend on the number of nodes or retries.
+		if node := 1 + rand.IntN(n); !slices.Contains(round, node) && (!followers || node != leader) {
+			return node
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/cmd/partload/load/content"
 	"github.com/partstore/partstore/cmd/partload/load/ledger"
 	"github.com/partstore/partstore/cmd/partload/load/report"
+	"github.com/partstore/partstore/cmd/partload/load/store"
 )
 
 // The parts of an open upload cannot be read, and a listing does not prove that their data is intact. To verify the
@@ -55,10 +56,10 @@ func (v *verifier) completeAll(ctx context.Context, c *client, s *ledger.State) 
 }
 
 func (v *verifier) complete(ctx context.Context, c *client, u *upload, r *ledger.Register) error {
-	for _, p := range u.parts {
-		p.etag = p.MD5()
+	err := c.findETags(ctx, u)
+	if err == nil {
+		err = c.complete(ctx, u, r)
 	}
-	err := c.complete(ctx, u, r)
 	if b, breached := errors.AsType[*breach](err); breached || errors.Is(err, errGaveUp) {
 		v.count(claim{}, b, err)
 		return nil
@@ -67,13 +68,34 @@ func (v *verifier) complete(ctx context.Context, c *client, u *upload, r *ledger
 		return err
 	}
 	read := objectClaim(u.key, c.model.Allowed(r))
-	return v.confirm(ctx, c, claim{listed: -int64(len(u.parts)), lost: report.LostPart, ask: read.ask})
+	return v.confirm(ctx, c, claim{listed: -int64(len(u.parts)), objects: 1, lost: report.LostPart, ask: read.ask})
+}
+
+// findETags sets the ETags of the parts, which a ledger does not have.
+func (c *client) findETags(ctx context.Context, u *upload) error {
+	if !u.encrypted {
+		for _, p := range u.parts {
+			p.etag = p.MD5()
+		}
+		return nil
+	}
+	send := func(ctx context.Context, to store.Store) (int64, error) {
+		listed, err := c.listParts(ctx, to, u.key, u.id)
+		for number, p := range u.parts {
+			if got := listed[number]; got != nil {
+				p.etag = got.ETag
+			}
+		}
+		return 0, err
+	}
+	return c.do(ctx, &operation{name: "list_parts", key: u.key, upload: u.id, known: true, send: send})
 }
 
 // completable returns an upload with the parts that can become an object. The upload must be known to be open, and the
 // content of each part must be known. A part below minSize is included only as the last part.
 func completable(s *ledger.State, name ledger.UploadName, minSize int64) *upload {
-	known, u := s.Uploads[name], &upload{key: name.Key, id: name.ID, parts: map[int]*part{}}
+	known, u := s.Uploads[name], &upload{key: name.Key, id: name.ID, parts: map[int]*part{}, some: true}
+	u.encrypted = known.Encrypted
 	if s.Model.Allowed(&known.Open).Absent {
 		return u
 	}

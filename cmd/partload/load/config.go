@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -43,6 +44,7 @@ type Config struct {
 	Timeout time.Duration // limits a request, and the wait for a free client
 
 	// The run ends when it reaches any of these limits.
+	WarmUp                time.Duration // precedes Duration
 	Duration              time.Duration
 	Ops                   int64   // 0 for no limit
 	MaxBytes, MaxRequests int64   // bytes written and requests sent
@@ -50,6 +52,9 @@ type Config struct {
 
 	// The run is split into Shares parts, and this host runs part number Share, counted from 0.
 	Share, Shares int
+
+	// Redirected says that a ledger's runs may be checked only at Endpoints, not at their own.
+	Redirected bool
 
 	// Observe, if set, is called after each request, concurrently. Agents do not receive it.
 	Observe func(Request) `json:"-"`
@@ -84,7 +89,10 @@ func (c Config) Split(i, n int) Config {
 
 // Head returns the first line of the run's ledger.
 func (c Config) Head() ledger.Head {
-	return ledger.Head{Seed: content.Seed(c.Seed), Dialect: c.Dialect, Region: c.Region, Endpoints: c.Endpoints, Bucket: c.Bucket, Prefix: c.Prefix}
+	return ledger.Head{
+		Seed: content.Seed(c.Seed), Dialect: c.Dialect, Region: c.Region, Endpoints: c.Endpoints, Bucket: c.Bucket, Prefix: c.Prefix,
+		Encryption: string(c.Encryption), VirtualHost: c.VirtualHost,
+	}
 }
 
 // complaints collects validation errors.
@@ -103,6 +111,7 @@ func (c Config) CheckTarget() error {
 	for _, e := range c.Endpoints {
 		u, err := url.Parse(e)
 		all.demand(err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"), "--endpoint %q: want http://HOST:PORT", e)
+		all.demand(err != nil || !c.VirtualHost || net.ParseIP(u.Hostname()) == nil, "--virtual-host needs a host name in --endpoint %q", e)
 	}
 	all.demand(c.AccessKeyID != "", "--access-key-id, PARTSTORE_ACCESS_KEY_ID or AWS_ACCESS_KEY_ID is required")
 	all.demand(c.SecretAccessKey != "", "--secret-access-key, PARTSTORE_SECRET_ACCESS_KEY or AWS_SECRET_ACCESS_KEY is required")
@@ -123,6 +132,9 @@ func (c Config) Check() error {
 	all.demand(c.Dialect == "qingstor" || c.Dialect == "s3", "--api %q: want qingstor or s3", c.Dialect)
 	all.demand(slices.Contains(store.Payloads(), c.Payload), "--payload %q: want one of %s", c.Payload, strings.Join(store.Payloads(), ", "))
 	all.demand(c.Dialect == "s3" || c.Payload == "unsigned", "--payload %s: %s has no such thing", c.Payload, c.Dialect)
+	all.demand(c.Dialect == "s3" || c.Encryption == "" && !c.VirtualHost, "--encrypt and --virtual-host need the S3 API")
+	all.demand(c.Encryption.Check() == nil, "%w", c.Encryption.Check())
+	all.demand(c.WarmUp >= 0, "--warm-up must not be negative")
 	all.demand(c.Bucket != "" && url.PathEscape(c.Bucket) == c.Bucket, "--bucket %q is no name of a bucket", c.Bucket)
 	all.demand(slices.Contains([]string{"random", "sticky", "leader", "followers"}, c.Nodes), "--nodes %q: want random, sticky, leader or followers", c.Nodes)
 	all.demand(c.Clients >= 1 && c.Clients <= maxClients, "--clients %d: want 1 to %d", c.Clients, maxClients)
@@ -134,6 +146,9 @@ func (c Config) Check() error {
 	sizes, err := mix.ParseSizes(c.PartSize)
 	all.demand(err == nil, "--part-size: %w", err)
 	all.demand(err != nil || sizes.Within(0, mix.MaxPart), "--part-size %q: want at most 5GiB", c.PartSize)
+	least := c.Rules().MinPartSize
+	all.demand(c.Workload != "upload" || c.Parts == 1 || !sizes.Within(0, least-1),
+		"--part-size %q: only the last part of an upload can be below %dMiB; use larger parts, or --parts 1", c.PartSize, least>>20)
 	length, err := mix.ParseSize(c.RangeSize)
 	all.demand(err == nil && length > 0 && length <= mix.MaxPart, "--range-size %q: want a size from 1B to 5GiB", c.RangeSize)
 	all.demand(len(c.Mixes) > 0 || classic[c.Workload].session != nil, "--workload %q is unknown", c.Workload)

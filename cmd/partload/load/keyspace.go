@@ -18,7 +18,8 @@ type keyspace struct {
 	mix.Mix
 	prefix    string
 	registers []ledger.Register
-	claimed   atomic.Int64 // how many keys are claimed, in order; may exceed the key count
+	unread    []atomic.Bool // by key: it was written since it was last read whole
+	claimed   atomic.Int64  // how many keys are claimed, in order; may exceed the key count
 }
 
 // directorySize is how many keys share the prefix that a listing asks for.
@@ -34,7 +35,9 @@ var rowsOfStep = map[string]string{
 func workloadOf(cfg Config) (w workload) {
 	var spaces []*keyspace
 	for i, m := range cfg.Mixes {
-		spaces = append(spaces, &keyspace{Mix: m, prefix: fmt.Sprintf("%s%d/", cfg.Prefix, i), registers: make([]ledger.Register, m.Keys.Count)})
+		k := &keyspace{Mix: m, prefix: fmt.Sprintf("%s%d/", cfg.Prefix, i)}
+		k.registers, k.unread = make([]ledger.Register, m.Keys.Count), make([]atomic.Bool, m.Keys.Count)
+		spaces = append(spaces, k)
 	}
 	inEach := func(do func(*keyspace, context.Context, *client) error) func(context.Context, *client) error {
 		return func(ctx context.Context, c *client) error {
@@ -86,6 +89,11 @@ func (k *keyspace) step(ctx context.Context, c *client, s mix.Step) error {
 			i = int(n - 1)
 		}
 	}
+	if c.cfg.Keep && (s.Stores() || s.Do == "delete") {
+		if err := k.readBeforeLosing(ctx, c, i); err != nil {
+			return err
+		}
+	}
 	switch s.Do {
 	case "put", "upload", "abort":
 		return k.write(ctx, c, s, i)
@@ -95,7 +103,30 @@ func (k *keyspace) step(ctx context.Context, c *client, s mix.Step) error {
 	return k.read(ctx, c, s, i)
 }
 
+// readBeforeLosing reads a key if nothing has read its present object.
+func (k *keyspace) readBeforeLosing(ctx context.Context, c *client, i int) error {
+	if !k.unread[i].Swap(false) {
+		return nil
+	}
+	read := c.model.Read()
+	defer read.Done()
+	err := c.readBeforeLosing(ctx, k.key(i), func() ledger.Allowed { return read.Allowed(&k.registers[i]) })
+	if _, found := errors.AsType[*breach](err); err == nil || found {
+		return nil
+	}
+	k.unread[i].Store(true)
+	if !errors.Is(err, errSpent) && ctx.Err() == nil { // the step is lost
+		s := c.sample("get")
+		s.Error, s.GaveUp = codeOf(err), true
+		c.meter.Record(s)
+	}
+	return err
+}
+
 func (k *keyspace) write(ctx context.Context, c *client, s mix.Step, i int) error {
+	if s.Stores() {
+		defer k.unread[i].Store(true)
+	}
 	size := s.Size.Pick(c.rng)
 	if s.Do == "put" {
 		return c.putObject(ctx, k.key(i), c.newContent(size), &k.registers[i])
@@ -106,20 +137,21 @@ func (k *keyspace) write(ctx context.Context, c *client, s mix.Step, i int) erro
 	}
 	whole := c.sample(report.WholeUpload)
 	u, err := c.openWithParts(ctx, k.key(i), parts, s.Parallel)
-	if err != nil {
+	switch {
+	case s.Do == "abort" && err != nil:
 		return err
-	}
-	if s.Do == "abort" {
+	case s.Do == "abort":
 		return c.abortAndProbe(ctx, u)
+	case err != nil:
+	default:
+		if err = c.list(ctx, u); err != nil {
+			err = errors.Join(err, c.abandon(ctx, u))
+		} else {
+			err = c.complete(ctx, u, &k.registers[i])
+		}
 	}
-	if err := c.list(ctx, u); err != nil {
-		return errors.Join(err, c.abandon(ctx, u))
-	}
-	if err := c.complete(ctx, u, &k.registers[i]); err != nil {
-		return err
-	}
-	c.meter.Record(whole)
-	return nil
+	c.recordWhole(whole, parts.Size(), err)
+	return err
 }
 
 func (k *keyspace) read(ctx context.Context, c *client, s mix.Step, i int) error {
@@ -138,7 +170,12 @@ func (k *keyspace) read(ctx context.Context, c *client, s mix.Step, i int) error
 			r.Offset = c.rng.Int64N(max(0, objects[len(objects)-1].Size()-r.Length) + 1)
 		}
 	}
-	return c.read(ctx, k.key(i), r, allowed)
+	unread := s.Do == "get" && k.unread[i].Swap(false)
+	err := c.read(ctx, k.key(i), r, allowed)
+	if unread && err != nil {
+		k.unread[i].Store(true)
+	}
+	return err
 }
 
 // listing returns the expected listing of the directory that starts at key number first.

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/partstore/partstore/cmd/partload/load/ledger"
@@ -15,15 +16,21 @@ const pageLimit = 1000
 
 // list lists all parts and compares them with the acknowledged ones.
 func (c *client) list(ctx context.Context, u *upload) error {
-	return c.do(ctx, &operation{name: "list_parts", key: u.key, upload: u.id, known: true, send: func(ctx context.Context, to store.Store) (int64, error) {
-		got, err := c.listParts(ctx, to, u.key, u.id)
-		if err != nil {
-			return 0, err
-		}
-		return 0, checkParts(got, u.parts, func(want *part, got *qsclient.Part) bool {
-			return got != nil && got.Size == want.Size && (want.etag == "" || got.ETag == want.etag)
-		})
-	}})
+	send := func(ctx context.Context, to store.Store) (int64, error) { return 0, c.checkListed(ctx, to, u) }
+	return c.do(ctx, &operation{name: "list_parts", key: u.key, upload: u.id, known: true, send: send})
+}
+
+func (c *client) checkListed(ctx context.Context, to store.Store, u *upload) error {
+	got, err := c.listParts(ctx, to, u.key, u.id)
+	if err != nil {
+		return err
+	}
+	if u.some {
+		maps.DeleteFunc(got, func(number int, _ *qsclient.Part) bool { return u.parts[number] == nil })
+	}
+	return checkParts(got, u.parts, func(want *part, got *qsclient.Part) bool {
+		return got != nil && got.Size == want.Size && (want.etag == "" || got.ETag == want.etag)
+	})
 }
 
 // listParts returns the parts of an upload by number.

@@ -29,7 +29,7 @@ import (
 
 // Timeouts for cleaning up.
 const (
-	tidyTimeout    = 30 * time.Second // after an operation, or after an interrupt
+	tidyTimeout    = 30 * time.Second // after an interrupt, or after the end of a run is overdue
 	cleanupTimeout = 15 * time.Minute // after a run
 )
 
@@ -55,6 +55,10 @@ type Load struct {
 	endedBy string
 	found   report.Found
 
+	unmeasured *report.Meter // of reads before deletes
+	readFirst  atomic.Int64  // counts them
+	noBucket   bool          // the key may neither create nor list the bucket, so it may not exist
+
 	// State of the classic workloads.
 	sizes      mix.Sizes
 	rangeBytes int64
@@ -70,6 +74,7 @@ func New(cfg Config, book ledger.Recorder) (*Load, error) {
 		return nil, err
 	}
 	l := &Load{cfg: cfg, workload: classic[cfg.Workload], ledger: book, model: new(ledger.Model), stopped: make(chan struct{}), found: report.NothingFound()}
+	l.unmeasured = report.NewMeter()
 	l.sizes, _ = mix.ParseSizes(cfg.PartSize)      // already validated
 	l.rangeBytes, _ = mix.ParseSize(cfg.RangeSize) // already validated
 	if len(cfg.Mixes) > 0 {
@@ -101,10 +106,11 @@ func (l *Load) Prepare(ctx context.Context) error {
 // Measure runs the clients until a limit is reached, Stop is called or ctx ends. An error means that the run could not
 // continue; a report is returned even then.
 func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
-	meter, cpu := report.NewMeter(l.cfg.Operations()...), ownCPU()
+	plan := report.Plan{Operations: l.cfg.Operations(), WarmUp: l.cfg.WarmUp, Clients: l.cfg.Clients, Rate: l.cfg.Rate}
+	meter, cpu := plan.Start(), ownCPU()
 	l.measured.Store(meter)
 	l.ops.Store(0)
-	arrivals := &schedule{cfg: l.cfg, began: time.Now()}
+	arrivals := &schedule{cfg: l.cfg, meter: meter}
 	running, cutOff := context.WithCancelCause(ctx)
 	var warden sync.WaitGroup
 	warden.Go(func() { l.keepTime(running, meter); cutOff(errOverdue) })
@@ -127,6 +133,10 @@ func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 	r.Workload, r.Dialect, r.Seed, r.Endpoints = l.cfg.Workload, l.cfg.Dialect, l.cfg.Seed, l.cfg.Endpoints
 	r.Clients, r.PartSize, r.Interrupted, r.EndedBy = l.cfg.Clients, l.cfg.PartSize, ctx.Err() != nil, l.endedBy
 	r.Arrivals, r.Found, r.Hosts = arrivals.counts, l.found, []report.Host{thisHost(ownCPU() - cpu)}
+	r.ReadBeforeDelete = l.readFirst.Load()
+	for _, m := range l.cfg.Mixes {
+		r.Mixes = append(r.Mixes, report.Mix{Name: m.Name, Weight: m.Weight, Text: m.Text()})
+	}
 	r.Sum()
 	return r, err
 }
@@ -134,7 +144,7 @@ func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 // keepTime stops the run when its duration has passed or its figures are stable. It then gives the operations in
 // progress time to finish before it returns.
 func (l *Load) keepTime(ctx context.Context, meter *report.Meter) {
-	up, look := time.After(l.cfg.Duration), time.Tick(time.Second)
+	up, look := time.After(l.cfg.WarmUp+l.cfg.Duration), time.Tick(time.Second)
 	for {
 		select {
 		case <-ctx.Done():
@@ -158,6 +168,9 @@ func (l *Load) Stop(reason string) {
 	defer l.mu.Unlock()
 	if l.endedBy == "" {
 		l.endedBy = reason
+		if meter := l.measured.Load(); meter != nil {
+			meter.Ease()
+		}
 		close(l.stopped)
 	}
 }
@@ -200,11 +213,16 @@ func (l *Load) CleanUp(ctx context.Context) error {
 	return nil
 }
 
-// tidy runs f with its own timeout, even if the run was interrupted.
+// tidy runs f even if the run was interrupted, but then only for a limited time.
 func tidy(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyTimeout)
-	defer cancel()
-	return f(ctx)
+	tidying, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, func() {
+		if tick.Sleep(tidying, tidyTimeout) == nil {
+			cancel(errOverdue)
+		}
+	})()
+	return f(tidying)
 }
 
 // reason returns the reason that was passed to Stop.

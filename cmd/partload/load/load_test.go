@@ -1,17 +1,21 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/partstore/partstore/cmd/partload/load/analysis"
 	"github.com/partstore/partstore/cmd/partload/load/content"
 	"github.com/partstore/partstore/cmd/partload/load/mix"
+	"github.com/partstore/partstore/cmd/partload/load/qsclient"
 	"github.com/partstore/partstore/cmd/partload/load/report"
 	"github.com/partstore/partstore/cmd/partload/load/store"
 	"github.com/partstore/partstore/internal/tick"
@@ -44,6 +48,9 @@ func measure(t *testing.T, from, to time.Duration, change func(*Config)) (r *rep
 		l, err := New(cfg, nil)
 		if err != nil {
 			t.Fatal(err)
+		}
+		for i := range l.stores {
+			l.stores[i] = down{}
 		}
 		l.stores[0] = stalling{from: time.Now().Add(from), to: time.Now().Add(to)}
 		if err := l.Prepare(t.Context()); err != nil {
@@ -85,13 +92,87 @@ func TestARunEndsOnceItIsStable(t *testing.T) {
 	}
 }
 
+func TestAStallIsAWarning(t *testing.T) {
+	for length, want := range map[time.Duration]report.Grade{4 * time.Second: report.OK, 6 * time.Second: report.Warning} {
+		r := measure(t, time.Second, time.Second+length, func(c *Config) { c.Clients = 500 })
+		if got := r.Verdict(); got.Grade != want || math.Abs(r.Stall-float64(length.Milliseconds())) > 20 {
+			t.Errorf("after a stall of %s: %v, %.0f ms", length, got, r.Stall)
+		}
+	}
+	if r := measure(t, 0, 0, func(c *Config) { c.Rate, c.Duration = mix.Rate{To: 0.1}, time.Minute }); r.Verdict().Grade != report.OK {
+		t.Errorf("at a low rate: %v", r.Verdict())
+	}
+}
+
+func TestALateRequestDoesNotLowerTheRate(t *testing.T) {
+	r := measure(t, 9990*time.Millisecond, 35*time.Second, func(c *Config) { c.Rate, c.Clients = mix.Rate{}, 4 })
+	if o := r.Operations["put_object"]; r.Seconds < 35 || r.LoadSeconds != 10 || math.Abs(o.PerSecond-4000) > 10 || o.Max < 25_000 {
+		t.Errorf("%.0f/s in %.1f of %.1f s, and at most %.0f ms", o.PerSecond, r.LoadSeconds, r.Seconds, o.Max)
+	}
+}
+
+func TestAWarmUpCountsOnlyForTheVerdict(t *testing.T) {
+	for _, rate := range []float64{0, 100} {
+		r := measure(t, 0, 6*time.Second, func(c *Config) { c.Rate, c.WarmUp = mix.Rate{To: rate}, 8*time.Second })
+		o, want := r.Operations["put_object"], cmp.Or(rate, 1000)
+		if o.Max > 2 || math.Abs(o.PerSecond-want) > 1 || math.Abs(r.Seconds-10) > 0.01 || r.WarmUp.Count == 0 {
+			t.Errorf("rate %g: %.1f/s for %.1f s, at most %.0f ms, %+v", rate, o.PerSecond, r.Seconds, o.Max, r.WarmUp)
+		}
+	}
+	r := measure(t, time.Second, 4*time.Second, func(c *Config) { c.WarmUp, c.Timeout, c.Retries = 8*time.Second, time.Second, 0 })
+	if r.Failed == 0 || r.Total().Failed > 0 || r.Verdict().Grade != report.Warning {
+		t.Errorf("%d operations failed, %d of them in the figures: %v", r.Failed, r.Total().Failed, r.Verdict())
+	}
+}
+
+// The store takes 1,000 requests per second.
+func TestARampFindsTheCapacity(t *testing.T) {
+	r := measure(t, 0, 0, func(c *Config) { c.Rate = mix.Rate{From: 0, To: 2000, Over: 10 * time.Second} })
+	for objectives, want := range map[string]float64{"p99<5ms,failed==0": 900, "p99<1us": 0, "p99<1m": 1900} {
+		slo, err := analysis.ParseSLO(objectives, []string{"put_object"})
+		if slo.Apply(r); err != nil || r.Capacity == nil || *r.Capacity != want {
+			t.Fatalf("%s: want %g/s, got %v, %v", objectives, want, r.Totals(), err)
+		}
+	}
+	var page strings.Builder
+	if err := r.WriteHTML(&page); err != nil || !strings.Contains(page.String(), "put_object, ms by offered rate") {
+		t.Errorf("the page has no plot of the ramp: %v", err)
+	}
+}
+
+// down refuses every request at once.
+type down struct{ stalling }
+
+func (down) PutObject(context.Context, string, string, content.Content) error {
+	return &qsclient.Error{Status: 503}
+}
+
+func TestAnotherNodeIsTriedAtOnce(t *testing.T) {
+	r := measure(t, 0, 0, func(c *Config) { c.Endpoints = append(c.Endpoints, "http://down.invalid", "http://down.invalid") })
+	if o := r.Operations["put_object"]; o.Count != 1000 || o.Max > 2 || r.Errors < 500 || r.Failed > 0 {
+		t.Errorf("%d PUTs took up to %.0f ms, with %d errors", o.Count, o.Max, r.Errors)
+	}
+}
+
+func TestTidyingIsCutOffOnlyAfterTheRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		began := time.Now()
+		err := tidy(ctx, func(ctx context.Context) error { <-ctx.Done(); return context.Cause(ctx) })
+		if !errors.Is(err, errOverdue) || time.Since(began) != time.Hour+tidyTimeout {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestNodesAreChosenAsAsked(t *testing.T) {
 	for nodes, want := range map[string][]int{"random": {1, 2, 3}, "sticky": {3}, "leader": {2}, "followers": {1, 3}} {
 		c := client{id: 5, Load: &Load{cfg: Config{Nodes: nodes}, stores: make([]store.Store, 3)}}
 		c.SetLeader(2)
 		seen := map[int]bool{}
 		for range 1000 {
-			seen[c.pickNode(0)] = true
+			seen[c.pickNode(nil)] = true
 		}
 		if got := slices.Sorted(maps.Keys(seen)); !slices.Equal(got, want) {
 			t.Errorf("%s: nodes %v, want %v", nodes, got, want)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/partstore/partstore/cmd/partload/load/content"
 	"github.com/partstore/partstore/cmd/partload/load/ledger"
@@ -22,8 +23,10 @@ type stored struct {
 
 // get reads and verifies an object that no client is writing.
 func (c *client) get(ctx context.Context, s stored, r content.Range) error {
-	return c.read(ctx, s.key, r, func() ledger.Allowed { return ledger.Allowed{Objects: []content.Object{s.body}} })
+	return c.read(ctx, s.key, r, s.allowed)
 }
+
+func (s stored) allowed() ledger.Allowed { return ledger.Allowed{Objects: []content.Object{s.body}} }
 
 // absent is the operation name for a read that correctly finds no object. It is reported separately, because its
 // latency is not comparable with that of other reads.
@@ -38,9 +41,10 @@ func (c *client) read(ctx context.Context, key string, r content.Range, allowed 
 	o.send = func(ctx context.Context, to store.Store) (int64, error) {
 		body, err := to.GetObject(ctx, c.cfg.Bucket, key, r.Header())
 		a := allowed()
+		o.firstByte = time.Time{}
 		if err == nil {
 			defer body.Close()
-			return checkBody(body, r, a)
+			return checkBody(&timedBody{body, &o.firstByte}, r, a)
 		}
 		if isStatus(err, http.StatusRequestedRangeNotSatisfiable) {
 			if !slices.ContainsFunc(a.Objects, func(o content.Object) bool { return o.Size() <= r.Offset }) {
@@ -53,6 +57,20 @@ func (c *client) read(ctx context.Context, key string, r content.Range, allowed 
 		return 0, nil
 	}
 	return c.do(ctx, o)
+}
+
+// timedBody notes when its first byte arrives.
+type timedBody struct {
+	io.Reader
+	first *time.Time
+}
+
+func (b *timedBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	if n > 0 && b.first.IsZero() {
+		*b.first = time.Now()
+	}
+	return n, err
 }
 
 // errCutBody reports a truncated response body, for example from a node that crashed.
@@ -142,7 +160,40 @@ func (c *client) hold(ctx context.Context, s stored) error {
 	}
 	oldest := c.held[0]
 	c.held = c.held[1:]
-	return tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, oldest.key, nil) })
+	if c.cfg.Keep && c.readBeforeLosing(ctx, oldest.key, oldest.allowed) != nil {
+		return nil // it stays for the verification
+	}
+	return c.drop(ctx, oldest.key)
+}
+
+// drop deletes an object even if the run was interrupted.
+func (c *client) drop(ctx context.Context, key string) error {
+	return tidy(ctx, func(ctx context.Context) error { return c.deleteObject(ctx, key, nil) })
+}
+
+// readBeforeLosing reads an object that is about to be deleted or overwritten, because a verification could not notice its
+// loss afterwards. The read is not part of the figures. After an error, the object should stay as it is.
+func (c *client) readBeforeLosing(ctx context.Context, key string, allowed func() ledger.Allowed) error {
+	defer c.meter.Aside(time.Now())
+	reader := &client{Load: c.Load, id: c.id, meter: c.unmeasured}
+	err := reader.read(ctx, key, content.Range{}, allowed)
+	b, breached := errors.AsType[*breach](err)
+	if err == nil {
+		c.readFirst.Add(1)
+	}
+	if !breached {
+		return err
+	}
+	if b.Kind == report.False404 {
+		b.Kind = report.LostObject
+		for reader.only = 1; reader.only <= len(c.stores) && b.Kind == report.LostObject; reader.only++ {
+			if again, ok := errors.AsType[*breach](reader.read(ctx, key, content.Range{}, allowed)); !ok || again.Kind != report.False404 {
+				b.Kind = report.False404
+			}
+		}
+	}
+	c.note(b)
+	return err
 }
 
 // dropHeld deletes the objects that hold has kept.

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,34 +53,55 @@ type operation struct {
 	register          *ledger.Register // the key's history, if clients share the key
 	send              func(ctx context.Context, to store.Store) (bytes int64, err error)
 
-	opened    string // set by send: the upload it opened
-	requestID string // from the last response
-	doubtful  bool   // an earlier attempt may still take effect
-	cut       int    // the number of attempts with a truncated body
+	opened    string     // set by send: the upload it opened
+	note      store.Note // of the last response
+	firstByte time.Time  // set by send: when the body began
+	doubtful  bool       // an earlier attempt may still take effect
+	cut       int        // the number of attempts with a truncated body
 }
 
 // sample begins to measure an operation.
 func (c *client) sample(name string) report.Sample {
 	now := time.Now()
-	return report.Sample{Operation: name, Began: now, Due: cmp.Or(c.due, now)}
+	return report.Sample{Operation: name, Began: now, Due: now.Add(-c.waited), Arrival: c.arrival}
+}
+
+// quickTries is how many endpoints an operation tries without a pause.
+const quickTries = 4
+
+// recordWhole measures a multipart upload that ended with err. One that was only interrupted does not count.
+func (c *client) recordWhole(s report.Sample, size int64, err error) {
+	if errors.Is(err, errSpent) || errors.Is(err, context.Canceled) {
+		return
+	}
+	if s.Size = size; err != nil {
+		s.Error, s.GaveUp = "incomplete", true
+	}
+	c.meter.Record(s)
 }
 
 // do sends an operation to one endpoint after another until it succeeds, is refused, or violates a guarantee. Only
 // success returns nil.
 func (c *client) do(ctx context.Context, o *operation) error {
 	s := c.sample(o.name)
-	s.Writes, c.due = o.writes.Do != "", time.Time{}
-	defer c.ops.Add(1)
+	s.Writes = o.writes.Do != ""
+	if c.meter == c.measured.Load() && !s.Due.Before(c.meter.Began()) {
+		defer c.ops.Add(1)
+	}
+	var failed []int
 	for try := 0; ctx.Err() == nil; try++ {
-		s.Node, s.Sent = c.pickNode(try), time.Now()
+		s.Node, s.Sent = c.pickNode(failed), time.Now()
 		size, err := c.try(ctx, s.Node, o)
 		if err == nil {
-			s.Operation, s.Bytes, s.Error = o.name, size, ""
+			s.Operation, s.Bytes, s.Size, s.FirstByte, s.Error = o.name, size, size, o.firstByte, ""
 			c.meter.Record(s)
 			return nil
 		}
+		if c.noBucket && hasCode(err, "NoSuchBucket", "bucket_not_exists") {
+			return &refusal{o.name, err}
+		}
 		if b := o.breach(err, try == c.cfg.Retries); b != nil {
-			return c.note(b, o, s.Node)
+			return c.report(b, o, s.Node)
 		}
 		if _, ours := errors.AsType[*refusal](err); ours || errors.Is(err, errSpent) {
 			return err
@@ -97,7 +117,9 @@ func (c *client) do(ctx context.Context, o *operation) error {
 		case !passing(err):
 			return &refusal{o.name, err}
 		}
-		_ = tick.Sleep(ctx, tick.Backoff{First: 50 * time.Millisecond, Max: time.Second}.Pause(try))
+		if failed = append(failed, s.Node); c.only > 0 || len(failed) >= min(len(c.stores), quickTries) {
+			_ = tick.Sleep(ctx, tick.Backoff{First: 50 * time.Millisecond, Max: time.Second}.Pause(try))
+		}
 	}
 	if errors.Is(context.Cause(ctx), errOverdue) {
 		s.Error, s.GaveUp = errOverdue.Error(), true
@@ -115,18 +137,22 @@ func (c *client) try(ctx context.Context, node int, o *operation) (int64, error)
 	if err != nil {
 		return 0, &refusal{"ledger", err}
 	}
-	o.requestID = ""
-	ctx, cancel := context.WithTimeout(store.NoteRequestID(ctx, &o.requestID), c.cfg.Timeout)
+	o.note = store.Note{}
+	ctx, cancel := context.WithTimeout(store.WithNote(ctx, &o.note), c.cfg.Timeout)
 	defer cancel()
 	sent := time.Now()
 	size, err := o.send(ctx, c.stores[node-1])
 	if c.cfg.Observe != nil {
-		c.cfg.Observe(Request{Operation: o.name, Endpoint: c.cfg.Endpoints[node-1], ID: o.requestID, Sent: sent, Ended: time.Now(), Err: err})
+		c.cfg.Observe(Request{Operation: o.name, Endpoint: c.cfg.Endpoints[node-1], ID: o.note.RequestID, Sent: sent, Ended: time.Now(), Err: err})
 	}
-	outcome := ledger.Outcome{End: ledger.EndOf(err), Node: node, RequestID: o.requestID, Opened: o.opened}
+	outcome := ledger.Outcome{End: ledger.EndOf(err), Node: node, RequestID: o.note.RequestID, Opened: o.opened}
+	outcome.Encrypted = o.note.Encrypted && (o.name == "initiate" || o.name == "put_part")
 	o.doubtful = o.doubtful || outcome.End == ledger.Unknown
 	if err := end(outcome); err != nil {
 		return 0, &refusal{"ledger", err}
+	}
+	if err == nil && c.cfg.Encryption != "" && !o.note.Encrypted && (o.name == "put_object" || o.name == "get") {
+		return 0, &refusal{o.name, errors.New("the store ignores --encrypt")}
 	}
 	return size, err
 }
@@ -189,14 +215,20 @@ func (o *operation) breach(err error, last bool) *breach {
 	return b
 }
 
-// note adds the details of the request to a breach, and records it as a finding.
-func (l *Load) note(b *breach, o *operation, node int) error {
-	b.Time, b.Operation, b.Endpoint = time.Now(), o.name, l.cfg.Endpoints[node-1]
-	b.RequestID, b.Key, b.UploadID = o.requestID, o.key, o.upload
+// report adds the details of the request to a breach, and records it as a finding, unless the client leaves that to its caller.
+func (c *client) report(b *breach, o *operation, node int) error {
+	b.Time, b.Operation, b.Endpoint = time.Now(), o.name, c.cfg.Endpoints[node-1]
+	b.RequestID, b.Key, b.UploadID = o.note.RequestID, o.key, o.upload
+	if c.meter != c.unmeasured {
+		c.note(b)
+	}
+	return b
+}
+
+func (l *Load) note(b *breach) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.found.Note(b.Finding)
-	return b
 }
 
 // codeOf returns the code under which the report counts an error.
@@ -223,3 +255,12 @@ func passing(err error) bool {
 
 // isStatus reports whether err is a response with the given status.
 func isStatus(err error, status int) bool { return qsclient.StatusOf(err) == status }
+
+// hasCode reports whether err is a response with one of the given error codes.
+func hasCode(err error, codes ...string) bool {
+	e, answered := errors.AsType[*qsclient.Error](err)
+	return answered && slices.Contains(codes, e.Code)
+}
+
+// denied reports whether a valid key lacks a permission.
+func denied(err error) bool { return hasCode(err, "AccessDenied", "permission_denied") }

@@ -18,10 +18,12 @@ import (
 
 // upload is an upload that the load generator started, with its expected parts.
 type upload struct {
-	key      string
-	id       string
-	parts    map[int]*part
-	doubtful bool // it may have ended already
+	key       string
+	id        string
+	parts     map[int]*part
+	doubtful  bool // it may have ended already
+	some      bool // it may have other parts too
+	encrypted bool // so an ETag need not be the MD5
 }
 
 // part is a part the cluster acknowledged.
@@ -48,6 +50,17 @@ func (c *client) createBucket(ctx context.Context) error {
 		if isStatus(err, http.StatusConflict) {
 			return 0, nil
 		}
+		if !denied(err) {
+			return 0, err
+		}
+		// The key may still be allowed to use a bucket that exists.
+		_, err = to.List(ctx, c.cfg.Bucket, c.cfg.Prefix, "", 1)
+		if c.noBucket = denied(err); c.noBucket {
+			return 0, nil
+		}
+		if isStatus(err, http.StatusNotFound) {
+			return 0, fmt.Errorf("the bucket %q does not exist, and this key may not create it; set --bucket: %w", c.cfg.Bucket, err)
+		}
 		return 0, err
 	}})
 }
@@ -59,7 +72,7 @@ func (c *client) initiate(ctx context.Context, key string) (*upload, error) {
 		return 0, err
 	}
 	err := c.do(ctx, o)
-	return &upload{key: key, id: o.opened, parts: make(map[int]*part)}, err
+	return &upload{key: key, id: o.opened, parts: make(map[int]*part), encrypted: o.note.Encrypted}, err
 }
 
 // newContent returns a payload that has not been sent before.
@@ -81,7 +94,7 @@ func (c *client) putPart(ctx context.Context, u *upload, number int, body conten
 	o := &operation{name: "put_part", key: u.key, upload: u.id, known: true, writes: ledger.Intent{Do: ledger.Put, Part: number, Content: body}}
 	o.send = func(ctx context.Context, to store.Store) (_ int64, err error) {
 		p.etag, err = to.PutPart(ctx, c.cfg.Bucket, u.key, u.id, number, body)
-		if err == nil && check && p.etag != p.MD5() {
+		if err == nil && check && !u.encrypted && !o.note.Encrypted && p.etag != p.MD5() {
 			return 0, broken(report.WrongBytes, "part %d has ETag %q, want %q", number, p.etag, p.MD5())
 		}
 		return body.Size, err
@@ -133,9 +146,13 @@ func (c *client) complete(ctx context.Context, u *upload, r *ledger.Register) er
 		switch err := to.Complete(ctx, c.cfg.Bucket, u.key, u.id, parts); {
 		case isStatus(err, http.StatusNotFound) && o.doubtful:
 			return 0, fmt.Errorf("%w: %w", errMoot, err)
-		case isStatus(err, http.StatusBadRequest) && !passing(err):
-			// Every part was acknowledged, and the request listed them correctly.
+		case hasCode(err, "InvalidPart"): // every part was acknowledged, and the request listed them correctly
 			return 0, broken(report.LostPart, "%v", err)
+		case isStatus(err, http.StatusBadRequest) && !passing(err): // that has many causes, so only a listing proves a loss
+			if b, lost := errors.AsType[*breach](c.checkListed(ctx, to, u)); lost {
+				return 0, b
+			}
+			return 0, err
 		default:
 			return 0, err
 		}

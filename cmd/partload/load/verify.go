@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -37,34 +36,10 @@ func Verify(ctx context.Context, cfg Config, book *ledger.File, progress Progres
 	return v.run(ctx, cfg, book, v.verify)
 }
 
-// eachState replays a ledger in batches, and calls do with a client and the state of each batch.
-func eachState(cfg Config, book *ledger.File, do func(*client, *ledger.State) error) error {
-	heads, err := book.Heads()
-	if err != nil {
-		return err
-	}
-	for _, h := range heads {
-		cfg.Bucket, cfg.Prefix, cfg.MaxRequests = h.Bucket, h.Prefix, math.MaxInt64 // the ledger's size limits the requests
-		l, err := New(cfg, book)
-		if err != nil {
-			return err
-		}
-		err = book.Replay(h, maxRegisters, func(s *ledger.State) error {
-			l.model = &s.Model
-			return do(l.newClient(-1, report.NewMeter()), s)
-		})
-		l.hangUp()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 type verifier struct {
 	progress Progress
 	meter    *report.Meter
-	failures []atomic.Int64 // consecutive failures of each endpoint
+	failures sync.Map // by endpoint, an *atomic.Int64 of its consecutive failures
 
 	mu     sync.Mutex
 	result report.Verification
@@ -72,15 +47,16 @@ type verifier struct {
 
 func newVerifier(cfg Config, progress Progress) *verifier {
 	return &verifier{
-		progress: progress, meter: report.NewMeter(), failures: make([]atomic.Int64, len(cfg.Endpoints)),
+		progress: progress, meter: report.NewMeter(),
 		result: report.Verification{Nodes: len(cfg.Endpoints), Found: report.NothingFound()},
 	}
 }
 
 // run makes one pass over the ledger, and returns the result of all passes so far.
 func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass func(context.Context, *client, *ledger.State) error) (*report.Verification, error) {
-	err := eachState(cfg, book, func(c *client, s *ledger.State) error {
-		c.meter = v.meter
+	var err error
+	v.result.Elsewhere, err = eachState(ctx, cfg, book, func(c *client, s *ledger.State) error {
+		c.meter, v.result.Nodes = v.meter, max(v.result.Nodes, len(c.stores))
 		return pass(ctx, c, s)
 	})
 	if err != nil {
@@ -94,10 +70,11 @@ func (v *verifier) run(ctx context.Context, cfg Config, book *ledger.File, pass 
 
 // claim is an expectation from the ledger that every node must confirm.
 type claim struct {
-	writes int64  // the number of acknowledged writes that it covers
-	listed int64  // added to the count of listed but unread parts when the claim is confirmed
-	lost   string // the finding if no node has it
-	ask    func(context.Context, *client) error
+	writes          int64  // the number of acknowledged writes that it covers
+	listed          int64  // added to the count of listed but unread parts when the claim is confirmed
+	objects, absent int64  // likewise, to those of read objects and of deletes
+	lost            string // the finding if no node has it
+	ask             func(context.Context, *client) error
 }
 
 func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error {
@@ -123,9 +100,12 @@ func (v *verifier) verify(ctx context.Context, c *client, s *ledger.State) error
 }
 
 func objectClaim(key string, a ledger.Allowed) claim {
-	return claim{writes: oneIf(a.Acknowledged), lost: report.LostObject, ask: func(ctx context.Context, c *client) error {
-		return c.read(ctx, key, content.Range{}, func() ledger.Allowed { return a })
-	}}
+	return claim{
+		writes: oneIf(a.Acknowledged), objects: oneIf(!a.Absent), absent: oneIf(a.Acknowledged && len(a.Objects) == 0), lost: report.LostObject,
+		ask: func(ctx context.Context, c *client) error {
+			return c.read(ctx, key, content.Range{}, func() ledger.Allowed { return a })
+		},
+	}
 }
 
 // uploadClaim returns the claim that a finished upload is gone, or that an open upload has its parts. Those parts
@@ -142,7 +122,9 @@ func uploadClaim(s *ledger.State, name ledger.UploadName) claim {
 		if got == nil {
 			return a.Absent
 		}
-		return slices.ContainsFunc(a.Objects, func(o content.Object) bool { return o[0].Size == got.Size && o[0].MD5() == got.ETag })
+		return slices.ContainsFunc(a.Objects, func(o content.Object) bool {
+			return o[0].Size == got.Size && (u.Encrypted || o[0].MD5() == got.ETag)
+		})
 	}
 	return claim{writes: oneIf(open.Acknowledged) + parts, listed: parts, lost: report.LostPart, ask: func(ctx context.Context, c *client) error {
 		return c.do(ctx, &operation{name: "list_parts", key: name.Key, upload: name.ID, known: true, send: func(ctx context.Context, to store.Store) (int64, error) {
@@ -196,7 +178,8 @@ func (v *verifier) confirm(ctx context.Context, c *client, cl claim) error {
 }
 
 func (v *verifier) ask(ctx context.Context, c *client, cl claim) error {
-	failures := &v.failures[c.only-1]
+	counter, _ := v.failures.LoadOrStore(c.cfg.Endpoints[c.only-1], new(atomic.Int64))
+	failures := counter.(*atomic.Int64)
 	if failures.Load() >= maxFailures {
 		return errGaveUp
 	}
@@ -222,5 +205,7 @@ func (v *verifier) count(cl claim, found *breach, unanswered error) {
 	default:
 		v.result.Verified += cl.writes
 		v.result.Listed += cl.listed
+		v.result.Objects += cl.objects
+		v.result.Absent += cl.absent
 	}
 }

@@ -156,7 +156,7 @@ func (t *Team) Measure(ctx context.Context) (*report.Report, error) {
 	for _, other := range reports[1:] {
 		r.Add(other)
 	}
-	r.Began = began // use the local clock, as the times of faults do
+	r.Began = began.Add(time.Duration(r.WarmUp.Seconds * float64(time.Second))) // use the local clock, as the times of faults do
 	r.Sum()
 	return r, err
 }

@@ -15,19 +15,20 @@ func TestObjectives(t *testing.T) {
 	var r report.Report
 	err := json.Unmarshal([]byte(`{"seconds": 10, "longest_gap_ms": 1500, "arrivals": {"dropped": 1},
 	"findings": {"stale_read": 2}, "ledger": {"lost": 1}, "operations": {"get": {},
-	"put_part": {"count": 90, "bytes": 20971520, "latency_us": "1000:90", "errors": {"503": 1}},
-	"put_object": {"count": 8, "latency_us": "90000:8"}, "upload": {"count": 5, "latency_us": "900000:5"}}}`), &r)
+	"put_part": {"count": 90, "per_second": 9, "bytes_per_second": 2097152, "latency_us": "1000:90", "errors": {"503": 1}},
+	"put_object": {"count": 8, "per_second": 0.8, "latency_us": "90000:8"}, "upload": {"count": 5, "latency_us": "900000:5"}}}`), &r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]bool{
 		"put.p99<80ms": false, "put_part.p99<80ms": true, "put.p90 <= 1000us": true, "max<0.1s": true, "upload.p50<0.1s": false,
 		"get.p99<1s": false, "errors<2%": false, "errors<2.1%": true, "failed==1": true, "rate>9.7/s": true, "mib==2": true,
-		"gap<1s": false, "lost==0": false, "wrong==2": true, "false_404==0": true,
+		"gap<1s": false, "lost==0": false, "wrong==2": true, "false_404==0": true, "get.gap<1m": false,
+		"get.ttfb_p99<1s": false, "put.ttfb_p99<1s": false,
 	} {
 		slo, err := ParseSLO(text, slices.Collect(maps.Keys(r.Operations)))
-		if got := slo.Evaluate(&r); err != nil || got[0].Met != want {
-			t.Errorf("%s: %+v, %v; want %v", text, got, err, want)
+		if slo.Apply(&r); err != nil || r.SLO[0].Met != want {
+			t.Errorf("%s: %+v, %v; want %v", text, r.SLO, err, want)
 		}
 	}
 	for _, text := range []string{"", "p99", "p99<1", "p98<1s", "put.p99<1s", "get.lost==0", "lost=0", "lost==0,", "rate>1ms"} {

@@ -1,10 +1,13 @@
 package analysis
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/partstore/partstore/cmd/partload/load/report"
@@ -24,6 +27,7 @@ const (
 	Worse        = "worse"
 	NoDifference = "no difference"
 	TooShort     = "too few samples"
+	RunFailed    = "a run failed"
 )
 
 // Difference is how B differs from A in one figure.
@@ -44,12 +48,73 @@ type Comparison struct {
 	Samples     string       `json:"samples"` // describes what one sample is
 	Differences []Difference `json:"differences"`
 	Warnings    []string     `json:"warnings,omitempty"`
+
+	A       Side         `json:"a"`
+	B       Side         `json:"b"`
+	Unlike  []string     `json:"unlike,omitempty"`           // the settings in which the runs differ
+	Beyond  []string     `json:"beyond_tolerance,omitempty"` // set by Tolerate
+	Verdict report.Grade `json:"verdict"`
+}
+
+// Side sums up the runs on one side of a comparison.
+type Side struct {
+	Runs       int      `json:"runs"`
+	Operations int64    `json:"operations"`
+	Errors     int64    `json:"errors"`
+	Failed     int64    `json:"failed"`             // abandoned and dropped operations
+	Failures   []string `json:"failures,omitempty"` // why runs have the verdict FAILED
+}
+
+func sideOf(runs []*report.Report) Side {
+	s := Side{Runs: len(runs)}
+	for _, r := range runs {
+		s.Operations, s.Errors, s.Failed = s.Operations+r.Total().Count, s.Errors+r.Errors, s.Failed+r.Failed+r.Arrivals.Dropped
+		if err := r.Err(); err != nil {
+			s.Failures = append(s.Failures, strings.ReplaceAll(err.Error(), "\n", ", "))
+		}
+	}
+	return s
+}
+
+func (s Side) failedShare() float64 {
+	return float64(s.Failed) / float64(max(1, s.Operations+s.Failed))
+}
+
+// Tolerate makes the comparison a gate. B may be slower than A by the given share, such as 0.1. It misses that if a whole
+// confidence interval lies beyond, if more of its operations fail, or if the runs cannot show either.
+func (c *Comparison) Tolerate(share float64) {
+	if c.Verdict == report.Failed {
+		return
+	}
+	if c.Unlike != nil {
+		c.Beyond = append(c.Beyond, "the runs cannot be compared, because they differ in "+strings.Join(c.Unlike, ", "))
+	}
+	if c.B.failedShare() > (1+share)*c.A.failedShare() {
+		c.Beyond = append(c.Beyond, fmt.Sprintf("%d operations failed, against %d before", c.B.Failed, c.A.Failed))
+	}
+	for _, d := range c.Differences {
+		if d.Verdict == Worse && (d.Low > 100*share || d.High < -100*share) {
+			c.Beyond = append(c.Beyond, fmt.Sprintf("%s %s changed by %+.1f%%", d.Operation, d.Figure, d.Percent))
+		}
+	}
+	if !slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.Verdict != TooShort }) {
+		c.Beyond = append(c.Beyond, "there are too few samples; use four runs, or four blocks, on each side")
+	}
+	if c.Beyond != nil {
+		c.Verdict = report.Missed
+	}
 }
 
 // Compare tests the operations that both sides have. Samples are whole runs if each side
 // has enough of them, else blocks of their timelines.
 func Compare(a, b []*report.Report, block time.Duration) Comparison {
-	c := Comparison{Samples: "blocks of " + block.String(), Warnings: doubts(a, b)}
+	c := Comparison{Samples: "blocks of " + block.String(), A: sideOf(a), B: sideOf(b), Unlike: unlike(slices.Concat(a, b)), Verdict: report.OK}
+	if c.Unlike != nil {
+		c.Warnings = append(c.Warnings, "the runs differ in "+strings.Join(c.Unlike, ", "))
+	}
+	if slices.ContainsFunc(slices.Concat(a, b), func(r *report.Report) bool { return r.HarnessLimited }) {
+		c.Warnings = append(c.Warnings, "the harness was the limit in some run")
+	}
 	if min(len(a), len(b)) >= minSamples {
 		c.Samples, block = "whole runs", 0
 	}
@@ -61,20 +126,38 @@ func Compare(a, b []*report.Report, block time.Duration) Comparison {
 			}
 		}
 	}
+	if len(c.A.Failures)+len(c.B.Failures) > 0 {
+		c.Verdict = report.Failed
+		for i := range c.Differences {
+			c.Differences[i].Verdict = RunFailed
+		}
+	}
 	return c
 }
 
-func doubts(a, b []*report.Report) (warnings []string) {
-	all := slices.Concat(a, b)
-	if slices.ContainsFunc(all, func(r *report.Report) bool {
-		return r.Workload != a[0].Workload || r.Clients != a[0].Clients || r.PartSize != a[0].PartSize || r.Settings["rate"] != a[0].Settings["rate"]
-	}) {
-		warnings = append(warnings, "the runs differ in workload, clients, part size or rate")
+// unlike returns what differs between runs, and changes their load.
+func unlike(runs []*report.Report) (names []string) {
+	compare := func(name string, of func(*report.Report) string) {
+		if slices.ContainsFunc(runs, func(r *report.Report) bool { return of(r) != of(runs[0]) }) {
+			names = append(names, name)
+		}
 	}
-	if slices.ContainsFunc(all, func(r *report.Report) bool { return r.HarnessLimited }) {
-		warnings = append(warnings, "the harness was the limit in some run")
+	defined := !slices.ContainsFunc(runs, func(r *report.Report) bool { return r.Mixes == nil }) // not in reports of 0.7
+	compare("workload", func(r *report.Report) (text string) {
+		if !defined {
+			return r.Workload
+		}
+		for _, m := range r.Mixes {
+			text += fmt.Sprintln(m.Weight, m.Text)
+		}
+		return text
+	})
+	compare("clients", func(r *report.Report) string { return strconv.Itoa(r.Clients) })
+	compare("part size", func(r *report.Report) string { return r.PartSize })
+	for _, name := range strings.Fields("rate parts parallel objects range-size payload encrypt faults") {
+		compare(name, func(r *report.Report) string { return r.Settings[name] })
 	}
-	return warnings
+	return names
 }
 
 // samples returns the value of a figure in each block. A run without blocks gives one value.

@@ -27,7 +27,7 @@ type term struct {
 // units returns the units allowed for a figure, each with the factor that converts it to the report's unit.
 func units(figure string) map[string]float64 {
 	switch figure {
-	case "p50", "p90", "p95", "p99", "p999", "max", "gap":
+	case "p50", "p90", "p95", "p99", "p999", "max", "ttfb_p50", "ttfb_p99", "gap":
 		return map[string]float64{"us": 0.001, "ms": 1, "s": 1000, "m": 60_000}
 	case "rate":
 		return map[string]float64{"": 1, "/s": 1}
@@ -64,7 +64,7 @@ func ParseSLO(s string, operations []string) (slo SLO, err error) {
 func (t term) check(operations []string) error {
 	switch known := units(t.figure); {
 	case known == nil:
-		return errors.New("the metrics are p50 p90 p95 p99 p999 max rate mib errors failed gap lost wrong false_404")
+		return errors.New("the metrics are p50 p90 p95 p99 p999 max ttfb_p50 ttfb_p99 rate mib errors failed gap lost wrong false_404")
 	case known[t.unit] == 0:
 		return fmt.Errorf("the units of %s are %q", t.figure, slices.Sorted(maps.Keys(known)))
 	case t.op != "" && slices.Contains([]string{"lost", "wrong", "false_404"}, t.figure):
@@ -83,18 +83,50 @@ func (t term) covers(name string) bool {
 	return name == t.op || t.op != "list" && strings.HasPrefix(name, t.op+"_")
 }
 
-// Evaluate compares a report with the objectives.
-func (slo SLO) Evaluate(r *report.Report) (all []report.Objective) {
+// Apply compares a report with the objectives, and stores the results in it. It does the same for each stage of a ramp.
+func (slo SLO) Apply(r *report.Report) {
+	r.SLO, r.Capacity = nil, nil
 	for _, t := range slo {
-		v := t.measure(r) / units(t.figure)[t.unit]
-		met := map[string]bool{"<": v < t.bound, "<=": v <= t.bound, "==": v == t.bound, ">=": v >= t.bound, ">": v > t.bound}
-		o := report.Objective{Term: t.text, Met: met[t.comparison], Measured: strconv.FormatFloat(math.Round(v*1000)/1000, 'f', -1, 64) + t.unit}
-		if math.IsNaN(v) {
-			o.Measured = "not measured"
-		}
-		all = append(all, o)
+		r.SLO = append(r.SLO, t.evaluate(r))
 	}
-	return all
+	ofStages := slices.DeleteFunc(slices.Clone(slo), func(t term) bool { return !slices.Contains(stageFigures, t.figure) })
+	capacity, failed := 0.0, false
+	for _, s := range r.RisingStages() {
+		stage, measured := &report.Report{Operations: s.Operations, Arrivals: report.Arrivals{Dropped: s.Dropped}}, true
+		s.Missed = nil
+		for _, t := range ofStages {
+			// A stage may be too short for a rare operation. But an arrival that fails has no latency either.
+			switch o := t.evaluate(stage); {
+			case o.Measured == notMeasured && stage.Total().Failed+s.Dropped == 0:
+				measured = false
+			case !o.Met:
+				s.Missed = append(s.Missed, t.text)
+			}
+		}
+		if s.Missed == nil && s.Dropped > 0 {
+			s.Missed = []string{"arrivals were dropped"}
+		}
+		if failed = failed || s.Missed != nil; !failed && measured {
+			capacity = s.Rate
+		}
+		if len(ofStages) > 0 {
+			r.Capacity = &capacity
+		}
+	}
+}
+
+// stageFigures are those that a stage of a ramp has.
+var stageFigures = strings.Fields("p50 p90 p95 p99 p999 max ttfb_p50 ttfb_p99 errors failed")
+
+const notMeasured = "not measured"
+
+func (t term) evaluate(r *report.Report) report.Objective {
+	v := t.measure(r) / units(t.figure)[t.unit]
+	if math.IsNaN(v) {
+		return report.Objective{Term: t.text, Measured: notMeasured}
+	}
+	met := map[string]bool{"<": v < t.bound, "<=": v <= t.bound, "==": v == t.bound, ">=": v >= t.bound, ">": v > t.bound}
+	return report.Objective{Term: t.text, Met: met[t.comparison], Measured: strconv.FormatFloat(math.Round(v*1000)/1000, 'f', -1, 64) + t.unit}
 }
 
 // measure returns the term's value in a report. If it was not measured, the result is NaN, which fails every limit.
@@ -105,7 +137,7 @@ func (t term) measure(r *report.Report) float64 {
 			ops = append(ops, o)
 		}
 	}
-	o := report.Combine(r.Seconds, ops...)
+	o := report.Combine(ops...)
 	switch t.figure {
 	case "lost", "wrong", "false_404":
 		return t.harm(r)
@@ -113,8 +145,6 @@ func (t term) measure(r *report.Report) float64 {
 		return t.failures(o.ErrorCount()+r.Arrivals.Dropped, o.Count)
 	case "failed":
 		return t.failures(o.Failed+r.Arrivals.Dropped, o.Count)
-	case "gap":
-		return t.gap(r)
 	case "rate":
 		return o.PerSecond
 	case "mib":
@@ -123,21 +153,40 @@ func (t term) measure(r *report.Report) float64 {
 	if o.Count == 0 {
 		return math.NaN()
 	}
-	return map[string]float64{"p50": o.P50, "p90": o.P90, "p95": o.P95, "p99": o.P99, "p999": o.P999, "max": o.Max}[t.figure]
+	if t.figure == "gap" {
+		return t.gap(r)
+	}
+	return map[string]float64{
+		"p50": o.P50, "p90": o.P90, "p95": o.P95, "p99": o.P99, "p999": o.P999, "max": o.Max,
+		"ttfb_p50": cmp.Or(o.FirstByteP50, math.NaN()), "ttfb_p99": cmp.Or(o.FirstByteP99, math.NaN()),
+	}[t.figure]
 }
 
 func (t term) harm(r *report.Report) float64 {
 	of := func(h report.Harm) float64 {
 		return float64(map[string]int64{"lost": h.Lost, "wrong": h.Wrong, "false_404": h.False404}[t.figure])
 	}
-	if r.Ledger == nil {
-		return of(r.Harm())
+	found := of(r.Harm())
+	if r.Ledger != nil {
+		found += of(r.Ledger.Harm)
 	}
-	return of(r.Harm()) + of(r.Ledger.Harm)
+	if found == 0 && !readsBack(r) && (t.figure != "false_404" || r.Total().Count == 0) {
+		return math.NaN()
+	}
+	return found
+}
+
+// readsBack reports whether a run looked at what it had stored: at objects if it made any, and otherwise at parts.
+func readsBack(r *report.Report) bool {
+	if r.ObjectsRead() > 0 {
+		return true
+	}
+	listed := r.Operations["list_parts"].Count > 0 || r.Ledger != nil && r.Ledger.Listed > 0
+	return listed && r.Operations["complete"].Count+r.Operations["put_object"].Count == 0
 }
 
 func (t term) failures(bad, good int64) float64 {
-	if t.unit == "%" {
+	if t.unit == "%" || bad+good == 0 { // which gives NaN
 		return float64(bad) / float64(bad+good)
 	}
 	return float64(bad)

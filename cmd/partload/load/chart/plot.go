@@ -51,16 +51,37 @@ svg .columns { fill: currentColor; stroke: none }
 svg .grid { stroke: #8c959f; stroke-opacity: .3 }
 svg .first { color: #3b82d0 } svg .second { color: #c9760c } svg .bad { color: #e0393e }
 svg .fault { fill: #e0393e; fill-opacity: .16 } svg .healing { fill: #8c959f; fill-opacity: .16 }
+svg .dots { stroke-width: 4.5 }
+.narrow { display: none }
+@media (max-width: 640px) { .broad { display: none } .narrow { display: block } }
 `
 
 // Margins of a plot, in pixels.
 const plotLeft, plotRight, plotTop, plotBottom = 46, 18, 34, 22
 
+// narrowWidth is the width of a plot on a phone.
+const narrowWidth = 340
+
+// Figure returns HTML with the plot in two widths, of which PlotStyle shows one. Scaling a wide plot would make its text
+// too small for a phone.
+func (p Plot) Figure() string {
+	narrow, most := p, narrowWidth/70+1
+	narrow.Width, narrow.Height, narrow.Ticks = narrowWidth, 170, nil
+	for i := 0; i < len(p.Ticks); i += (len(p.Ticks) + most - 1) / most {
+		narrow.Ticks = append(narrow.Ticks, p.Ticks[i])
+	}
+	return `<div><div class="broad">` + p.SVG() + `</div><div class="narrow">` + narrow.SVG() + `</div></div>`
+}
+
 // SVG draws the plot.
 func (p Plot) SVG() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg viewBox="0 0 %d %d" role="img" aria-label="%s"><text class="title" y="13">%[3]s</text>`, p.Width, p.Height, escape(p.Title))
-	fmt.Fprintf(&s, `<text x="%d" y="13" text-anchor="end">`, p.Width-plotRight)
+	legend := 13
+	if p.Width <= narrowWidth {
+		legend = 27 // below the title
+	}
+	fmt.Fprintf(&s, `<text x="%d" y="%d" text-anchor="end">`, p.Width-plotRight, legend)
 	for _, series := range p.Series {
 		fmt.Fprintf(&s, `<tspan class="%s" dx="10">%s</tspan>`, escape(series.Class), escape(series.Name))
 	}
@@ -77,6 +98,7 @@ func (p Plot) SVG() string {
 	}
 	for _, series := range p.Series {
 		p.drawSeries(&s, series, y)
+		p.drawDots(&s, series, y)
 	}
 	return s.String() + "</svg>"
 }
@@ -109,6 +131,22 @@ func (p Plot) drawSeries(s *strings.Builder, series Series, y func(float64) floa
 			fmt.Fprintf(s, "M%.0f %.0fh2", (from+to)/2-1, y(v))
 		default:
 			fmt.Fprintf(s, "L%.0f %.0f", (from+to)/2, y(v))
+		}
+	}
+	s.WriteString(`"/>`)
+}
+
+// drawDots marks the values of a curve that has few, and those that have no neighbour to be joined with.
+func (p Plot) drawDots(s *strings.Builder, series Series, y func(float64) float64) {
+	const few = 20
+	if series.Columns {
+		return
+	}
+	has := func(i int) bool { return i >= 0 && i < len(series.Values) && !math.IsNaN(series.Values[i]) }
+	fmt.Fprintf(s, `<path class="%s dots" d="`, escape(series.Class))
+	for i, v := range series.Values {
+		if has(i) && (len(series.Values) <= few || !has(i-1) && !has(i+1)) {
+			fmt.Fprintf(s, "M%.0f %.0fh0", p.x((float64(i)+0.5)*series.Step), y(v))
 		}
 	}
 	s.WriteString(`"/>`)

@@ -23,7 +23,8 @@ const maxLine = 2 << 20
 
 // File is a ledger on disk. It is locked, because a ledger cannot be verified while a run is writing it.
 type File struct {
-	file *os.File
+	file      *os.File
+	linesRead int // for tests of the cost
 
 	mu    sync.Mutex
 	size  int64 // the total size of the complete lines
@@ -123,15 +124,32 @@ func (f *File) write(v any) error {
 	return f.err
 }
 
-// lines calls each for every complete line written so far.
-func (f *File) lines(each func(line []byte) error) error {
+// span is a range of complete lines.
+type span struct {
+	offset, size int64
+	before       int // lines
+}
+
+// whole returns the span of all lines written so far.
+func (f *File) whole() span {
 	f.mu.Lock()
-	s := bufio.NewScanner(io.NewSectionReader(f.file, 0, f.size))
-	f.mu.Unlock()
-	s.Buffer(make([]byte, 64<<10), maxLine)
-	for number := 1; s.Scan(); number++ {
-		if err := each(s.Bytes()); err != nil {
-			return fmt.Errorf("%s, line %d: %w", f.file.Name(), number, err)
+	defer f.mu.Unlock()
+	return span{size: f.size}
+}
+
+// lines calls each for every line of a span. at is the span of that line.
+func (f *File) lines(of span, each func(line []byte, at span) error) error {
+	s, at := bufio.NewScanner(io.NewSectionReader(f.file, of.offset, of.size)), span{offset: of.offset, before: of.before}
+	s.Buffer(make([]byte, min(of.size+1, 64<<10)), maxLine)
+	s.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		size, line, err := bufio.ScanLines(data, atEOF)
+		at.size = int64(size)
+		return size, line, err
+	})
+	for ; s.Scan(); at.offset, at.before = at.offset+at.size, at.before+1 {
+		f.linesRead++
+		if err := each(s.Bytes(), at); err != nil {
+			return fmt.Errorf("%s, line %d: %w", f.file.Name(), at.before+1, err)
 		}
 	}
 	return s.Err()

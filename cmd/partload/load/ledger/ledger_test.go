@@ -157,3 +157,26 @@ func FuzzReplay(f *testing.F) {
 	f.Add(string(must(os.ReadFile(puts(f, 3, 2)))) + `{"n":4,"do":"complete","key":"p/1","upload":"u","parts":[{"seed":"f","size":1}]}` + "\n")
 	f.Fuzz(func(t *testing.T, text string) { replay(t, text) })
 }
+
+func TestEachRunIsReplayedFromItsOwnLines(t *testing.T) {
+	for _, runs := range []int{10, 100} {
+		f, err := Append(filepath.Join(t.TempDir(), "ledger"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 2 * runs { // each prefix appears twice, as after a cleanup
+			prefix := fmt.Sprint(i%runs, "/")
+			errStart := f.Start(Head{Bucket: "b", Prefix: prefix})
+			n, errBegin := f.Begin(Intent{Do: Put, Key: fmt.Sprint(prefix, i)})
+			err = errors.Join(err, errStart, errBegin, f.End(n, Outcome{End: OK}))
+		}
+		heads, errHeads := f.Heads()
+		objects := 0
+		for _, h := range heads {
+			err = errors.Join(err, f.Replay(h, 100, func(s *State) error { objects += len(s.Objects); return nil }))
+		}
+		if err := errors.Join(err, errHeads, f.Close()); err != nil || objects != 2*runs || f.linesRead != 2*6*runs {
+			t.Errorf("%d runs: %d objects from %d lines: %v", runs, objects, f.linesRead, err)
+		}
+	}
+}

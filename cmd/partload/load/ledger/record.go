@@ -29,6 +29,11 @@ type Head struct {
 	Endpoints []string     `json:"endpoints"`
 	Bucket    string       `json:"bucket"`
 	Prefix    string       `json:"prefix"` // the prefix of all keys of the run
+
+	Encryption  string `json:"encryption,omitempty"`
+	VirtualHost bool   `json:"virtual_host,omitempty"`
+
+	spans []span // where File.Heads found the lines for these keys
 }
 
 // headStart is the start of an encoded Head, and therefore of every ledger.
@@ -88,7 +93,8 @@ type Outcome struct {
 	End       End    `json:"end,omitempty"`
 	Node      int    `json:"node,omitempty"` // the endpoint, counted from 1
 	RequestID string `json:"request_id,omitempty"`
-	Opened    string `json:"opened,omitempty"` // the upload that Initiate opened
+	Opened    string `json:"opened,omitempty"`    // the upload that Initiate opened
+	Encrypted bool   `json:"encrypted,omitempty"` // the store said so, and its ETag need not be the MD5
 }
 
 // record is a line with an intent or an outcome. Within a run, an intent and its outcome have the same N.

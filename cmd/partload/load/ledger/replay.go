@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,10 +15,11 @@ import (
 
 // State is the expected state of the keys under one prefix, or of a share of those keys, according to a ledger.
 type State struct {
-	Head    Head
-	Model   Model
-	Objects map[string]*Register // by key
-	Uploads map[UploadName]*Upload
+	Head      Head
+	Model     Model
+	Objects   map[string]*Register // by key
+	Uploads   map[UploadName]*Upload
+	Initiated map[string]bool // the keys that may have an upload whose ID was lost
 
 	Acknowledged int64 // the number of acknowledged writes
 	Ambiguous    int64 // writes with an unknown outcome, or with none
@@ -32,21 +34,34 @@ type UploadName struct{ Key, ID string }
 
 // Upload is the expected state of an upload, according to a ledger.
 type Upload struct {
-	Open  Register // holds an empty object while the upload is open
-	Parts map[int]*Register
+	Open      Register // holds an empty object while the upload is open
+	Parts     map[int]*Register
+	Encrypted bool // see Outcome
 }
 
 // Covers reports whether a key belongs to the state's share.
 func (s *State) Covers(key string) bool { return crc32.ChecksumIEEE([]byte(key))%s.shares == s.share }
 
-// Heads returns the first head of each prefix.
+// Heads returns the first head of each prefix. Replaying one reads only its own lines.
 func (f *File) Heads() (heads []Head, err error) {
-	err = f.lines(func(line []byte) error {
+	byKeys := map[[2]string]int{}
+	var current *span
+	err = f.lines(f.whole(), func(line []byte, at span) error {
 		h, err := parseHead(line)
-		if h != nil && !slices.ContainsFunc(heads, h.sameKeys) {
-			heads = append(heads, *h)
+		if h == nil {
+			if current != nil {
+				current.size += at.size
+			}
+			return err
 		}
-		return err
+		i, known := byKeys[[2]string{h.Bucket, h.Prefix}]
+		if !known {
+			i, heads = len(heads), append(heads, *h)
+			byKeys[[2]string{h.Bucket, h.Prefix}] = i
+		}
+		heads[i].spans = append(heads[i].spans, at)
+		current = &heads[i].spans[len(heads[i].spans)-1]
+		return nil
 	})
 	return heads, err
 }
@@ -73,17 +88,24 @@ var errTooLarge = errors.New("too many registers")
 // Replay calls each with the state of the keys under a head's prefix. If that takes more
 // than limit registers, it divides the keys into shares and reads the file for each.
 func (f *File) Replay(h Head, limit int, each func(*State) error) error {
+	if h.spans == nil {
+		h.spans = []span{f.whole()}
+	}
 	return f.replayShare(h, 0, 1, limit, each)
 }
 
 func (f *File) replayShare(h Head, share, shares uint32, limit int, each func(*State) error) error {
 	s := &State{Head: h, Objects: map[string]*Register{}, Uploads: map[UploadName]*Upload{}, share: share, shares: shares}
-	err := f.lines(func(line []byte) error {
-		if len(s.Objects)+len(s.Uploads)+s.parts > limit && shares < maxShares {
-			return errTooLarge
-		}
-		return s.apply(line)
-	})
+	s.Initiated = map[string]bool{}
+	var err error
+	for i := 0; i < len(h.spans) && err == nil; i++ {
+		err = f.lines(h.spans[i], func(line []byte, _ span) error {
+			if len(s.Objects)+len(s.Uploads)+s.parts > limit && shares < maxShares {
+				return errTooLarge
+			}
+			return s.apply(line)
+		})
+	}
 	switch {
 	case err == nil:
 		return each(s)
@@ -154,9 +176,19 @@ func (s *State) begin(i Intent) func(Outcome) {
 		write(entry(s.Objects, i.Key), i.Object())
 	}
 	s.Ambiguous++
+	doubted := s.Initiated[i.Key]
+	if i.Do == Initiate {
+		s.Initiated[i.Key] = true
+	}
 	return func(o Outcome) {
+		if i.Do == Initiate && o.End != Unknown && !doubted {
+			delete(s.Initiated, i.Key)
+		}
 		if o.End == OK && i.Do == Initiate {
 			write(&s.upload(i.Key, o.Opened).Open, content.Object{})
+		}
+		if id := cmp.Or(i.Upload, o.Opened); o.Encrypted && id != "" {
+			s.upload(i.Key, id).Encrypted = true
 		}
 		if o.End == OK && closes {
 			u := s.upload(i.Key, i.Upload)

@@ -180,3 +180,29 @@ func atLine(n *yaml.Node, err error) error {
 	}
 	return fmt.Errorf("line %d: %w", n.Line, err)
 }
+
+// Text returns the keys and steps as a workload file, with all defaults. Mixes that do the same have the same text.
+func (m Mix) Text() string {
+	field := func(name string, value any) string {
+		if text := fmt.Sprint(value); text == "" || text == "0" {
+			return ""
+		}
+		if sizes, ok := value.(Sizes); ok {
+			return fmt.Sprintf(", %s: %q", name, sizes)
+		}
+		return fmt.Sprintf(", %s: %v", name, value)
+	}
+	var b strings.Builder
+	k := m.Keys
+	fmt.Fprintf(&b, "keys: {count: %d%s, preload: %d%s}\nmix:\n", k.Count, field("hot", k.Hot), k.Preload, field("size", k.Size))
+	for _, s := range m.Steps {
+		fmt.Fprintf(&b, "  - {do: %s, weight: %d%s%s", s.Do, s.Weight, field("size", s.Size), field("part", s.Part))
+		if s.Part != nil {
+			b.WriteString(field("parallel", s.Parallel))
+		} else if s.Do == "list" {
+			b.WriteString(field("page", s.Page))
+		}
+		b.WriteString("}\n")
+	}
+	return b.String()
+}

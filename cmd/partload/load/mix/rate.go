@@ -88,3 +88,11 @@ func (r Rate) String() string {
 	}
 	return fmt.Sprintf("%g/s-%g/s:%s", r.From, r.To, r.Over)
 }
+
+// At returns the rate at a time since the start.
+func (r Rate) At(t time.Duration) float64 {
+	if t >= r.Over {
+		return r.To
+	}
+	return r.From + (r.To-r.From)*t.Seconds()/r.Over.Seconds()
+}

@@ -112,3 +112,26 @@ func Draw[T any](rng *rand.Rand, items []T, weight func(T) int) T {
 	}
 	panic("weights do not add up")
 }
+
+func (s Sizes) String() string {
+	var spans []string
+	for _, span := range s {
+		text := exactSize(span.Least)
+		if span.Most > span.Least {
+			text += "-" + exactSize(span.Most)
+		}
+		if span.Weight != 1 {
+			text += ":" + strconv.Itoa(span.Weight)
+		}
+		spans = append(spans, text)
+	}
+	return strings.Join(spans, ",")
+}
+
+func exactSize(n int64) string {
+	names := []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	for ; n > 0 && n%1024 == 0 && len(names) > 1; n /= 1024 {
+		names = names[1:]
+	}
+	return strconv.FormatInt(n, 10) + names[0]
+}

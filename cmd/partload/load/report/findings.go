@@ -3,6 +3,7 @@ package report
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -128,13 +129,16 @@ type Verification struct {
 	Acknowledged int64 `json:"acknowledged"` // acknowledged writes
 	Verified     int64 `json:"verified"`     // latest writes of a key, upload or part that every node confirmed
 	Listed       int64 `json:"only_listed"`  // verified parts of open uploads, whose data was not read
+	Objects      int64 `json:"objects_read"` // of the verified writes, those whose data was read
+	Absent       int64 `json:"deletes"`      // of the verified writes, the deletes of objects
 	Superseded   int64 `json:"superseded"`   // acknowledged writes that later writes replaced
 	Ambiguous    int64 `json:"ambiguous"`    // other writes, whose outcome is unknown
 	Harm
-	Unreadable int64  `json:"unreadable"`                   // keys, uploads and listings that some node failed to return
-	Why        string `json:"unreadable_because,omitempty"` // the first error counted in Unreadable
-	Nodes      int    `json:"nodes"`
-	Bytes      int64  `json:"bytes"` // read and compared
+	Unreadable int64    `json:"unreadable"`                   // keys, uploads and listings that some node failed to return
+	Why        string   `json:"unreadable_because,omitempty"` // the first error counted in Unreadable
+	Elsewhere  []string `json:"other_stores,omitempty"`       // the endpoints of runs that were not checked, because this store has none of their data
+	Nodes      int      `json:"nodes"`
+	Bytes      int64    `json:"bytes"` // read and compared
 	Found
 
 	Requests Operation `json:"-"` // all requests of the verification, for its summary
@@ -142,8 +146,18 @@ type Verification struct {
 
 // Err returns the reason why the verification failed, or nil.
 func (v *Verification) Err() error {
+	err := errors.Join(v.Found.Err(), ElsewhereError(v.Elsewhere))
 	if v.Unreadable > 0 {
-		return errors.Join(v.Found.Err(), fmt.Errorf("%d × unreadable, the first: %s", v.Unreadable, v.Why))
+		return errors.Join(err, fmt.Errorf("%d × unreadable, the first: %s", v.Unreadable, v.Why))
 	}
-	return v.Found.Err()
+	return err
+}
+
+// ElsewhereError explains why runs that used these endpoints were skipped. It returns nil for none.
+func ElsewhereError(endpoints []string) error {
+	if endpoints == nil {
+		return nil
+	}
+	return fmt.Errorf("--endpoint has none of the data that was written to %s, so it is another store or has lost all of it; "+
+		"without --endpoint, each run's own are used", strings.Join(endpoints, " and "))
 }

@@ -1,9 +1,12 @@
 package report
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/partstore/partstore/cmd/partload/load/mix"
 )
 
 // Limits of a Meter.
@@ -15,7 +18,8 @@ const (
 
 // Meter counts the operations of a run. It is safe for concurrent use.
 type Meter struct {
-	began time.Time
+	began time.Time // the end of the warm-up
+	plan  Plan
 
 	mu       sync.Mutex
 	ops      map[string]*Operation
@@ -23,6 +27,14 @@ type Meter struct {
 	lap      openPoint
 	timeline Timeline
 	steps    int // the number of steps in the timeline
+
+	eased                time.Time     // when the load began to end; zero before
+	aside                time.Duration // that the clients spent on other work before then
+	silentFrom, silentTo time.Time     // the latest second or more without a success
+	warmUp               WarmUp
+	stall                time.Duration
+	succeeded            time.Time // of the last request, also in the warm-up
+	stages               []Stage
 }
 
 // openPoint is the point of the current step.
@@ -32,17 +44,55 @@ type openPoint struct {
 	last    time.Time // the time of the last success, or the start if there was none
 }
 
-// NewMeter starts a measurement. Each given operation gets a row, even if it never runs.
-func NewMeter(operations ...string) *Meter {
-	m := &Meter{began: time.Now(), ops: map[string]*Operation{}, open: map[string]*openPoint{}, timeline: Timeline{1, map[string]Line{}}}
+// Plan describes the run that a Meter measures.
+type Plan struct {
+	Operations []string // each gets a row, even if it never runs
+	WarmUp     time.Duration
+	Clients    int
+	Rate       mix.Rate
+}
+
+// NewMeter starts a measurement without a warm-up. Each given operation gets a row.
+func NewMeter(operations ...string) *Meter { return Plan{Operations: operations}.Start() }
+
+// Start starts the warm-up, which the measurement follows.
+func (p Plan) Start() *Meter {
+	now := time.Now()
+	m := &Meter{
+		began: now.Add(p.WarmUp), plan: p, succeeded: now, stages: newStages(p.Rate), warmUp: WarmUp{Seconds: p.WarmUp.Seconds()},
+		ops: map[string]*Operation{}, open: map[string]*openPoint{}, timeline: Timeline{1, map[string]Line{}},
+	}
 	m.lap.last = m.began
 	m.point(All)
 	m.point(Writes)
-	for _, name := range operations {
+	for _, name := range p.Operations {
 		m.op(name)
 		m.point(name)
 	}
 	return m
+}
+
+// Began returns when the warm-up ends.
+func (m *Meter) Began() time.Time { return m.began }
+
+// WarmUp counts the requests that were due before the measurement. They count for the verdict, but not for the figures.
+type WarmUp struct {
+	Seconds float64 `json:"seconds"`
+	Count   int64   `json:"count"`
+	Errors  int64   `json:"errors"`
+	Failed  int64   `json:"failed"`
+}
+
+func (w *WarmUp) record(s Sample) {
+	switch {
+	case s.Operation == WholeUpload:
+	case s.Error == "":
+		w.Count++
+	case s.GaveUp:
+		w.Errors, w.Failed = w.Errors+1, w.Failed+1
+	default:
+		w.Errors++
+	}
 }
 
 // Sample describes one request. A successful request also completes its operation.
@@ -51,11 +101,14 @@ type Sample struct {
 	Node      int // counted from 1; 0: none
 	Writes    bool
 	Bytes     int64
+	Size      int64  // of the object or part; 0 if the operation has none
 	Error     string // the error code, or "" for success
 	GaveUp    bool
 
 	Due, Began time.Time // when the operation was due, and when it began
 	Sent       time.Time // when the request was sent
+	FirstByte  time.Time // of a body that was read; else zero
+	Arrival    time.Time // when its round or step was due; zero in a closed loop
 }
 
 // Record counts a request that has just ended.
@@ -63,7 +116,19 @@ func (m *Meter) Record(s Sample) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.advance()
+	m.noteStall(s, now)
+	if s.Error == "" {
+		o, share := m.op(s.Operation), m.shareUnderLoad(s, now)
+		o.PerSecond, o.BytesPerSec = o.PerSecond+share, o.BytesPerSec+share*float64(s.Bytes) // Report divides them
+	}
+	if m.plan.WarmUp > 0 && s.Due.Before(m.began) {
+		m.warmUp.record(s)
+		return
+	}
 	m.op(s.Operation).record(s, now)
+	if stage := m.stageAt(s.Arrival); stage != nil {
+		stage.record(s, now)
+	}
 	m.point(s.Operation).record(s, s.Due, now)
 	if s.Operation != WholeUpload {
 		m.point(All).record(s, s.Due, now)
@@ -77,12 +142,76 @@ func (m *Meter) Record(s Sample) {
 	}
 }
 
+// shareUnderLoad returns how much of an operation's time lay between the warm-up and the end of the load.
+func (m *Meter) shareUnderLoad(s Sample, now time.Time) float64 {
+	from, to := s.Began, now
+	if m.plan.WarmUp > 0 && from.Before(m.began) {
+		from = m.began
+	}
+	if !m.eased.IsZero() {
+		to = m.eased
+	}
+	if from.Equal(s.Began) && m.eased.IsZero() {
+		return 1
+	}
+	return max(0, to.Sub(from).Seconds()) / max(now.Sub(s.Began), 1).Seconds()
+}
+
+// quickBytes is the size below which a request is expected to take no seconds.
+const quickBytes = 16 << 20
+
+// noteStall measures the time in which a request waited, and none succeeded. The one that has waited longest need not be
+// the first to end.
+func (m *Meter) noteStall(s Sample, now time.Time) {
+	if now.Sub(m.succeeded) >= time.Second {
+		m.silentFrom, m.silentTo = m.succeeded, now
+	}
+	if s.Bytes < quickBytes && s.Operation != WholeUpload && !m.silentTo.IsZero() {
+		m.stall = max(m.stall, min(m.silentTo.Sub(s.Began), m.silentTo.Sub(m.silentFrom)))
+	}
+	if s.Error == "" {
+		m.succeeded = now
+	}
+}
+
+// Ease notes that the clients start no more work. What they finish afterwards counts for the rates only in part.
+func (m *Meter) Ease() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.eased.IsZero() {
+		m.eased = time.Now()
+	}
+}
+
+// Aside takes a client's share of the time since began out of the rates of a closed loop, because it did other work.
+func (m *Meter) Aside(began time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.plan.Clients > 0 && !m.plan.Rate.Open() {
+		worked := cmp.Or(m.eased, time.Now()).Sub(began) - max(0, m.began.Sub(began))
+		m.aside += max(0, worked) / time.Duration(m.plan.Clients)
+	}
+}
+
 func (o *Operation) record(s Sample, now time.Time) {
+	if s.Error == "" {
+		o.Service.record(now.Sub(s.Began).Microseconds(), 1)
+		if s.Size > 0 {
+			o.sizeClass(s.Size).Latency.record(now.Sub(s.Due).Microseconds(), 1)
+		}
+	}
+	o.count(s, now)
+}
+
+// count records only the outcome and the latencies that a user sees.
+func (o *Operation) count(s Sample, now time.Time) {
 	switch {
 	case s.Error == "":
 		o.Count, o.Bytes = o.Count+1, o.Bytes+s.Bytes
 		o.Latency.record(now.Sub(s.Due).Microseconds(), 1)
-		o.Service.record(now.Sub(s.Began).Microseconds(), 1)
+		if !s.FirstByte.IsZero() {
+			o.FirstByte.record(s.FirstByte.Sub(s.Due).Microseconds(), 1)
+		}
 	case len(o.Errors) >= maxCodes && o.Errors[s.Error] == 0:
 		o.Errors["other"]++
 	default:
@@ -179,9 +308,14 @@ func (m *Meter) Report() *Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	r.Seconds, r.LongestGap = now.Sub(m.began).Seconds(), m.total(now).Gap
+	r.Seconds, r.LongestGap = max(0, now.Sub(m.began).Seconds()), m.total(now).Gap
+	r.LoadSeconds = max(0, cmp.Or(m.eased, now).Sub(m.began)-m.aside).Seconds()
+	r.WarmUp, r.Stall = m.warmUp, float64(m.stall.Milliseconds())
 	for name, o := range m.ops {
-		r.Operations[name] = Combine(r.Seconds, *o)
+		rated := Combine(*o)
+		rated.PerSecond, rated.BytesPerSec = o.PerSecond/cmp.Or(r.LoadSeconds, 1), o.BytesPerSec/cmp.Or(r.LoadSeconds, 1)
+		r.Operations[name] = rated
 	}
+	r.addStages(m.stages)
 	return r
 }

@@ -28,11 +28,11 @@ type section struct {
 // WriteHTML writes the report as one page that needs no other file and has no script.
 func (r *Report) WriteHTML(w io.Writer) error {
 	page := template.Must(template.New("").Funcs(template.FuncMap{
-		"svg": func(p chart.Plot) template.HTML { return template.HTML(p.SVG()) },
+		"svg": func(p chart.Plot) template.HTML { return template.HTML(p.Figure()) },
 	}).Parse(pageTemplate))
 	return page.Execute(w, map[string]any{
 		"R": r, "Style": template.CSS(chart.PlotStyle), "Circumstances": r.circumstances(),
-		"Overview": append(r.throughput(), r.overTime(All, wide)...), "Sections": r.sections(),
+		"Overview": slices.Concat(r.latencyByRate(), r.throughput(), r.overTime(All, wide)), "Sections": r.sections(),
 	})
 }
 
@@ -53,7 +53,12 @@ func (r *Report) sections() []section {
 // timePlot returns a plot with the time axis of a line and the faults, and the timeline at the plot's resolution. It returns
 // false if the line has no points.
 func (r *Report) timePlot(name string, width int) (chart.Plot, Timeline, bool) {
-	t := r.Timeline.Coarser(1 + 3*len(r.Timeline.Lines[name])/width)
+	// At a low rate, a step should have several operations, or the curves would only show which second had one.
+	const perStep, leastSteps = 4, 5
+	line := r.Timeline.Lines[name]
+	sum := line.Sum()
+	sparse := min(int(math.Ceil(perStep*float64(len(line))/float64(max(1, sum.Count+sum.Errors)))), len(line)/leastSteps)
+	t := r.Timeline.Coarser(max(1+3*len(line)/width, sparse))
 	span := t.Step * float64(len(t.Lines[name]))
 	p := chart.Plot{Width: width, Height: 110 + width/14, Span: span, Ticks: chart.TimeTicks(span, width/70), Bands: r.bands(width == wide)}
 	return p, t, span > 0

@@ -25,6 +25,9 @@ type Report struct {
 	PartSize    string    `json:"part_size"`
 	Began       time.Time `json:"began"`
 	Seconds     float64   `json:"seconds"`
+	LoadSeconds float64   `json:"load_seconds"` // under full load
+	WarmUp      WarmUp    `json:"warm_up,omitzero"`
+	Mixes       []Mix     `json:"mixes,omitempty"`
 	Interrupted bool      `json:"interrupted"`
 	EndedBy     string    `json:"ended_by"`
 	Error       string    `json:"error,omitempty"`  // why the run or its cleanup failed
@@ -32,6 +35,7 @@ type Report struct {
 
 	Operations  map[string]Operation `json:"operations"`
 	LongestGap  float64              `json:"longest_gap_ms"` // the longest time without a success
+	Stall       float64              `json:"stall_ms"`       // the longest such time in which a small request was waiting
 	Bytes       int64                `json:"bytes"`
 	BytesPerSec float64              `json:"bytes_per_second"`
 	Errors      int64                `json:"errors"` // failed requests, most of which were retried
@@ -39,6 +43,13 @@ type Report struct {
 	Arrivals    Arrivals             `json:"arrivals"`
 
 	Found
+
+	ReadBeforeDelete int64  `json:"read_before_delete,omitempty"` // objects, outside the figures
+	Left             string `json:"left,omitempty"`               // what could not be removed from the store
+
+	Ramp     []Stage  `json:"ramp,omitempty"`
+	Capacity *float64 `json:"capacity_per_second,omitempty"` // the highest rate of the ramp up to which all met the objectives
+
 	Ledger *Verification `json:"ledger,omitempty"`
 	Faults []Fault       `json:"faults,omitempty"`
 	SLO    []Objective   `json:"slo,omitempty"`
@@ -54,6 +65,13 @@ type Report struct {
 	Hosts    []Host            `json:"hosts"`
 	Settings map[string]string `json:"settings"`
 	Timeline Timeline          `json:"timeline,omitzero"`
+}
+
+// Mix is a workload file of the run.
+type Mix struct {
+	Name   string `json:"name"`
+	Weight int    `json:"weight"`
+	Text   string `json:"text"`
 }
 
 // Arrivals counts the scheduled operations of an open loop.
@@ -112,9 +130,13 @@ func (r *Report) Add(other *Report) {
 	r.Clients += other.Clients
 	r.Seconds = max(r.Seconds, other.Seconds)
 	r.Interrupted, r.Error = r.Interrupted || other.Interrupted, cmp.Or(r.Error, other.Error)
-	r.LongestGap = min(r.LongestGap, other.LongestGap)
+	r.LongestGap, r.Stall = min(r.LongestGap, other.LongestGap), min(r.Stall, other.Stall)
+	r.LoadSeconds, r.ReadBeforeDelete = max(r.LoadSeconds, other.LoadSeconds), r.ReadBeforeDelete+other.ReadBeforeDelete
+	w, more := r.WarmUp, other.WarmUp
+	r.WarmUp = WarmUp{w.Seconds, w.Count + more.Count, w.Errors + more.Errors, w.Failed + more.Failed}
+	r.addStages(other.Ramp)
 	for name, o := range other.Operations {
-		r.Operations[name] = Combine(r.Seconds, r.Operations[name], o)
+		r.Operations[name] = Combine(r.Operations[name], o)
 	}
 	a, b := r.Arrivals, other.Arrivals
 	r.Arrivals = Arrivals{a.Due + b.Due, a.Queued + b.Queued, a.Late + b.Late, a.Dropped + b.Dropped}
@@ -126,7 +148,7 @@ func (r *Report) Add(other *Report) {
 // Sum computes the totals and warnings from the other fields.
 func (r *Report) Sum() {
 	all := r.Total()
-	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount(), all.Failed
+	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount()+r.WarmUp.Errors, all.Failed+r.WarmUp.Failed
 	r.ClientCPU, r.ServersCPU = 0, 0
 	for _, h := range r.Hosts {
 		r.ClientCPU += h.CPUSeconds
@@ -155,7 +177,7 @@ func (r *Report) warn() {
 		}
 	}
 	for i, h := range r.Hosts {
-		share := h.CPUSeconds / r.Seconds / float64(h.CPUs)
+		share := h.CPUSeconds / (r.Seconds + r.WarmUp.Seconds) / float64(h.CPUs)
 		warnIf(share > 0.8, "the harness was the limit: it used %.0f%% of the %d CPUs of host %d; add agents", 100*share, h.CPUs, i+1)
 	}
 	a := r.Arrivals

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/units"
 )
 
 // Table is a section of a report, formatted for the terminal or the HTML page.
@@ -32,6 +34,24 @@ func (r *Report) Tables() []Table {
 		all = append(all, r.Ledger.Table())
 	}
 	return slices.DeleteFunc(append(all, r.sloTable()), func(t Table) bool { return t.Rows == nil })
+}
+
+// DetailTables returns the tables that follow those of Tables, unless they are empty.
+func (r *Report) DetailTables() []Table {
+	first := newTable("Time to first byte", "operation|first byte p50 ms|first byte p99 ms")
+	sizes := newTable("Latency by size", "operation|size up to|count|p50 ms|p99 ms")
+	for _, name := range slices.Sorted(maps.Keys(r.Operations)) {
+		o := r.Operations[name]
+		if o.FirstByteP99 > 0 {
+			first.add("%s|%.2f|%.2f", name, o.FirstByteP50, o.FirstByteP99)
+		}
+		for _, c := range o.Sizes {
+			if len(o.Sizes) > 1 {
+				sizes.add("%s|%s|%d|%.2f|%.2f", name, units.FormatBytes(c.UpTo), c.Count, c.P50, c.P99)
+			}
+		}
+	}
+	return slices.DeleteFunc([]Table{first, sizes, r.rampTable()}, func(t Table) bool { return t.Rows == nil })
 }
 
 func (r *Report) operationTable() Table {
@@ -68,7 +88,7 @@ func (r *Report) BriefTables() []Table {
 		}
 		ops.Rows = append(ops.Rows, row[:len(ops.Head)])
 	}
-	return slices.DeleteFunc([]Table{ops, r.faultTable(), r.sloTable()}, func(t Table) bool { return t.Rows == nil })
+	return slices.DeleteFunc([]Table{ops, r.rampTable(), r.faultTable(), r.sloTable()}, func(t Table) bool { return t.Rows == nil })
 }
 
 func unlessZero[T int64 | float64](format string, n T) string {

@@ -43,12 +43,18 @@ func (r *Report) Totals() []Figure {
 	var t totals
 	t.addIf(uploaded != nil, "Uploaded", "%s in %s", units.FormatBytes(parts.Bytes+objects.Bytes), strings.Join(uploaded, " and "))
 	t.addIf(r.downloaded() > 0, "Downloaded", "%s", units.FormatBytes(r.downloaded()))
+	t.addIf(r.ReadBeforeDelete > 0, "Checked", "%s before deleting or overwriting", words.Count(r.ReadBeforeDelete, "object"))
 	if r.Ledger != nil {
 		t.addLedger(r.Ledger)
 	}
 	t.addRequests(r.Total())
 	if name := r.mainOperation(); name != "" {
 		t.addLatency(r.Operations[name], " ("+name+")")
+	}
+	reads := Combine(r.Operations["get"], r.Operations["get_range"])
+	t.addIf(reads.FirstByteP99 > 0, "First byte", "p50 %.1f ms, p99 %.1f ms", reads.FirstByteP50, reads.FirstByteP99)
+	if len(r.RisingStages()) > 0 {
+		t.addIf(true, "Capacity", "%s", r.describeCapacity())
 	}
 	return t
 }
@@ -64,7 +70,7 @@ func (v *Verification) Totals() []Figure {
 
 func (t *totals) addLedger(v *Verification) {
 	through := words.Count(int64(v.Nodes), "endpoint")
-	t.addIf(v.Acknowledged > 0, "Verified", "%d of %d writes and deletes, through %s", v.Verified, v.Acknowledged-v.Superseded, through)
+	t.addIf(v.Acknowledged > 0, "Verified", "%s read, and %d deleted ones found absent, through %s", words.Count(v.Objects, "object"), v.Absent, through)
 	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", words.Count(v.Superseded, "earlier write"))
 	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", words.Count(v.Ambiguous, "unacknowledged write"))
 	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", words.Count(v.Listed, "part"))
@@ -82,7 +88,17 @@ func (t *totals) addLatency(o Operation, suffix string) {
 
 // mainOperation returns the operation whose latency stands for the run: the upload of parts, or else the one with the
 // most bytes or requests. A mix would mostly show the many quick requests that carry no data.
+//
+// With a rate it is the one with the highest p99, because a stall shows only in the first request of an arrival.
 func (r *Report) mainOperation() (name string) {
+	if r.Arrivals.Due > 0 {
+		for _, next := range slices.Sorted(maps.Keys(r.Operations)) {
+			if o := r.Operations[next]; o.Count > 0 && o.P99 >= r.Operations[name].P99 {
+				name = next
+			}
+		}
+		return name
+	}
 	if r.Operations["put_part"].Count > 0 {
 		return "put_part"
 	}
@@ -97,10 +113,21 @@ func (r *Report) mainOperation() (name string) {
 }
 
 // Total combines all operations except WholeUpload, whose requests have their own rows.
-func (r *Report) Total() Operation {
-	single := maps.Clone(r.Operations)
+func (r *Report) Total() Operation { return total(r.Operations) }
+
+func total(operations map[string]Operation) Operation {
+	single := maps.Clone(operations)
 	delete(single, WholeUpload)
-	return Combine(r.Seconds, slices.Collect(maps.Values(single))...)
+	return Combine(slices.Collect(maps.Values(single))...)
+}
+
+// ObjectsRead counts the responses that showed the content or the size of an object, also outside the figures.
+func (r *Report) ObjectsRead() int64 {
+	n := r.ReadBeforeDelete + r.Operations["get"].Count + r.Operations["get_range"].Count + r.Operations["head"].Count
+	if r.Ledger != nil {
+		n += r.Ledger.Objects
+	}
+	return n
 }
 
 // downloaded returns the number of bytes that the run read and compared.

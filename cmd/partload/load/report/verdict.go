@@ -36,6 +36,9 @@ func (v *Verdict) sayIf(so bool, format string, args ...any) {
 	}
 }
 
+// longStall is the stall, in milliseconds, that makes the grade a warning.
+const longStall = 5000
+
 // Verdict evaluates the run, its verification and its objectives.
 func (r *Report) Verdict() Verdict {
 	succeeded := r.Total().Count
@@ -46,12 +49,12 @@ func (r *Report) Verdict() Verdict {
 		v.Grade = Failed
 	case r.Missed() != nil:
 		v.Grade = Missed
-	case incomplete || succeeded == 0:
+	case incomplete || succeeded == 0 || r.Stall >= longStall || r.Left != "":
 		v.Grade = Warning
 	}
 
 	v.explainFindings(r.Found, "")
-	read := r.downloaded()
+	read := r.downloaded() + r.ReadBeforeDelete
 	if r.Ledger != nil {
 		v.explainFindings(r.Ledger.Found, " in the verification")
 		v.explainUnreadable(r.Ledger)
@@ -65,6 +68,8 @@ func (r *Report) Verdict() Verdict {
 	v.sayIf(succeeded == 0, "No operation succeeded.")
 	v.sayIf(r.Failed > 0, "%s failed permanently.", words.Count(r.Failed, "operation"))
 	v.sayIf(r.Arrivals.Dropped > 0, "%s never started, because all clients were busy.", words.Count(r.Arrivals.Dropped, "operation"))
+	v.sayIf(r.Stall >= longStall, "The store stalled: for %.1f s, requests waited and none succeeded.", r.Stall/1000)
+	v.sayIf(r.Left != "", "%s", r.Left)
 	v.sayIf(r.failsStrictly(), "--strict allows no failed or dropped request, and the run had %d.", r.Errors+r.Arrivals.Dropped)
 	if v.Grade == Failed {
 		return v
@@ -72,7 +77,7 @@ func (r *Report) Verdict() Verdict {
 
 	v.sayIf(v.Grade == OK && r.Errors == 0, "Every operation succeeded.")
 	v.sayIf(r.Errors > 0 && r.Failed == 0, "%s failed, but no operation ran out of retries.", words.Count(r.Errors, "request"))
-	v.explainReads(read)
+	v.explainReads(read > 0)
 	v.sayIf(v.Grade == Warning && incomplete, "To make such a run exit with status 1 instead of 0, add --strict.")
 	return v
 }
@@ -89,13 +94,13 @@ func (v *Verification) Verdict() Verdict {
 		return Verdict{Warning, []string{"The ledger has no acknowledged writes to verify."}}
 	}
 	passed := Verdict{OK, []string{"No acknowledged write is missing."}}
-	passed.explainReads(v.Bytes)
+	passed.explainReads(v.Bytes > 0)
 	return passed
 }
 
-func (v *Verdict) explainReads(bytes int64) {
-	v.sayIf(bytes > 0, "Every byte that was read back is correct.")
-	v.sayIf(bytes == 0, "No data was read back.")
+func (v *Verdict) explainReads(some bool) {
+	v.sayIf(some, "Every byte that was read back is correct.")
+	v.sayIf(!some, "No data was read back.")
 }
 
 func (v *Verdict) explainFindings(f Found, where string) {
@@ -105,6 +110,9 @@ func (v *Verdict) explainFindings(f Found, where string) {
 }
 
 func (v *Verdict) explainUnreadable(of *Verification) {
+	if err := ElsewhereError(of.Elsewhere); err != nil {
+		v.Sentences = append(v.Sentences, err.Error()+".")
+	}
 	if of.Unreadable == 0 {
 		return
 	}

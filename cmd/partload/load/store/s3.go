@@ -1,8 +1,10 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -26,22 +28,48 @@ type s3Store struct {
 	signer  signature.Signer
 	token   string // session token, or ""
 	payload string // one of Payloads
+
+	encryption  Encryption
+	virtualHost bool
 }
 
 func openS3(t Target, url string, client *http.Client) Store {
 	signer := signature.Signer{AccessKeyID: t.AccessKeyID, Secret: t.SecretAccessKey, Region: t.Region}
 	return s3Store{s3.New(s3.Options{
 		BaseEndpoint: &url,
-		UsePathStyle: true,
+		UsePathStyle: !t.VirtualHost,
 		Region:       t.Region,
-		HTTPClient:   client,
+		HTTPClient:   ownBodies{client},
 		Retryer:      aws.NopRetryer{},
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: t.AccessKeyID, SecretAccessKey: t.SecretAccessKey, SessionToken: t.SessionToken}, nil
 		}),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
-	}), client, url, signer, t.SessionToken, t.Payload}
+	}), client, url, signer, t.SessionToken, t.Payload, t.Encryption, t.VirtualHost}
+}
+
+// ownBodies copies the small request bodies of the SDK. The SDK closes a body once the response's headers have arrived. If
+// the transport has not read its end by then, it closes the connection, and the rest of the response is lost.
+type ownBodies struct{ client *http.Client }
+
+func (o ownBodies) Do(r *http.Request) (*http.Response, error) {
+	if r.Body != nil && r.Body != http.NoBody {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	return o.client.Do(r)
+}
+
+func with(header http.Header) func(*s3.Options) {
+	return func(o *s3.Options) {
+		for name := range header {
+			o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(name, header.Get(name)))
+		}
+	}
 }
 
 // CreateBucket implements Store.
@@ -52,7 +80,7 @@ func (s s3Store) CreateBucket(ctx context.Context, bucket string) error {
 
 // Initiate implements Store.
 func (s s3Store) Initiate(ctx context.Context, bucket, key string) (string, error) {
-	out, err := s.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key})
+	out, err := s.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key}, with(s.encryption.creating()))
 	if err != nil {
 		return "", s3Error(err)
 	}

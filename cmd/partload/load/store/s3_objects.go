@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -23,16 +24,22 @@ type objectRequest struct {
 	method, bucket, key string
 	query               url.Values
 	byteRange           string
+	header              http.Header
 	body                content.Content // for a PUT
 }
 
 // open sends a request, and returns the response if it is successful.
 func (s s3Store) open(ctx context.Context, o objectRequest) (*http.Response, error) {
 	target := url.URL{Path: "/" + o.bucket + "/" + o.key, RawQuery: o.query.Encode()}
-	r, err := http.NewRequestWithContext(ctx, o.method, s.url+target.RequestURI(), nil)
+	endpoint := s.url
+	if s.virtualHost {
+		endpoint, target.Path = strings.Replace(endpoint, "://", "://"+o.bucket+".", 1), "/"+o.key
+	}
+	r, err := http.NewRequestWithContext(ctx, o.method, endpoint+target.RequestURI(), nil)
 	if err != nil {
 		return nil, err
 	}
+	maps.Copy(r.Header, o.header)
 	if o.byteRange != "" {
 		r.Header.Set("Range", o.byteRange)
 	}
@@ -67,19 +74,19 @@ func (s s3Store) call(ctx context.Context, o objectRequest) (http.Header, error)
 // PutPart implements Store. S3 counts parts from 1.
 func (s s3Store) PutPart(ctx context.Context, bucket, key, uploadID string, number int, body content.Content) (string, error) {
 	query := url.Values{"uploadId": {uploadID}, "partNumber": {strconv.Itoa(number + 1)}}
-	h, err := s.call(ctx, objectRequest{method: http.MethodPut, bucket: bucket, key: key, query: query, body: body})
+	h, err := s.call(ctx, objectRequest{method: http.MethodPut, bucket: bucket, key: key, query: query, body: body, header: s.encryption.using()})
 	return strings.Trim(h.Get("ETag"), `"`), err
 }
 
 // PutObject implements Store.
 func (s s3Store) PutObject(ctx context.Context, bucket, key string, body content.Content) error {
-	_, err := s.call(ctx, objectRequest{method: http.MethodPut, bucket: bucket, key: key, body: body})
+	_, err := s.call(ctx, objectRequest{method: http.MethodPut, bucket: bucket, key: key, body: body, header: s.encryption.creating()})
 	return err
 }
 
 // GetObject implements Store.
 func (s s3Store) GetObject(ctx context.Context, bucket, key, byteRange string) (io.ReadCloser, error) {
-	resp, err := s.open(ctx, objectRequest{method: http.MethodGet, bucket: bucket, key: key, byteRange: byteRange})
+	resp, err := s.open(ctx, objectRequest{method: http.MethodGet, bucket: bucket, key: key, byteRange: byteRange, header: s.encryption.using()})
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +95,7 @@ func (s s3Store) GetObject(ctx context.Context, bucket, key, byteRange string) (
 
 // HeadObject implements Store.
 func (s s3Store) HeadObject(ctx context.Context, bucket, key string) (int64, error) {
-	h, err := s.call(ctx, objectRequest{method: http.MethodHead, bucket: bucket, key: key})
+	h, err := s.call(ctx, objectRequest{method: http.MethodHead, bucket: bucket, key: key, header: s.encryption.using()})
 	if err != nil {
 		return 0, err
 	}

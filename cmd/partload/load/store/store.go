@@ -3,7 +3,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -32,19 +31,28 @@ type Store interface {
 	DeleteObject(ctx context.Context, bucket, key string) error
 	// List returns a page of keys; marker is "" or the Next of the previous page.
 	List(ctx context.Context, bucket, prefix, marker string, limit int) (qsclient.KeyPage, error)
+
+	// Versions and Uploads return a page of what is stored under a prefix. after is zero, or the Next of the previous page.
+	Versions(ctx context.Context, bucket, prefix string, after qsclient.Item) (qsclient.ItemPage, error)
+	Uploads(ctx context.Context, bucket, prefix string, after qsclient.Item) (qsclient.ItemPage, error)
+	DeleteVersion(ctx context.Context, bucket string, version qsclient.Item) error
 }
 
 // Target holds the endpoints, credentials and API of a store.
 type Target struct {
 	Endpoints                    []string
 	AccessKeyID, SecretAccessKey string
-	SessionToken                 string // S3 only: for temporary credentials
-	Dialect                      string // qingstor or s3
-	Region                       string // S3 only
-	Payload                      string // S3 only: one of Payloads
+	SessionToken                 string     // S3 only: for temporary credentials
+	Dialect                      string     // qingstor or s3
+	Region                       string     // S3 only
+	Payload                      string     // S3 only: one of Payloads
+	Encryption                   Encryption // S3 only
+	VirtualHost                  bool       // S3 only: the bucket is part of the host name
 
 	// AdjustTransport, if set, changes the HTTP transport before its first use. Agents do not receive it.
 	AdjustTransport func(*http.Transport) `json:"-"`
+	// LookUp finds the addresses of an endpoint. The default asks the system. Agents do not receive it.
+	LookUp func(ctx context.Context, host string) ([]string, error) `json:"-"`
 }
 
 // Rules holds the limits that differ between the APIs.
@@ -63,38 +71,22 @@ func (t Target) Rules() Rules {
 
 // Open returns a Store for each endpoint. Each keeps up to the given number of connections open until hangUp is called.
 func (t Target) Open(connections int) (stores []Store, hangUp func()) {
-	transport := &http.Transport{MaxIdleConnsPerHost: connections, DisableCompression: true, WriteBufferSize: 16 << 10}
-	if t.AdjustTransport != nil {
-		t.AdjustTransport(transport)
-	}
-	client := &http.Client{
-		Transport:     noting{transport},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	var transports []*spreading
 	open := openQingStor
 	if t.Dialect == "s3" {
 		open = openS3
 	}
 	for _, endpoint := range t.Endpoints {
-		stores = append(stores, open(t, strings.TrimRight(endpoint, "/"), client))
+		transport := t.newTransport(endpoint, connections)
+		client := &http.Client{
+			Transport:     noting{transport},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		}
+		stores, transports = append(stores, open(t, strings.TrimRight(endpoint, "/"), client)), append(transports, transport)
 	}
-	return stores, transport.CloseIdleConnections
-}
-
-type requestIDKey struct{}
-
-// NoteRequestID returns a context that makes each request store the request ID of its response in id.
-func NoteRequestID(ctx context.Context, id *string) context.Context {
-	return context.WithValue(ctx, requestIDKey{}, id)
-}
-
-type noting struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (n noting) RoundTrip(r *http.Request) (*http.Response, error) {
-	resp, err := n.next.RoundTrip(r)
-	if id, wanted := r.Context().Value(requestIDKey{}).(*string); wanted && err == nil {
-		*id = cmp.Or(resp.Header.Get("X-Qs-Request-Id"), resp.Header.Get("X-Amz-Request-Id"))
+	return stores, func() {
+		for _, transport := range transports {
+			transport.closeIdle()
+		}
 	}
-	return resp, err
 }
