@@ -32,6 +32,9 @@ func parseYAML(text string, left *budget) (*yaml.Node, error) {
 	if json.Valid([]byte(text)) {
 		text = jsonOnly.ReplaceAllStringFunc(text, jsonToYAML)
 	}
+	if countSeparators(text) > maxValues {
+		return nil, fmt.Errorf("the document has more than %d values", maxValues)
+	}
 	var root *yaml.Node
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node
@@ -49,6 +52,27 @@ func parseYAML(text string, left *budget) (*yaml.Node, error) {
 			root = doc.Content[0]
 		}
 	}
+}
+
+// countSeparators estimates the values of a text, because the YAML library builds all of them before they can be counted. A
+// separator begins at most two values. It counts also in a string or a comment.
+func countSeparators(text string) (n int) {
+	for i := range len(text) {
+		ends := i+1 == len(text) || text[i+1] <= ' ' || text[i+1] >= 0x80 // YAML has line breaks beyond ASCII
+		switch text[i] {
+		case ',', '[', '{', '?':
+			n++
+		case ':':
+			if ends || i > 0 && strings.IndexByte(`"']} `, text[i-1]) >= 0 {
+				n++
+			}
+		case '-':
+			if ends {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // jsonOnly matches tabs, surrogate pairs and other escapes, some of which the YAML library refuses.

@@ -25,6 +25,10 @@ type value struct {
 }
 
 func (v value) fail(format string, args ...any) {
+	if len(v.errs) >= maxErrors {
+		v.errs = append(v.errs, nil) // Join only counts it
+		return
+	}
 	where := fmt.Sprintf("line %d: ", v.line)
 	if v.path != "" {
 		where += v.path + ": "
