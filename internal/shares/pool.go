@@ -35,6 +35,7 @@ const (
 	General Use = iota
 	Reading
 	Writing
+	bulk // see Pool.ReserveBulk
 	uses
 )
 
@@ -99,6 +100,7 @@ func WithoutLine(ctx context.Context) context.Context {
 type Pool struct {
 	total   int64
 	timeout atomic.Int64 // see Timeout
+	bulk    *Pool        // the queue of ReserveBulk
 
 	mu             sync.Mutex
 	free           int64
@@ -128,6 +130,12 @@ type waiter struct {
 
 // New returns a Pool of the given size with the default queue timeout.
 func New(total int64) *Pool {
+	p := newPool(total)
+	p.bulk = newPool(total / 4)
+	return p
+}
+
+func newPool(total int64) *Pool {
 	p := &Pool{
 		total: total, free: total,
 		users: map[account]int64{}, addresses: map[account]int64{}, waiting: map[account][]*waiter{}, lines: map[*Lease]bool{},

@@ -104,6 +104,9 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 // CloseQueue makes all current and future waits fail with ErrBusy. Requests that can be granted without waiting
 // still succeed.
 func (p *Pool) CloseQueue() {
+	if p.bulk != nil {
+		p.bulk.CloseQueue()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
