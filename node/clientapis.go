@@ -131,8 +131,9 @@ func (c *core) newConsole(v *clustersettings.Values, kept *keptHandlers, session
 		Sessions: sessions, IAM: c.iam, OIDC: kept.verifier,
 		Admin: c.adminAPI, Memory: c.memory, Objects: c.objects, Usage: c.forClients(), WebsiteURL: c.websiteURL,
 		History: c.registry, Targets: c.registry.Targets, Deliveries: c.manager.Deliveries,
-		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servers.ServeAsLoad(s3API, w, r) }),
-		TLS: c.servers.Certificate() != nil, BaseDomains: v.BaseDomains, TrustedProxies: c.proxies,
+		TableMemory: c.registry.TableMemory,
+		S3:          http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servers.ServeAsLoad(s3API, w, r) }),
+		TLS:         c.servers.Certificate() != nil, BaseDomains: v.BaseDomains, TrustedProxies: c.proxies,
 		Region: v.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
 	}
 	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Config.Validate has already checked the URLs

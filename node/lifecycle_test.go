@@ -26,8 +26,12 @@ type agedRegistry struct {
 	listed           func()
 }
 
-func (r *agedRegistry) BucketsWith(context.Context, metadata.Setting) (map[string][]byte, error) {
-	return map[string][]byte{"b": []byte(`{"rule":[{"status":"enabled","expiration":{"days":30}}]}`)}, nil
+func (r *agedRegistry) BucketNamesWith(context.Context, metadata.Setting) ([]string, error) {
+	return []string{"b"}, nil
+}
+
+func (r *agedRegistry) Setting(context.Context, string, metadata.Setting) ([]byte, error) {
+	return []byte(`{"rule":[{"status":"enabled","expiration":{"days":30}}]}`), nil
 }
 
 func (r *agedRegistry) Objects(context.Context, string, metadata.ListQuery) (page metadata.ObjectPage, err error) {

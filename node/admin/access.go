@@ -26,14 +26,18 @@ type UserList struct {
 
 // The routes of users and access keys.
 var (
-	ListUsers      = shows[None, UserList]("GET /v1/users").inConsole(policy.ManageAccess)
-	CreateUser     = changes[UserQuery, User]("POST /v1/users", metadata.EventUser, "create user", "name").withHint("for a restricted user, use POST /v1/users/create")
-	DeleteUser     = changes[string, None]("DELETE /v1/user", metadata.EventUser, "delete user", "id").parameter("id,required").inConsole(policy.ManageAccess)
-	ListKeys       = shows[None, KeyList]("GET /v1/keys").inConsole(manageKeys)
-	CreateKey      = changes[string, NewKey]("POST /v1/keys", metadata.EventKey, "create key", "user").parameter("user").withHint("for a restricted key, use POST /v1/keys/create")
-	SetKey         = changes[DisableQuery, None]("POST /v1/key", metadata.EventKey, "set key", "id", "disabled").inConsole(manageKeys)
-	DeleteKey      = changes[string, None]("DELETE /v1/key", metadata.EventKey, "delete key", "id").parameter("id,required").inConsole(manageKeys)
-	ResealKeys     = changes[None, Resealed]("POST /v1/keys/reseal", metadata.EventKey, "reseal keys")
+	ListUsers  = shows[None, UserList]("GET /v1/users").inConsole(policy.ManageAccess).loads(metadata.AllUsers)
+	CreateUser = changes[UserQuery, User]("POST /v1/users", metadata.EventUser, "create user", "name").
+			withHint("for a restricted user, use POST /v1/users/create")
+	DeleteUser = changes[string, None]("DELETE /v1/user", metadata.EventUser, "delete user", "id").parameter("id,required").
+			inConsole(policy.ManageAccess).loads(metadata.AllUsers | metadata.AllItems | metadata.AllSettings)
+	ListKeys  = shows[None, KeyList]("GET /v1/keys").inConsole(manageKeys).loads(metadata.AllUsers | metadata.AllKeys)
+	CreateKey = changes[string, NewKey]("POST /v1/keys", metadata.EventKey, "create key", "user").parameter("user").
+			withHint("for a restricted key, use POST /v1/keys/create")
+	SetKey     = changes[DisableQuery, None]("POST /v1/key", metadata.EventKey, "set key", "id", "disabled").inConsole(manageKeys)
+	DeleteKey  = changes[string, None]("DELETE /v1/key", metadata.EventKey, "delete key", "id").parameter("id,required").inConsole(manageKeys)
+	ResealKeys = changes[None, Resealed]("POST /v1/keys/reseal", metadata.EventKey, "reseal keys").
+			loads(metadata.AllKeys | metadata.AllItems)
 	ResealDataKeys = changes[string, ResealedData]("POST /v1/datakeys/reseal", NoEvent, "reseal data keys").parameter("after")
 )
 

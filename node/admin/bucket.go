@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
@@ -44,7 +45,7 @@ type BucketList struct {
 }
 
 // ListBuckets lists the buckets with their usage.
-var ListBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster)
+var ListBuckets = shows[None, BucketList]("GET /v1/buckets").inConsole(policy.ViewCluster).loads(metadata.AllBuckets)
 
 // Buckets lists all buckets by name.
 func (c *Client) Buckets(ctx context.Context) (BucketList, error) {

@@ -42,10 +42,14 @@ type RuleEndpoints[R any] struct {
 
 func ruleEndpoints[R any](kind string) RuleEndpoints[R] {
 	path := " /v1/bucket/" + kind
+	const memory = 12 * metadata.MaxRulesSize // the rules before and after a change, each stored, parsed and described
 	return RuleEndpoints[R]{
-		Show:   shows[string, Rules[R]]("GET" + path).parameter("bucket,required"),
-		Set:    changes[RuleChange[R], Rules[R]]("POST"+path, metadata.EventSettings, "set "+kind+" rule"),
-		Remove: changes[RuleRemoval, Rules[R]]("DELETE"+path, metadata.EventSettings, "remove "+kind+" rules", "bucket", "id", "all", DryRunParam),
+		Show: shows[string, Rules[R]]("GET"+path).parameter("bucket,required").
+			holds(memory, 0),
+		Set: changes[RuleChange[R], Rules[R]]("POST"+path, metadata.EventSettings, "set "+kind+" rule").
+			holds(memory, 0),
+		Remove: changes[RuleRemoval, Rules[R]]("DELETE"+path, metadata.EventSettings, "remove "+kind+" rules",
+			"bucket", "id", "all", DryRunParam).holds(memory, 0),
 	}
 }
 

@@ -24,7 +24,7 @@ type DomainList struct {
 
 // The routes of custom domains.
 var (
-	ListDomains  = shows[None, DomainList]("GET /v1/domains")
+	ListDomains  = shows[None, DomainList]("GET /v1/domains").loads(metadata.AllBuckets)
 	UnbindDomain = changes[string, None]("DELETE /v1/domain", metadata.EventSettings, "unbind domain", "id").parameter("id,required")
 )
 

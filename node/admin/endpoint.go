@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
@@ -74,6 +75,21 @@ func (e Endpoint[Q, R]) withHint(hint string) Endpoint[Q, R] {
 // inConsole offers the endpoint to console users who have any of the actions.
 func (e Endpoint[Q, R]) inConsole(actions policy.AdminActions) Endpoint[Q, R] {
 	e.route.console = actions
+	return e
+}
+
+// loads makes a request wait for the memory to hold whole tables. Routes that show a node's health must never wait.
+func (e Endpoint[Q, R]) loads(tables metadata.Tables) Endpoint[Q, R] {
+	e.route.tables = tables
+	return e
+}
+
+// pageMemory is for a page of 1,000 objects or uploads with the largest metadata.
+const pageMemory = 10 << 20
+
+// holds makes a request wait for a fixed amount of memory, and for more with each byte of its body.
+func (e Endpoint[Q, R]) holds(fixed, perByte int64) Endpoint[Q, R] {
+	e.route.memory, e.route.memoryPerByte = fixed, perByte
 	return e
 }
 

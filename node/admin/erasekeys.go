@@ -10,4 +10,5 @@ type ErasedKeys struct {
 
 // EraseOldKeys makes each node back up the registry, and erase from its secrets.json the key-encryption keys that its
 // settings have replaced. A node refuses if a record needs such a key.
-var EraseOldKeys = changes[None, ErasedKeys]("POST /v1/keys/erase-old", metadata.EventKey, "erase old key-encryption keys")
+var EraseOldKeys = changes[None, ErasedKeys]("POST /v1/keys/erase-old", metadata.EventKey, "erase old key-encryption keys").
+	loads(metadata.AllKeys | metadata.AllItems)

@@ -79,7 +79,7 @@ const (
 
 // The routes of change feeds.
 var (
-	ShowFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster)
+	ShowFeed         = shows[None, FeedStatus]("GET /v1/feed").inConsole(policy.ViewCluster).loads(metadata.AllFeeds)
 	ListFeedFailures = reveals[FeedFailuresQuery, FeedFailures]("GET /v1/feed/failures").withLimit("limit", DefaultFeedFailures, 1, MaxFeedFailures)
 	ResumeFeed       = changes[string, struct{}]("POST /v1/feed/resume", metadata.EventSettings, "resume change feeds", "bucket").parameter("bucket")
 	AcknowledgeLost  = changes[string, struct{}]("POST /v1/feed/acknowledge", metadata.EventSettings, "acknowledge lost notifications", "bucket").parameter("bucket")

@@ -113,7 +113,8 @@ type KMSKeyDeletionProgress struct {
 
 // The routes for KMS keys. DeleteKMSKey leaves an audit record only if it fails or deletes the key.
 var (
-	ListKMSKeys  = shows[None, KMSKeyList]("GET /v1/kms/keys").inConsole(policy.ManageAccess)
+	ListKMSKeys = shows[None, KMSKeyList]("GET /v1/kms/keys").inConsole(policy.ManageAccess).
+			loads(metadata.AllItems | metadata.AllBuckets)
 	ShowKMSKey   = shows[string, KMSKey]("GET /v1/kms/key").parameter("name,required").inConsole(policy.ManageAccess)
 	CreateKMSKey = changes[KMSKeyRequest, KMSKey]("POST /v1/kms/keys", metadata.EventKey, "create KMS key").inConsole(policy.ManageAccess)
 	ChangeKMSKey = changes[KMSKeyChange, KMSKey]("POST /v1/kms/key", metadata.EventKey, "change KMS key").inConsole(policy.ManageAccess)

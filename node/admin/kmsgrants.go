@@ -2,6 +2,7 @@ package admin
 
 import (
 	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
@@ -32,4 +33,5 @@ type MissingGrantQuery struct {
 }
 
 // ListMissingGrants is the route that lists up to 1,000 missing grants.
-var ListMissingGrants = shows[MissingGrantQuery, MissingGrants]("GET /v1/kms/missing-grants").inConsole(policy.ManageAccess)
+var ListMissingGrants = shows[MissingGrantQuery, MissingGrants]("GET /v1/kms/missing-grants").inConsole(policy.ManageAccess).
+	loads(metadata.AllItems | metadata.AllKeys)

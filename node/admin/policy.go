@@ -55,8 +55,10 @@ type PolicyList struct {
 
 // The routes of named policies.
 var (
-	ListPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess)
-	ShowPolicy   = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess)
+	ListPolicies = shows[None, PolicyList]("GET /v1/policies").inConsole(policy.ManageAccess).
+			loads(metadata.AllUsers | metadata.AllItems)
+	ShowPolicy = shows[string, Policy]("GET /v1/policy").parameter("name,required").inConsole(policy.ManageAccess).
+			loads(metadata.AllUsers | metadata.AllItems)
 	PutPolicy    = changes[PolicyRequest, SavedPolicy]("POST /v1/policy", metadata.EventUser, "put policy").inConsole(policy.ManageAccess)
 	DeletePolicy = changes[string, None]("DELETE /v1/policy", metadata.EventUser, "delete policy", "name").parameter("name,required").inConsole(policy.ManageAccess)
 	AttachPolicy = changes[Attachment, None]("POST /v1/policy/attach", metadata.EventUser, "attach policy").inConsole(policy.ManageAccess)

@@ -50,7 +50,11 @@ func (p Provisioned) Names(result string) (names []string) {
 }
 
 // Provision applies a provisioning document.
-var Provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document")
+// yamlMemory is the most memory that one byte of a document takes once it is parsed.
+const yamlMemory = 200
+
+var Provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document").
+	holds(0, yamlMemory)
 
 // Provision applies a provisioning document.
 func (c *Client) Provision(ctx context.Context, p Provisioning) (Provisioned, error) {

@@ -95,7 +95,8 @@ func (c QuotaChange) Apply(q Quota) Quota {
 
 // The routes of quotas.
 var (
-	ListQuotas  = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess)
+	ListQuotas = shows[None, QuotaList]("GET /v1/quotas").inConsole(policy.ViewCluster | policy.ManageAccess).
+			loads(metadata.AllBuckets | metadata.AllUsers)
 	SetQuota    = changes[QuotaChange, QuotaStatus]("POST /v1/quota", metadata.EventSettings, "set quota", "bucket", "user", "bytes", "objects").inConsole(policy.ManageAccess)
 	RemoveQuota = changes[QuotaSubject, None]("DELETE /v1/quota", metadata.EventSettings, "remove quota", "bucket", "user").inConsole(policy.ManageAccess).
 			withHint("DELETE removes both limits; to remove one, POST it with the value 0")

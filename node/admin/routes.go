@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/auth/policy"
 )
 
@@ -20,6 +21,22 @@ type Route struct {
 	request    reflect.Type
 	parameters []parameter
 	hint       string
+
+	tables        metadata.Tables // that a request loads whole
+	memory        int64           // bytes that it needs besides
+	memoryPerByte int64           // of its body
+}
+
+// Memory estimates the bytes that a request needs. It is 0 for most routes, which therefore never wait for memory.
+func (ro *Route) Memory(r *http.Request, ofTables func(metadata.Tables) int64) int64 {
+	tables, body := ro.tables, r.ContentLength
+	if ActorOf(r.Context()).User.OwnKeysOnly {
+		tables &^= metadata.AllUsers | metadata.AllKeys
+	}
+	if body < 0 || body > maxBody {
+		body = maxBody
+	}
+	return ofTables(tables) + ro.memory + ro.memoryPerByte*body
 }
 
 // routes lists every route. Only the declarations of package variables add to it, so it is

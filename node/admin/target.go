@@ -82,7 +82,7 @@ type TargetTest struct {
 
 // The routes of targets.
 var (
-	ListTargets  = shows[None, TargetList]("GET /v1/targets")
+	ListTargets  = shows[None, TargetList]("GET /v1/targets").loads(metadata.AllItems | metadata.AllFeeds)
 	AddTarget    = changes[TargetRequest, Target]("POST /v1/targets", metadata.EventSettings, "add target")
 	UpdateTarget = changes[TargetRequest, Target]("POST /v1/target", metadata.EventSettings, "update target")
 	TestTarget   = changes[string, TargetTest]("POST /v1/target/test", NoEvent, "test target", "name").parameter("name,required")

@@ -60,7 +60,8 @@ type Part struct {
 
 // The routes of multipart uploads.
 var (
-	ListUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit)
+	ListUploads = shows[UploadQuery, UploadList]("GET /v1/uploads").withLimit("limit", DefaultUploadLimit, 1, MaxUploadLimit).
+			holds(pageMemory, 0).loads(metadata.AllBuckets)
 	ShowUpload  = shows[UploadRef, UploadDetail]("GET /v1/upload")
 	AbortUpload = changes[UploadRef, None]("DELETE /v1/upload", NoEvent, "abort upload", "bucket", "key", "id")
 

@@ -21,7 +21,8 @@ type UserGroupList struct {
 
 // The routes of user groups.
 var (
-	ListUserGroups      = shows[None, UserGroupList]("GET /v1/user-groups").inConsole(policy.ManageAccess)
+	ListUserGroups = shows[None, UserGroupList]("GET /v1/user-groups").inConsole(policy.ManageAccess).
+			loads(metadata.AllUsers | metadata.AllItems)
 	CreateUserGroup     = changes[GroupRequest, None]("POST /v1/user-groups", metadata.EventUser, "create group").inConsole(policy.ManageAccess)
 	DeleteUserGroup     = changes[string, None]("DELETE /v1/user-group", metadata.EventUser, "delete group", "name").parameter("name,required").inConsole(policy.ManageAccess)
 	AddToUserGroup      = changes[Membership, None]("POST /v1/user-group/add", metadata.EventUser, "add to group").inConsole(policy.ManageAccess)

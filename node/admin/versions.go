@@ -59,6 +59,7 @@ type UndeletePage struct {
 
 // The routes that list versions and undelete objects.
 var (
-	ListVersions = reveals[VersionsQuery, VersionList]("GET /v1/object/versions")
-	Undelete     = changes[UndeleteRequest, UndeletePage]("POST /v1/object/undelete", metadata.EventSettings, "undelete objects")
+	ListVersions = reveals[VersionsQuery, VersionList]("GET /v1/object/versions").holds(pageMemory, 0)
+	Undelete     = changes[UndeleteRequest, UndeletePage]("POST /v1/object/undelete", metadata.EventSettings, "undelete objects").
+			holds(pageMemory, 0)
 )

@@ -79,14 +79,15 @@ type PutResult struct {
 
 // The routes of identity providers and roles.
 var (
-	ListProviders  = shows[None, ProviderList]("GET /v1/providers")
-	ShowProvider   = shows[string, Provider]("GET /v1/provider").parameter("name")
+	ListProviders  = shows[None, ProviderList]("GET /v1/providers").loads(metadata.AllUsers | metadata.AllItems)
+	ShowProvider   = shows[string, Provider]("GET /v1/provider").parameter("name").loads(metadata.AllUsers)
 	PutProvider    = changes[ProviderSettings, PutResult]("POST /v1/provider", metadata.EventUser, "put provider")
 	DeleteProvider = changes[string, None]("DELETE /v1/provider", metadata.EventUser, "delete provider", "name").parameter("name")
-	ListRoles      = shows[None, RoleList]("GET /v1/roles").inConsole(policy.ManageAccess)
+	ListRoles      = shows[None, RoleList]("GET /v1/roles").inConsole(policy.ManageAccess).loads(metadata.AllUsers)
 	ShowRole       = shows[string, OIDCRole]("GET /v1/role").parameter("name")
 	PutRole        = changes[RoleSettings, PutResult]("POST /v1/role", metadata.EventUser, "put role")
-	DeleteRole     = changes[string, None]("DELETE /v1/role", metadata.EventUser, "delete role", "name").parameter("name")
+	DeleteRole     = changes[string, None]("DELETE /v1/role", metadata.EventUser, "delete role", "name").parameter("name").
+			loads(metadata.AllUsers | metadata.AllItems | metadata.AllSettings)
 )
 
 // Providers lists the OIDC providers.

@@ -53,9 +53,24 @@ func DetailedPage(q metadata.ListQuery) metadata.ListQuery {
 	return q
 }
 
-// ReserveBucketList is ReserveListing for a list of buckets.
-func ReserveBucketList(ctx context.Context, body *front.Body, memory *shares.Pool) error {
-	return body.Reserve(ctx, memory, listingMemory)
+// ReserveBucketList is ReserveListing for a list of buckets. It takes the registry's estimate for that table.
+func ReserveBucketList(ctx context.Context, body *front.Body, memory *shares.Pool, estimate int64) error {
+	return body.Reserve(ctx, memory, max(listingMemory, min(estimate, memory.Total()/4)))
+}
+
+// settingMemory is the memory for each stored byte of a setting, while it is converted to a response.
+const settingMemory = 8
+
+// ReserveRules is ReserveListing for a read of the settings that can have 1,000 rules. It does nothing for other requests.
+func ReserveRules(ctx context.Context, r *http.Request, s metadata.Setting, size func() int, body *front.Body, memory *shares.Pool) error {
+	rules := s == metadata.SettingLifecycle || s == metadata.SettingReplication || s == metadata.SettingNotification
+	if !rules || r.Method != http.MethodGet {
+		return nil
+	}
+	if n := size(); n > freeResponse {
+		return body.Reserve(ctx, memory, min(settingMemory*int64(n), memory.Total()/4))
+	}
+	return nil
 }
 
 // ReserveListing waits for memory before a listing is built, or each request in the queue would hold a

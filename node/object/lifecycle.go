@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +24,8 @@ const (
 
 // LifecycleRegistry is the part of the registry that a Lifecycle needs.
 type LifecycleRegistry interface {
-	BucketsWith(ctx context.Context, s metadata.Setting) (map[string][]byte, error)
+	BucketNamesWith(ctx context.Context, s metadata.Setting) ([]string, error)
+	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
 	Objects(ctx context.Context, bucket string, q metadata.ListQuery) (metadata.ObjectPage, error)
 	ExpireObject(ctx context.Context, o metadata.Object) error
@@ -231,15 +230,14 @@ func (p *lifecyclePass) run(ctx context.Context) (err error) {
 // applyRules scans the buckets in round-robin order, a few pages at a time, so that a large bucket does not delay
 // the others. It returns an error only if the whole pass must end.
 func (p *lifecyclePass) applyRules(ctx context.Context) error {
-	documents, err := p.Registry.BucketsWith(ctx, metadata.SettingLifecycle)
+	names, err := p.Registry.BucketNamesWith(ctx, metadata.SettingLifecycle)
 	if err != nil {
 		return err
 	}
-	names := slices.Sorted(maps.Keys(documents))
 	queue := make([]*bucketScan, len(names))
 	for i := range queue {
 		name := names[(p.first%len(names)+i)%len(names)]
-		queue[i] = &bucketScan{lifecyclePass: p, bucket: name, document: documents[name]}
+		queue[i] = &bucketScan{lifecyclePass: p, bucket: name}
 	}
 	for len(queue) > 0 {
 		scan := queue[0]

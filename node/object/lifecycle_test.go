@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -36,8 +37,12 @@ type lifecycleRegistry struct {
 	replaced  string // key of an object that is replaced just before it would expire
 }
 
-func (r *lifecycleRegistry) BucketsWith(context.Context, metadata.Setting) (map[string][]byte, error) {
-	return r.documents, nil
+func (r *lifecycleRegistry) BucketNamesWith(context.Context, metadata.Setting) ([]string, error) {
+	return slices.Sorted(maps.Keys(r.documents)), nil
+}
+
+func (r *lifecycleRegistry) Setting(_ context.Context, bucket string, _ metadata.Setting) ([]byte, error) {
+	return r.documents[bucket], nil
 }
 
 func (r *lifecycleRegistry) Buckets(context.Context, metadata.BucketQuery) (list []metadata.Bucket, _ int, _ error) {

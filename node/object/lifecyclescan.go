@@ -73,8 +73,14 @@ func (s *bucketScan) turn(ctx context.Context) (more bool, err error) {
 	return false, errors.Join(err, abortErr)
 }
 
-func (s *bucketScan) start(ctx context.Context) error {
+func (s *bucketScan) start(ctx context.Context) (err error) {
 	s.started = true
+	// The rules of all buckets may not fit into memory, so each scan reads its own.
+	if s.document, err = s.Registry.Setting(ctx, s.bucket, metadata.SettingLifecycle); err != nil {
+		return err
+	} else if len(s.document) == 0 {
+		return errRulesChanged
+	}
 	rules, err := s.Settings.Lifecycle(s.document)
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
 	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
@@ -41,14 +43,22 @@ type Catalog struct {
 	*transferCatalog
 	*maintenanceCatalog
 	*verifyCatalog
+
+	tableMemory *[txn.Tables]txn.Cache[int64]
 }
 
 // New returns the Catalog of a replica.
 func New(r Replica) *Catalog {
 	db := &txn.Client{Replica: r}
 	o := objects.New(db)
-	return &Catalog{db, topology.New(db, r), access.New(db), o, feeds.New(db, o), transfer.New(db), maintenance.New(db, r), verify.New(db)}
+	return &Catalog{
+		db, topology.New(db, r), access.New(db), o, feeds.New(db, o), transfer.New(db), maintenance.New(db, r), verify.New(db),
+		new([txn.Tables]txn.Cache[int64]),
+	}
 }
 
 // HubOf returns the Hub of r, which notifies subscribers within this process of committed object changes.
 func HubOf(r *Catalog) *objects.Hub { return objects.HubOf(r.objectsCatalog) }
+
+// CatchUp returns once this node's rows show every change that was acknowledged before the call.
+func (r *Catalog) CatchUp(ctx context.Context) error { return r.db.Replica.Sync(ctx) }

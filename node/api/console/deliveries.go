@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/api/sts"
@@ -58,6 +60,14 @@ func (h *handler) serveDelivery(w http.ResponseWriter, r *http.Request, s *sts.C
 	query, err := bucketQuery(r, "kind")
 	if err != nil {
 		return err
+	}
+	if h.TableMemory != nil {
+		ctx := front.NewBody(r, 0).Share(r.Context(), shares.Client{User: s.User.ID, Address: h.client(r)}, h.Memory, h.Logger)
+		release, err := h.Memory.ReserveBulk(ctx, h.TableMemory(metadata.AllItems))
+		if err != nil {
+			return err
+		}
+		defer release()
 	}
 	var response any
 	err = h.inOneBucket(r.Context(), query.Get("bucket"), func(b metadata.Bucket) error {

@@ -44,6 +44,9 @@ type Config struct {
 	Targets    func(context.Context) ([]metadata.Target, error)
 	Deliveries func(ctx context.Context, bucket, kind string) ([]admin.FeedConsumer, error)
 
+	// TableMemory estimates the memory for a call of Targets. It may be nil.
+	TableMemory func(metadata.Tables) int64
+
 	// Memory is the budget that request bodies count against. Default 128 MiB.
 	Memory *shares.Pool
 

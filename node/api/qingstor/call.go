@@ -61,6 +61,11 @@ func (c *call) run(ctx context.Context) error {
 	if err := api.ReserveListing(ctx, c.route.action, c.body, c.Memory); err != nil {
 		return err
 	}
+	setting := metadata.Setting(c.route.params)
+	size := func() int { return c.Registry.SettingSize(c.bucket.Name, setting) }
+	if err := api.ReserveRules(ctx, c.r, setting, size, c.body, c.Memory); err != nil {
+		return err
+	}
 	return c.route.serve(c, ctx)
 }
 

@@ -14,6 +14,7 @@ type Registry interface {
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
 	Usage(ctx context.Context, bucket string) (metadata.Usage, error)
 	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
+	SettingSize(bucket string, s metadata.Setting) int
 	Domains(ctx context.Context, bucket string) ([]metadata.Domain, error)
 
 	Uploads(ctx context.Context, bucket string, q metadata.ListQuery, afterID string) (metadata.UploadPage, error)

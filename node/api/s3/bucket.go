@@ -54,7 +54,7 @@ func (c *call) listBuckets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := api.ReserveBucketList(ctx, c.body.Body, c.Memory); err != nil {
+	if err := api.ReserveBucketList(ctx, c.body.Body, c.Memory, c.Registry.TableMemory(metadata.AllBuckets)); err != nil {
 		return err
 	}
 	list := bucketList{Owner: userOf(c.caller.Owner), Buckets: []bucketItem{}, Prefix: c.query["prefix"]}

@@ -15,6 +15,8 @@ type Registry interface {
 	BucketPermissions(ctx context.Context, name string) (metadata.BucketPermissions, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
 	Setting(ctx context.Context, bucket string, s metadata.Setting) ([]byte, error)
+	SettingSize(bucket string, s metadata.Setting) int
+	TableMemory(metadata.Tables) int64
 
 	Upload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
 	UploadOpen(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)

@@ -15,7 +15,7 @@ type store interface {
 	Users(ctx context.Context) ([]metadata.User, error)
 	KeysOf(ctx context.Context, user string, most int, match func(metadata.AccessKey) bool) ([]metadata.AccessKey, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) (page []metadata.Bucket, total int, err error)
-	GrantDocuments(ctx context.Context) ([]metadata.GrantDocument, error)
+	GrantDocuments(ctx context.Context, onlyOld bool) ([]metadata.GrantDocument, error)
 	Provisioned(ctx context.Context, ids ...metadata.ProvisionID) (map[metadata.ProvisionID]metadata.Provisioned, error)
 	Provision(ctx context.Context, was metadata.Provisioned, revision uint64, it metadata.ProvisionItem) error
 	Policies(ctx context.Context) ([]metadata.NamedPolicy, error)
@@ -90,7 +90,7 @@ func (r ender) otherUsers(ctx context.Context, id string) (others []string, exis
 // endInBuckets ends the grants to a user in bucket policies and ACLs. Unless the user is being deleted, it does so
 // only in old documents, and only while the user does not exist.
 func (r ender) endInBuckets(ctx context.Context, id string, deleting bool) error {
-	documents, err := r.GrantDocuments(ctx)
+	documents, err := r.GrantDocuments(ctx, !deleting)
 	if err != nil || len(documents) == 0 {
 		return err
 	}

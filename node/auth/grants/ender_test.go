@@ -89,8 +89,8 @@ type overtaken struct {
 	done *bool
 }
 
-func (o overtaken) GrantDocuments(ctx context.Context) ([]metadata.GrantDocument, error) {
-	all, err := o.bench.GrantDocuments(ctx)
+func (o overtaken) GrantDocuments(ctx context.Context, onlyOld bool) ([]metadata.GrantDocument, error) {
+	all, err := o.bench.GrantDocuments(ctx, onlyOld)
 	if !*o.done {
 		*o.done = true
 		o.allow(`"usr-bob"`)

@@ -104,6 +104,7 @@ type call struct {
 	actions policy.AdminActions
 	body    []byte // decrypted
 	details string // for the audit record
+	release func() // returns the memory for the route's tables; may be nil
 }
 
 // Run implements api.Call.
@@ -122,6 +123,9 @@ func (c *call) Run(ctx context.Context) (err error) {
 	ctx = c.reader.Share(ctx, shares.Client{User: c.caller.Owner, Address: c.address()}, c.Memory, c.Logger)
 	defer c.reader.Release()
 	response, err := c.perform(ctx)
+	if c.release != nil {
+		defer c.release()
+	}
 	if err != nil {
 		return err
 	}
@@ -148,6 +152,9 @@ func (c *call) perform(ctx context.Context) (response []byte, err error) {
 		return nil, err
 	}
 	if err := c.readBody(); err != nil {
+		return nil, err
+	}
+	if c.release, err = c.Memory.ReserveBulk(ctx, c.Registry.TableMemory(c.route.loads)); err != nil {
 		return nil, err
 	}
 	if c.route.encrypted != 0 { // one turn for both bodies, so that a change is never followed by a 503

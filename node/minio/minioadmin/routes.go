@@ -21,9 +21,10 @@ type route struct {
 	self       bool                // admin:ManageOwnKeys is enough if accessKey names the user who signed with its password
 	parameters string              // of the query; NAME... may be repeated
 	encrypted  bodies
-	noContent  bool   // the status of a success is 204
-	event      string // the kind of event that a change records
-	what       string // names a change in the audit record
+	loads      metadata.Tables // that it loads whole
+	noContent  bool            // the status of a success is 204
+	event      string          // the kind of event that a change records
+	what       string          // names a change in the audit record
 }
 
 // routes returns the routes by method and path.
@@ -35,7 +36,7 @@ func routes() map[string]route {
 
 		user, key, settings = metadata.EventUser, metadata.EventKey, metadata.EventSettings
 	)
-	return map[string]route{
+	all := map[string]route{
 		"PUT add-user":        {serve: (*call).addUser, needs: access, self: true, parameters: "accessKey", encrypted: requestBody, event: user, what: "put user"},
 		"GET user-info":       {serve: (*call).userInfo, needs: access, self: true, parameters: "accessKey"},
 		"GET list-users":      {serve: (*call).listUsers, needs: access, encrypted: responseBody},
@@ -69,4 +70,20 @@ func routes() map[string]route {
 		"GET get-bucket-quota": {serve: (*call).quota, needs: access | policy.ViewCluster, parameters: "bucket"},
 		"GET info":             {serve: (*call).info, needs: policy.ViewCluster, parameters: "metrics"},
 	}
+	for name, tables := range map[string]metadata.Tables{
+		"GET list-users":                  metadata.AllUsers | metadata.AllKeys,
+		"GET list-access-keys-bulk":       metadata.AllUsers | metadata.AllKeys,
+		"DELETE remove-user":              metadata.AllUsers | metadata.AllItems | metadata.AllSettings,
+		"GET group":                       metadata.AllUsers,
+		"GET groups":                      metadata.AllItems,
+		"GET list-canned-policies":        metadata.AllItems,
+		"GET idp/builtin/policy-entities": metadata.AllUsers | metadata.AllItems,
+		"GET info-canned-policy":          metadata.AllUsers | metadata.AllItems,
+		"GET info":                        metadata.AllBuckets,
+	} {
+		r := all[name]
+		r.loads = tables
+		all[name] = r
+	}
+	return all
 }

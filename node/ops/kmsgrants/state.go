@@ -4,6 +4,7 @@ package kmsgrants
 
 import (
 	"errors"
+	"time"
 
 	"github.com/partstore/partstore/internal/sse"
 	"github.com/partstore/partstore/metadata"
@@ -14,7 +15,7 @@ type Registry interface {
 	LocalBucketsWith(metadata.Setting) (map[string][]byte, error)
 	LocalBucketPermissions(name string) (*metadata.BucketPermissions, error)
 	LocalKMSKeys() ([]metadata.KMSKey, error)
-	LocalKeys() ([]metadata.AccessKey, error)
+	EachLocalKey(func(metadata.AccessKey)) error
 }
 
 var _ Registry = (*metadata.Raft)(nil)
@@ -36,23 +37,53 @@ func Planned(items ...metadata.ProvisionItem) *State {
 
 // Load returns the State of a registry, as it will be after the planned items were written.
 func Load(r Registry, planned ...metadata.ProvisionItem) (*State, error) {
+	s, err := loadWithoutAccessKeys(r, planned)
+	if err != nil || len(s.encryption) == 0 { // most clusters need no scan of their access keys
+		return s, err
+	}
+	return s, r.EachLocalKey(func(k metadata.AccessKey) {
+		if _, isPlanned := s.accessKeys[k.ID]; !isPlanned && s.concerns(k) {
+			s.accessKeys[k.ID] = k
+		}
+	})
+}
+
+// LoadForKey returns the State of a registry with only one access key.
+func LoadForKey(r Registry, k metadata.AccessKey) (*State, error) {
+	s, err := loadWithoutAccessKeys(r, nil)
+	if err == nil {
+		s.accessKeys[k.ID] = k
+	}
+	return s, err
+}
+
+// concerns reports whether the scope of an access key may include a bucket with SSE-KMS.
+func (s *State) concerns(k metadata.AccessKey) bool {
+	if k.Scope == nil {
+		return false
+	}
+	x := indexScopes(map[string]metadata.AccessKey{k.ID: k}, time.Time{})
+	for bucket := range x.byBucket {
+		if _, encrypted := s.encryption[bucket]; encrypted {
+			return true
+		}
+	}
+	return len(x.byUser) > 0
+}
+
+func loadWithoutAccessKeys(r Registry, planned []metadata.ProvisionItem) (*State, error) {
 	s := Planned()
 	if err := s.loadBuckets(r); err != nil {
 		return nil, err
 	}
-	if len(s.encryption) == 0 && len(planned) == 0 { // most clusters need no scan of their keys
+	if len(s.encryption) == 0 && len(planned) == 0 {
 		return s, nil
 	}
-	if err := s.loadKeys(r); err != nil {
+	if err := s.loadKMSKeys(r); err != nil {
 		return nil, err
 	}
 	s.put(planned)
 	return s, nil
-}
-
-// OnlyAccessKey removes all other access keys.
-func (s *State) OnlyAccessKey(k metadata.AccessKey) {
-	s.accessKeys = map[string]metadata.AccessKey{k.ID: k}
 }
 
 func (s *State) loadBuckets(r Registry) error {
@@ -74,17 +105,10 @@ func (s *State) loadBuckets(r Registry) error {
 	return nil
 }
 
-func (s *State) loadKeys(r Registry) error {
+func (s *State) loadKMSKeys(r Registry) error {
 	kmsKeys, err := r.LocalKMSKeys()
-	if err != nil {
-		return err
-	}
 	for _, k := range kmsKeys {
 		s.kmsKeys[k.Name] = k
-	}
-	accessKeys, err := r.LocalKeys()
-	for _, k := range accessKeys {
-		s.accessKeys[k.ID] = k
 	}
 	return err
 }

@@ -202,13 +202,12 @@ func (o *Operator) User(ctx context.Context, id string) (admin.UserDetails, erro
 		return admin.UserDetails{}, FromIAM(err)
 	}
 	details := admin.UserDetails{User: describeUser(u), Policies: u.Policies.List()}
-	groups, err := o.IAM.Groups(ctx)
-	if err != nil {
-		return details, err
-	}
-	for _, g := range groups {
-		if u.Groups.Has(g.Name) {
-			details.Groups = append(details.Groups, admin.UserGroup{Name: g.Name, Policies: g.Policies})
+	for _, name := range slices.Sorted(slices.Values(u.Groups.List())) {
+		switch g, err := o.Registry.UserGroup(ctx, name); {
+		case err == nil:
+			details.Groups = append(details.Groups, admin.UserGroup{Name: g.Name, Policies: g.Policies.List()})
+		case !errors.Is(err, metadata.ErrUserGroupNotFound):
+			return details, err
 		}
 	}
 	keys, err := o.IAM.KeysOf(ctx, id)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/metadata"
@@ -55,12 +54,10 @@ func (o *Operator) CreateBucket(ctx context.Context, b admin.NewBucket) error {
 		return err
 	}
 	if b.Owner = cmp.Or(b.Owner, iam.Root); b.Owner != iam.Root {
-		users, err := o.Registry.Users(ctx)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(users, func(u metadata.User) bool { return u.ID == b.Owner }) {
+		if _, err := o.Registry.User(ctx, b.Owner); errors.Is(err, metadata.ErrUserNotFound) {
 			return fmt.Errorf("%w: %.100q; \"partctl user list\" shows the IDs", metadata.ErrUserNotFound, b.Owner)
+		} else if err != nil {
+			return err
 		}
 	}
 	row := metadata.Bucket{Name: b.Name, Owner: b.Owner, Created: o.Now(), ObjectLock: b.ObjectLock}

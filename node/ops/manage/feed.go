@@ -15,17 +15,17 @@ const targetsTimeout = 200 * time.Millisecond
 
 // FeedStatus reads this node's copy of the registry, so it works without a leader.
 func (o *Operator) FeedStatus(ctx context.Context) (admin.FeedStatus, error) {
-	s, _, err := o.feedStatus(ctx)
+	s, _, err := o.feedStatus(ctx, "")
 	return s, err
 }
 
-// feedStatus also returns the rows behind the consumers, in the same order.
-func (o *Operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
+// feedStatus also returns the rows behind the consumers, in the same order. It covers one bucket, or all for "".
+func (o *Operator) feedStatus(ctx context.Context, bucket string) (admin.FeedStatus, []metadata.ConsumerStatus, error) {
 	limits := o.FeedLimits.Get()
 	s := admin.FeedStatus{BucketLimitBytes: limits.Bucket, TotalLimitBytes: limits.Total}
 	ctx, cancel := context.WithTimeout(ctx, targetsTimeout)
 	defer cancel()
-	all, err := o.Registry.FeedStatus()
+	all, err := o.consumerRows(bucket)
 	now, backlog := o.ClusterTime(), int64(0)
 	for i, c := range all {
 		if i == 0 || c.Bucket != all[i-1].Bucket || c.Feed != all[i-1].Feed { // they are sorted by feed
@@ -40,6 +40,13 @@ func (o *Operator) feedStatus(ctx context.Context) (admin.FeedStatus, []metadata
 		s.Consumers = append(s.Consumers, d)
 	}
 	return s, all, err
+}
+
+func (o *Operator) consumerRows(bucket string) ([]metadata.ConsumerStatus, error) {
+	if bucket == "" {
+		return o.Registry.FeedStatus()
+	}
+	return o.Registry.BucketFeedStatus(bucket)
 }
 
 // blocksWrites reports whether c is a reason why its bucket refuses writes.

@@ -18,7 +18,7 @@ const (
 // ListMissingGrantsEndpoint serves admin.ListMissingGrants.
 func (o *Operator) ListMissingGrantsEndpoint() admin.Binding {
 	return admin.ListMissingGrants.Handle(func(ctx context.Context, q admin.MissingGrantQuery) (admin.MissingGrants, error) {
-		if _, err := o.Registry.KMSKeys(ctx); err != nil { // after this read, the node has the caller's last change
+		if err := o.Registry.CatchUp(ctx); err != nil {
 			return admin.MissingGrants{}, err
 		}
 		state, err := kmsgrants.Load(o.Registry)
@@ -43,11 +43,10 @@ func (o *Operator) missingGrants() admin.MissingGrants {
 
 // missingGrantsOf returns the grants that a new access key lacks. The key exists, so a failed check is no error.
 func (o *Operator) missingGrantsOf(ctx context.Context, k metadata.AccessKey) []admin.MissingGrant {
-	state, err := kmsgrants.Load(o.Registry)
+	state, err := kmsgrants.LoadForKey(o.Registry, k)
 	if err != nil {
 		return nil
 	}
-	state.OnlyAccessKey(k)
 	return slices.DeleteFunc(o.checkGrants(ctx, state), func(g admin.MissingGrant) bool { return g.User != k.User })
 }
 

@@ -16,7 +16,7 @@ import (
 
 // Migrations returns the running or most recent migration of each bucket, without its failures.
 func (o *Operator) Migrations(ctx context.Context) (all []admin.Migration, err error) {
-	if _, err := o.Registry.Targets(ctx); err != nil { // a linearizable read brings the local rows up to date
+	if err := o.Registry.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	rows, err := o.Registry.Migrations()

@@ -33,32 +33,32 @@ func (o *Operator) awaitCurrent(ctx context.Context) error {
 	if !o.ServesClients() {
 		return admin.ErrNotReady
 	}
-	_, err := o.Registry.Targets(ctx)
-	return err
+	return o.Registry.CatchUp(ctx)
 }
 
 // confirmedFeedStatus shows a replication as idle only if this node is up to date, and if the destination
 // has just confirmed that. People switch sites because of that word.
 func (o *Operator) confirmedFeedStatus(ctx context.Context) (admin.FeedStatus, error) {
-	return o.confirmFeeds(ctx, func(admin.FeedConsumer) bool { return true })
+	return o.confirmFeeds(ctx, "", func(admin.FeedConsumer) bool { return true })
 }
 
 // Deliveries returns the confirmed state of a bucket's consumers of one kind.
 func (o *Operator) Deliveries(ctx context.Context, bucket, kind string) ([]admin.FeedConsumer, error) {
 	wanted := func(c admin.FeedConsumer) bool { return c.Bucket == bucket && c.Kind == kind && !c.BucketDeleted }
-	s, err := o.confirmFeeds(ctx, wanted)
+	s, err := o.confirmFeeds(ctx, bucket, wanted)
 	return slices.DeleteFunc(s.Consumers, func(c admin.FeedConsumer) bool { return !wanted(c) }), err
 }
 
-// confirmFeeds returns all consumers, and contacts the destinations of the wanted ones.
-func (o *Operator) confirmFeeds(ctx context.Context, wanted func(admin.FeedConsumer) bool) (admin.FeedStatus, error) {
+// confirmFeeds returns the consumers of a bucket, or all for "", and contacts the destinations of the wanted ones.
+func (o *Operator) confirmFeeds(ctx context.Context, bucket string, wanted func(admin.FeedConsumer) bool) (admin.FeedStatus, error) {
 	var behind error
-	if consumers, _ := o.Registry.Consumers(); slices.ContainsFunc(consumers, replicates) { // else nothing needs confirming
+	rows, _ := o.consumerRows(bucket)                                                                      // feedStatus reports an error
+	if slices.ContainsFunc(rows, func(c metadata.ConsumerStatus) bool { return replicates(c.Consumer) }) { // else nothing needs confirming
 		ctx, cancel := context.WithTimeout(ctx, confirmSyncTimeout)
 		defer cancel()
 		behind = o.awaitCurrent(ctx)
 	}
-	s, all, err := o.feedStatus(ctx)
+	s, all, err := o.feedStatus(ctx, bucket)
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	var g errgroup.Group
@@ -81,6 +81,10 @@ func (o *Operator) confirmFeeds(ctx context.Context, wanted func(admin.FeedConsu
 func replicates(c metadata.Consumer) bool { return c.Kind == metadata.ConsumerReplication }
 
 func (o *Operator) confirmIdle(ctx context.Context, c metadata.Consumer) (state, problem string) {
+	c, err := o.Registry.WithRules(c)
+	if err != nil {
+		return admin.FeedFailing, err.Error()
+	}
 	switch current, err := o.NewSyncer().Confirm(ctx, c); {
 	case errors.Is(err, replica.ErrDiverged):
 		return admin.FeedDiverged, err.Error()
@@ -104,7 +108,10 @@ func (o *Operator) acceptSources(ctx context.Context, bucket string) error {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
-		failed := o.NewSyncer().Accept(ctx, c)
+		c, failed := o.Registry.WithRules(c)
+		if failed == nil {
+			failed = o.NewSyncer().Accept(ctx, c)
+		}
 		cancel()
 		if failed != nil && c.Receipt.Diverged { // any other shows as diverged once its replica responds
 			err = errors.Join(err, replicationError(c, failed))

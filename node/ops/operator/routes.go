@@ -24,7 +24,11 @@ func (l *Local) Handler() http.Handler {
 }
 
 // Handler returns the admin API of a node with an open registry.
-func (o *Operator) Handler() http.Handler { return server.New(o.serverConfig()) }
+func (o *Operator) Handler() http.Handler {
+	cfg := o.serverConfig()
+	cfg.Memory, cfg.TableMemory = o.Memory, o.open.Registry.TableMemory
+	return server.New(cfg)
+}
 
 func (o *Operator) serverConfig() server.Config {
 	settings := o.cfg.Settings

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/partstore/partstore/internal/shares"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/statuspage"
@@ -24,6 +25,11 @@ type Config struct {
 	Endpoints []admin.Binding
 	Metrics   http.Handler
 	Access    Access
+
+	// Memory is the budget for the routes that declare what they need, and TableMemory estimates a part of that. Without
+	// Memory, nothing is reserved.
+	Memory      *shares.Pool
+	TableMemory func(metadata.Tables) int64
 
 	// Starting returns why the node cannot answer yet, and nil once it can. Until then,
 	// only the routes that are declared as early are served. Default: it can.
@@ -61,7 +67,7 @@ func New(cfg Config) http.Handler {
 		admin.ExecutionTraceRoute: http.HandlerFunc(pprof.Trace),
 	}
 	for _, b := range cfg.Endpoints {
-		served[b.Route] = h.answer(h.audited(b))
+		served[b.Route] = h.reserved(b.Route, h.answer(h.audited(b)))
 		if b.Upload {
 			served[b.Route] = withTimedBody(served[b.Route])
 		}

@@ -298,12 +298,9 @@ func (r *Catalog) CurrentKey(ctx context.Context, id string) (k AccessKey, err e
 	return k, err
 }
 
-// LocalKeys is like Keys, but reads this node's rows, which may lag. It never waits.
-func (r *Catalog) LocalKeys() (keys []AccessKey, err error) {
-	err = r.db.ReadLocal(func(rows pebble.Reader) error {
-		return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) { keys = append(keys, k) })
-	})
-	return keys, err
+// EachLocalKey visits all access keys in this node's rows, which may lag. It never waits.
+func (r *Catalog) EachLocalKey(visit func(AccessKey)) error {
+	return r.db.ReadLocal(func(rows pebble.Reader) error { return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, visit) })
 }
 
 // Key returns an access key. The key may be stale by up to txn.PermissionsAge, but ErrKeyNotFound is always confirmed

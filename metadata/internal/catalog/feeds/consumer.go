@@ -61,10 +61,13 @@ func ReadConsumers(rows pebble.Reader, prefix []byte) (all []ConsumerRow, err er
 }
 
 // complete fills in the fields of x that are stored in other rows, and returns the feed's row.
-func (x *ConsumerRow) complete(rows pebble.Reader) (objects.FeedRow, error) {
+func (x *ConsumerRow) complete(rows pebble.Reader, withRules bool) (objects.FeedRow, error) {
 	feed, err := objects.ReadFeed(rows, x.FeedRef())
 	x.Owner, x.Deleted = feed.Owner, feed.Deleted
-	return feed, cmp.Or(err, x.readRules(rows))
+	if err != nil || !withRules {
+		return feed, err
+	}
+	return feed, x.readRules(rows)
 }
 
 func (x *ConsumerRow) readRules(rows pebble.Reader) error {
@@ -117,9 +120,16 @@ func deleteRange(m *objects.Machine, from, to []byte) error {
 }
 
 // Consumers returns the consumers of all feeds in this node's copy of the registry, which may lag. They are sorted
-// by bucket, and include the consumers of deleted buckets.
+// by bucket, and include the consumers of deleted buckets. They lack their Rules, which can be large; see WithRules.
 func (r *Catalog) Consumers() ([]objects.Consumer, error) {
-	return r.consumers([]byte{txn.RowConsumer})
+	return r.consumers([]byte{txn.RowConsumer}, false)
+}
+
+// WithRules adds the Rules to a consumer. They are empty if it has been removed.
+func (r *Catalog) WithRules(c objects.Consumer) (objects.Consumer, error) {
+	row := ConsumerRow{Consumer: c}
+	err := r.db.ReadLocal(row.readRules)
+	return row.Consumer, err
 }
 
 // BucketConsumers returns the consumers of a bucket in this node's copy of the registry, which may lag. For a
@@ -132,14 +142,14 @@ func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.consumers(b.FeedRef().Key(txn.RowConsumer))
+	return r.consumers(b.FeedRef().Key(txn.RowConsumer), true)
 }
 
-func (r *Catalog) consumers(prefix []byte) (all []objects.Consumer, err error) {
+func (r *Catalog) consumers(prefix []byte, withRules bool) (all []objects.Consumer, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		found, err := ReadConsumers(rows, prefix)
 		for i := 0; i < len(found) && err == nil; i++ {
-			_, err = found[i].complete(rows)
+			_, err = found[i].complete(rows, withRules)
 			all = append(all, found[i].Consumer)
 		}
 		return err

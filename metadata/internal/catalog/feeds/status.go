@@ -35,33 +35,39 @@ type ConsumerStatus struct {
 }
 
 // FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. Its cost for
-// each consumer does not depend on the size of the backlog.
-func (r *Catalog) FeedStatus() ([]ConsumerStatus, error) { return r.BucketFeedStatus(txn.AllBuckets) }
+// each consumer does not depend on the size of the backlog. The consumers lack their Rules; see WithRules.
+func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
+		all, err = FeedStatus(rows)
+		return err
+	})
+	return all, err
+}
 
-// BucketFeedStatus is FeedStatus for the buckets that have or had the given name, or for all if it is "".
+// BucketFeedStatus is FeedStatus with the Rules, for the buckets that have or had the given name, or for all if it is "".
 func (r *Catalog) BucketFeedStatus(bucket string) (all []ConsumerStatus, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
-		all, err = bucketFeedStatus(rows, bucket)
+		all, err = bucketFeedStatus(rows, bucket, true)
 		return err
 	})
 	return all, err
 }
 
 func FeedStatus(rows pebble.Reader) ([]ConsumerStatus, error) {
-	return bucketFeedStatus(rows, txn.AllBuckets)
+	return bucketFeedStatus(rows, txn.AllBuckets, false)
 }
 
-func bucketFeedStatus(rows pebble.Reader, bucket string) ([]ConsumerStatus, error) {
+func bucketFeedStatus(rows pebble.Reader, bucket string, withRules bool) ([]ConsumerStatus, error) {
 	consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))
 	all := make([]ConsumerStatus, len(consumers))
 	for i := 0; i < len(consumers) && err == nil; i++ {
-		all[i], err = consumers[i].status(rows)
+		all[i], err = consumers[i].status(rows, withRules)
 	}
 	return all, err
 }
 
-func (x *ConsumerRow) status(rows pebble.Reader) (ConsumerStatus, error) {
-	feed, err := x.complete(rows)
+func (x *ConsumerRow) status(rows pebble.Reader, withRules bool) (ConsumerStatus, error) {
+	feed, err := x.complete(rows, withRules)
 	if err != nil {
 		return ConsumerStatus{}, err
 	}
@@ -110,12 +116,12 @@ func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
 			if s != objects.SettingNotification && s != objects.SettingReplication && s != objects.SettingMirror && s != objects.SettingLogging {
 				return nil
 			}
-			var document []byte
-			err := codec.Decode(value, objects.CodeSetting(&document))
+			c := codec.Coder{Buf: value, Decoding: true}
+			document := c.Take(c.Count(0, objects.MaxRulesSize)) // without a copy
 			if len(document) > 0 && document[0] != SubscriptionForm {
 				inactive = append(inactive, InactiveSetting{bucket, s})
 			}
-			return err
+			return c.Err
 		})
 	})
 	return inactive, err

@@ -47,11 +47,17 @@ func (m *Machine) MarkOldGrants() error {
 	return err
 }
 
-// GrantDocuments returns the policies and ACLs of all buckets, in no particular order.
-func (r *Catalog) GrantDocuments(ctx context.Context) ([]GrantDocument, error) {
+// GrantDocuments returns the policies and ACLs of all buckets, in no particular order. With onlyOld, it may leave out
+// those that are not Old.
+func (r *Catalog) GrantDocuments(ctx context.Context, onlyOld bool) ([]GrantDocument, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) ([]GrantDocument, error) {
 		var meta txn.Meta
 		_, errMeta := txn.GetRow(rows, txn.MetaKey(), meta.Code)
+		if onlyOld && meta.Version() >= txn.Version12 {
+			if none, err := txn.Empty(rows, []byte{txn.RowOldGrants}); none || err != nil {
+				return nil, errors.Join(errMeta, err)
+			}
+		}
 		all, err := grantDocuments(rows)
 		for i := range all {
 			var b Bucket

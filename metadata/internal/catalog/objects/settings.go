@@ -145,6 +145,19 @@ func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[str
 	return documents, err
 }
 
+// BucketNamesWith returns the sorted names of the buckets that have the setting s.
+func (r *Catalog) BucketNamesWith(ctx context.Context, s Setting) (names []string, err error) {
+	err = r.db.Read(ctx, func(rows pebble.Reader) error {
+		return txn.Scan(rows, []byte{txn.RowSetting}, func(k, _ []byte) error {
+			if bucket, name, _ := strings.Cut(string(k[1:]), "\x00"); Setting(name) == s {
+				names = append(names, bucket)
+			}
+			return nil
+		})
+	})
+	return names, err
+}
+
 // LocalBucketsWith is like BucketsWith, but reads this node's rows, which may lag. It never waits.
 func (r *Catalog) LocalBucketsWith(s Setting) (documents map[string][]byte, err error) {
 	documents = map[string][]byte{}
