@@ -174,7 +174,7 @@ func TestMistakesAreNamedWithoutSecrets(t *testing.T) {
 		{inUTF16(binary.LittleEndian, "users: {}")[2:], "save it as UTF-8"},
 		{"users: &x {a: *x}", "nested more than"},
 		{bomb, "with its aliases expanded"},
-		{many, "line 1002: buckets.b1000: the document has more than 1000 items"},
+		{many, "line 20002: buckets.b20000: the document has more than 20000 items"},
 		{"#" + strings.Repeat(" ", MaxSize), "larger than 2048 KiB"},
 		{"x-a: {" + strings.Repeat("a,", maxValues) + "}", "the document has more than 400000 values"},
 		{"policies: {p: {file: broken.json}}", "policies.p: invalid JSON: line 2, column 1"},
@@ -225,7 +225,7 @@ func TestAttachReadsOnlyWhatTheDocumentNames(t *testing.T) {
 	if want := (Attachments{map[string]string{"s.txt": secret + "\r\n"}, map[string]string{"B": "B value"}}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
-	for file, want := range map[string]string{"large.txt": "larger than 128 KiB", secret: "no such file", ".": "is a directory"} {
+	for file, want := range map[string]string{"large.txt": "larger than 1024 KiB", secret: "no such file", ".": "is a directory"} {
 		if _, err := Attach("keys: {a: {user: u, secret_file: "+file+"}}", src); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
 			t.Errorf("%s: %v", file, err)
 		}
