@@ -92,7 +92,13 @@ func TestFeedRowsExistOnlyWithConsumers(t *testing.T) {
 	w.equal(w.backlog("hook"), []objects.FeedEntry{{Seq: o.Changed, Type: objects.ChangePut, Bucket: "b", Key: "k", Size: 7, ETag: o.ETag, Time: w.clock}})
 	consumers, err := w.BucketConsumers("b")
 	w.ok(err)
-	w.equal(consumers, []objects.Consumer{w.consumer("hook").Consumer, w.consumer("site").Consumer})
+	w.equal(len(consumers), 2)
+	for i, target := range []string{"hook", "site"} {
+		w.equal(len(w.consumer(target).Rules), 0)
+		whole, err := w.WithRules(w.consumer(target).Consumer)
+		w.ok(err)
+		w.equal(consumers[i], whole)
+	}
 	w.equal(consumers[0].Owner, "me")
 
 	w.ok(w.ChangeSetting(t.Context(), "b", objects.SettingReplication, []byte("{}"))) // as a node of an earlier release does
