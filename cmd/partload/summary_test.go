@@ -172,6 +172,7 @@ func TestTotalsEqualWhatTheServerCounted(t *testing.T) {
 		t.Errorf("the rows are not those of the operations that ran:\n%s", text)
 	}
 
+	f.locked(func() { sent = 0 }) // the run has read the objects that it deleted
 	began := time.Now()
 	_, text = summary(t.Context(), "verify --ledger "+book)
 	took := time.Since(began)

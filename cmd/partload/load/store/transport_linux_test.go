@@ -7,16 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 )
 
 func TestEveryAddressOfANameGetsRequests(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("other systems have only one loopback address")
-	}
 	var mu sync.Mutex
 	got, port := map[string]int{}, "0"
 	for _, address := range []string{"127.0.0.2", "127.0.0.3"} {
