@@ -62,7 +62,7 @@ func (c *client) startLoad(nodes []*machine) (stop func()) {
 	}
 }
 
-var verifiedWrites = regexp.MustCompile(`Verified: +([1-9]\S*) of`)
+var verifiedWrites = regexp.MustCompile(`Verified: +([1-9]\S*) objects? read`)
 
 // verify reads all that was ever written through each node, and checks that each accepts uploads.
 func (c *client) verify(nodes []*machine) {
@@ -75,7 +75,7 @@ func (c *client) verify(nodes []*machine) {
 		}
 		counts = append(counts, find(c.t, verifiedWrites, p.Output()))
 	}
-	c.t.Logf("verified writes and deletes: %s", strings.Join(counts, " + "))
+	c.t.Logf("verified objects: %s", strings.Join(counts, " + "))
 	c.upload(nodes...)
 }
 
