@@ -40,7 +40,8 @@ func MigratedCORS(document []byte) ([]byte, error) {
 
 // MigratedSSE returns the stored form of the default encryption m.
 func MigratedSSE(m sse.Mode) ([]byte, error) {
-	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}))
+	rule := encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}
+	return storedXML(encryptionOf(rule))
 }
 
 // MigratedLifecycle returns the stored form of another store's lifecycle rules, or nil if none is

@@ -69,6 +69,8 @@ type Dir struct {
 	watch        *watchdog        // nil except in Create
 	checked      map[string]error // the results of checkFile
 
+	registryReads atomic.Int64 // for tests of the cost
+
 	corruptMu sync.Mutex
 	corrupt   map[layout.ChunkID]bool // the stored chunks that check has found damaged
 	record    *record                 // nil until loadRecord

@@ -30,6 +30,8 @@ type uploadRecords struct {
 	offset, bytes int64
 }
 
+func compareUploads(a, b uploadRecords) int { return bytes.Compare(a.id[:], b.id[:]) }
+
 func (r *partRecords) want(o *metadata.Object) {
 	if r.count += 1 + o.Parts; o.Parts > 0 {
 		r.uploads = append(r.uploads, uploadRecords{id: o.ID})
@@ -37,7 +39,7 @@ func (r *partRecords) want(o *metadata.Object) {
 }
 
 func (r *partRecords) find(id layout.UploadID) *uploadRecords {
-	i, found := slices.BinarySearchFunc(r.uploads, &id, func(u uploadRecords, id *layout.UploadID) int { return bytes.Compare(u.id[:], id[:]) })
+	i, found := slices.BinarySearchFunc(r.uploads, uploadRecords{id: id}, compareUploads)
 	if !found {
 		return nil
 	}
@@ -46,7 +48,7 @@ func (r *partRecords) find(id layout.UploadID) *uploadRecords {
 
 // load reads the registry once, and writes the wanted records to w.
 func (r *partRecords) load(ctx context.Context, c *Contents, w io.Writer) error {
-	slices.SortFunc(r.uploads, func(a, b uploadRecords) int { return bytes.Compare(a.id[:], b.id[:]) })
+	slices.SortFunc(r.uploads, compareUploads)
 	out, offset := bufio.NewWriterSize(w, 256<<10), int64(0)
 	err := c.dir.scan(ctx, c.Backup, metadata.BackupVisitor{
 		WantsUpload: func(id layout.UploadID) bool { return r.find(id) != nil },

@@ -77,7 +77,7 @@ func (d *Dir) withIntactCopy(ctx context.Context, f twinFile, use func(io.Reader
 
 // readRegistry passes the registry of a backup to read, as "partctl registry backup" wrote it.
 func (d *Dir) readRegistry(ctx context.Context, m *Manifest, read func(io.Reader) error) error {
-	if m.download != nil {
+	if d.registryReads.Add(1); m.download != nil {
 		return pipe(m.download, read)
 	}
 	err := d.withBase(ctx, m, func(base io.Reader) error {

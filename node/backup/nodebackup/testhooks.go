@@ -24,3 +24,6 @@ func (d *Dir) DamagedAfterDiscard(ctx context.Context) (int, error) {
 	(&creation{Dir: d}).discardUnread(ctx, all.usable)
 	return len(d.corrupt), nil
 }
+
+// RegistryReads returns how often the registry of a backup has been read.
+func (d *Dir) RegistryReads() int64 { return d.registryReads.Load() }

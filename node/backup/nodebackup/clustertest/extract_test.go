@@ -26,6 +26,7 @@ func TestAnExtractionWithATemporaryFileOverlapsABackup(t *testing.T) {
 	c, err := d.Contents(t.Context(), m)
 	s.Must(err)
 	c.SetRecordsInMemory(4)
+	readsBefore := d.RegistryReads()
 	nightly := sync.OnceFunc(func() {
 		s.put(1, 2, 3, 4, 5)
 		if b := s.backUp(node, nodebackup.CreateOptions{Keep: 1}); len(b.Deleted) != 1 {
@@ -40,6 +41,9 @@ func TestAnExtractionWithATemporaryFileOverlapsABackup(t *testing.T) {
 		Skipped: func(nodebackup.SkippedObject) error { return nil },
 	})
 	s.Must(err)
+	if reads := d.RegistryReads() - readsBefore; reads != 3 {
+		t.Errorf("the registry was read %d times; that must not grow with the objects", reads)
+	}
 	if pins, err := d.Pins(); err != nil || len(pins) > 0 {
 		t.Errorf("pins after the extraction: %v, %v", pins, err)
 	}
