@@ -93,7 +93,8 @@ func (o *options) declare(f *pflag.FlagSet, e env) {
 	f.StringVar(&o.objectives, "slo", "", "service level `objectives`, such as 'put.p99<80ms,errors<0.1%,lost==0'")
 	f.BoolVar(&o.strict, "strict", false, "exit with status 1 if any request fails")
 	o.output.declareWithSummary(f, e, "table", "json", "html", "csv")
-	f.StringArrayVar(&o.reports, "report", nil, "also write the report to this `file`, NAME.html, NAME.json, or NAME.csv for the time series; repeat for several")
+	f.StringArrayVar(&o.reports, "report", nil,
+		"also write the report to this `file`, NAME.html, NAME.json, or NAME.csv for the time series; repeat for several")
 	f.IntSliceVar(&o.serverPIDs, "server-pid", nil, "process `ID` of a node on this machine, to report its CPU time and memory; repeat for several")
 	f.StringVar(&o.profile, "cpu-profile", "", "write a CPU profile of partload itself to this `file`, for go tool pprof")
 }

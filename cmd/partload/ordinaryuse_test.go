@@ -40,7 +40,8 @@ func TestACorrectStoreIsNotAccused(t *testing.T) {
 	}
 	for _, workload := range []string{"mixed", "put"} {
 		kms := &fakeS3{encrypts: true}
-		status, r, stderr := s3Load(t, startFakeS3(t, kms), "--workload", workload, "--part-size", "100", "--clients", "1", "--ops", "39", "--verify")
+		status, r, stderr := s3Load(t, startFakeS3(t, kms), "--workload", workload,
+			"--part-size", "100", "--clients", "1", "--ops", "39", "--verify")
 		if status != 0 || r.Ledger.Objects == 0 {
 			t.Errorf("%s with other ETags than the MD5: status %d, %v, %s", workload, status, r.Verdict(), stderr)
 		}
@@ -202,5 +203,19 @@ func TestCmpIsAGate(t *testing.T) {
 		if plain != c.plain || gated != c.gated || plain == 1 && better {
 			t.Errorf("%s: status %d, and %d with a tolerance: %+v %s", name, plain, gated, got, stderr)
 		}
+	}
+}
+
+func TestAFailedReadBeforeADeleteIsAnError(t *testing.T) {
+	t.Parallel()
+	f := &fakeServer{}
+	plant(f, func(x exchange) {
+		if x.kind == "GET" && f.faults.Add(1) == 1 {
+			x.Code = http.StatusServiceUnavailable
+		}
+	})
+	status, r, _ := partload(t, startFake(t, f), append(tinyUploads, "--api", "qingstor", "--verify", "--strict")...)
+	if status != 1 || r.Errors != 1 || r.Total().ErrorCount() != 0 || r.ReadBeforeDelete != r.Operations["delete_object"].Count {
+		t.Errorf("status %d, %d errors, %d reads: %v", status, r.Errors, r.ReadBeforeDelete, r.Verdict())
 	}
 }

@@ -55,7 +55,8 @@ func plant(f *fakeServer, harm func(exchange)) {
 	answers := map[string][]byte{}
 	f.fault = func(w http.ResponseWriter, r *http.Request) bool {
 		q := r.URL.Query()
-		x := exchange{ResponseRecorder: httptest.NewRecorder(), store: f, kind: r.Method, method: r.Method, key: r.URL.Path, upload: q.Get("upload_id")}
+		x := exchange{ResponseRecorder: httptest.NewRecorder(), store: f, kind: r.Method, method: r.Method}
+		x.key, x.upload = r.URL.Path, q.Get("upload_id")
 		switch {
 		case q.Has("prefix"):
 			x.kind = "list"

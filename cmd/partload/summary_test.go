@@ -154,8 +154,8 @@ func TestTotalsEqualWhatTheServerCounted(t *testing.T) {
 		requests++
 	})
 	saved, book := filepath.Join(t.TempDir(), "r.json"), file(t, "")
-	_, text := summary(t.Context(), fmt.Sprintf("--api qingstor --endpoint %s --workload upload --clients 2 --ops 24 --parts 1 --part-size %d "+
-		"--report %s --ledger %s", startFake(t, f), partSize, saved, book))
+	_, text := summary(t.Context(), fmt.Sprintf("--api qingstor --endpoint %s --workload upload --clients 2 --ops 24 "+
+		"--parts 1 --part-size %d --report %s --ledger %s", startFake(t, f), partSize, saved, book))
 	r, err := report.Read(saved)
 	if err != nil {
 		t.Fatal(err)

@@ -40,12 +40,14 @@ func TestPartloadLeavesNothingInAVersionedBucket(t *testing.T) {
 	} {
 		args := append([]string{"--endpoint", "http://" + run.endpoint, "--bucket", "versioned", "--workload", mix}, run.args...)
 		cmd := exec.CommandContext(t.Context(), program, args...)
-		cmd.Env = append(os.Environ(), "PARTSTORE_ACCESS_KEY_ID="+testcluster.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY="+testcluster.SecretAccessKey)
+		cmd.Env = append(os.Environ(), "PARTSTORE_ACCESS_KEY_ID="+testcluster.AccessKeyID,
+			"PARTSTORE_SECRET_ACCESS_KEY="+testcluster.SecretAccessKey)
 		out, err := cmd.CombinedOutput()
 		if !strings.Contains(string(out), run.says) && !strings.Contains(string(out), "The store stalled") {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
-		if left := s3("GET", "?versions", "") + s3("GET", "?uploads", ""); strings.Count(left, "<Key>") != 1 || !strings.Contains(left, "partload/other") {
+		left := s3("GET", "?versions", "") + s3("GET", "?uploads", "")
+		if strings.Count(left, "<Key>") != 1 || !strings.Contains(left, "partload/other") {
 			t.Fatalf("%v left %.1000s", args, left)
 		}
 	}

@@ -115,7 +115,8 @@ func (k *keyspace) readBeforeLosing(ctx context.Context, c *client, i int) error
 		return nil
 	}
 	k.unread[i].Store(true)
-	if !errors.Is(err, errSpent) && ctx.Err() == nil { // the step is lost
+	if !errors.Is(err, errSpent) && ctx.Err() == nil {
+		c.stepsLost.Add(1)
 		s := c.sample("get")
 		s.Error, s.GaveUp = codeOf(err), true
 		c.meter.Record(s)

@@ -57,6 +57,7 @@ type Load struct {
 
 	unmeasured *report.Meter // of reads before deletes
 	readFirst  atomic.Int64  // counts them
+	stepsLost  atomic.Int64  // because such a read failed; its last error is in the figures
 	noBucket   bool          // the key may neither create nor list the bucket, so it may not exist
 
 	// State of the classic workloads.
@@ -133,7 +134,9 @@ func (l *Load) Measure(ctx context.Context) (*report.Report, error) {
 	r.Workload, r.Dialect, r.Seed, r.Endpoints = l.cfg.Workload, l.cfg.Dialect, l.cfg.Seed, l.cfg.Endpoints
 	r.Clients, r.PartSize, r.Interrupted, r.EndedBy = l.cfg.Clients, l.cfg.PartSize, ctx.Err() != nil, l.endedBy
 	r.Arrivals, r.Found, r.Hosts = arrivals.counts, l.found, []report.Host{thisHost(ownCPU() - cpu)}
-	r.ReadBeforeDelete = l.readFirst.Load()
+	reads := l.unmeasured.Report()
+	r.ReadBeforeDelete, r.Stall = l.readFirst.Load(), max(r.Stall, min(reads.Stall, r.LongestGap))
+	r.ErrorsBeforeDelete = reads.Total().ErrorCount() - l.stepsLost.Load()
 	for _, m := range l.cfg.Mixes {
 		r.Mixes = append(r.Mixes, report.Mix{Name: m.Name, Weight: m.Weight, Text: m.Text()})
 	}

@@ -143,7 +143,8 @@ func (c *client) try(ctx context.Context, node int, o *operation) (int64, error)
 	sent := time.Now()
 	size, err := o.send(ctx, c.stores[node-1])
 	if c.cfg.Observe != nil {
-		c.cfg.Observe(Request{Operation: o.name, Endpoint: c.cfg.Endpoints[node-1], ID: o.note.RequestID, Sent: sent, Ended: time.Now(), Err: err})
+		endpoint := c.cfg.Endpoints[node-1]
+		c.cfg.Observe(Request{Operation: o.name, Endpoint: endpoint, ID: o.note.RequestID, Sent: sent, Ended: time.Now(), Err: err})
 	}
 	outcome := ledger.Outcome{End: ledger.EndOf(err), Node: node, RequestID: o.note.RequestID, Opened: o.opened}
 	outcome.Encrypted = o.note.Encrypted && (o.name == "initiate" || o.name == "put_part")

@@ -108,8 +108,8 @@ func (c *Comparison) Tolerate(share float64) {
 // Compare tests the operations that both sides have. Samples are whole runs if each side
 // has enough of them, else blocks of their timelines.
 func Compare(a, b []*report.Report, block time.Duration) Comparison {
-	c := Comparison{Samples: "blocks of " + block.String(), A: sideOf(a), B: sideOf(b), Unlike: unlike(slices.Concat(a, b)), Verdict: report.OK}
-	if c.Unlike != nil {
+	c := Comparison{Samples: "blocks of " + block.String(), A: sideOf(a), B: sideOf(b), Verdict: report.OK}
+	if c.Unlike = unlike(slices.Concat(a, b)); c.Unlike != nil {
 		c.Warnings = append(c.Warnings, "the runs differ in "+strings.Join(c.Unlike, ", "))
 	}
 	if slices.ContainsFunc(slices.Concat(a, b), func(r *report.Report) bool { return r.HarnessLimited }) {

@@ -136,7 +136,7 @@ type Verification struct {
 	Harm
 	Unreadable int64    `json:"unreadable"`                   // keys, uploads and listings that some node failed to return
 	Why        string   `json:"unreadable_because,omitempty"` // the first error counted in Unreadable
-	Elsewhere  []string `json:"other_stores,omitempty"`       // the endpoints of runs that were not checked, because this store has none of their data
+	Elsewhere  []string `json:"other_stores,omitempty"`       // the endpoints of skipped runs; see ElsewhereError
 	Nodes      int      `json:"nodes"`
 	Bytes      int64    `json:"bytes"` // read and compared
 	Found

@@ -99,7 +99,8 @@ func (r *Report) rampTable() Table {
 	t := newTable("Ramp", "offered per s|"+name+"|p50 ms|p99 ms|errors|dropped|objectives missed")
 	for _, s := range r.RisingStages() {
 		o := s.Operations[name]
-		t.add("%.4g|%d|%.1f|%.1f|%d|%d|%s", s.Rate, o.Count, o.P50, o.P99, total(s.Operations).ErrorCount(), s.Dropped, strings.Join(s.Missed, "\n"))
+		failed, missed := total(s.Operations).ErrorCount(), strings.Join(s.Missed, "\n")
+		t.add("%.4g|%d|%.1f|%.1f|%d|%d|%s", s.Rate, o.Count, o.P50, o.P99, failed, s.Dropped, missed)
 	}
 	return t
 }

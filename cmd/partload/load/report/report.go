@@ -44,8 +44,9 @@ type Report struct {
 
 	Found
 
-	ReadBeforeDelete int64  `json:"read_before_delete,omitempty"` // objects, outside the figures
-	Left             string `json:"left,omitempty"`               // what could not be removed from the store
+	ReadBeforeDelete   int64  `json:"read_before_delete,omitempty"`   // objects, outside the figures
+	ErrorsBeforeDelete int64  `json:"errors_before_delete,omitempty"` // failed requests of those reads
+	Left               string `json:"left,omitempty"`                 // what could not be removed from the store
 
 	Ramp     []Stage  `json:"ramp,omitempty"`
 	Capacity *float64 `json:"capacity_per_second,omitempty"` // the highest rate of the ramp up to which all met the objectives
@@ -134,6 +135,7 @@ func (r *Report) Add(other *Report) {
 	r.LoadSeconds, r.ReadBeforeDelete = max(r.LoadSeconds, other.LoadSeconds), r.ReadBeforeDelete+other.ReadBeforeDelete
 	w, more := r.WarmUp, other.WarmUp
 	r.WarmUp = WarmUp{w.Seconds, w.Count + more.Count, w.Errors + more.Errors, w.Failed + more.Failed}
+	r.ErrorsBeforeDelete += other.ErrorsBeforeDelete
 	r.addStages(other.Ramp)
 	for name, o := range other.Operations {
 		r.Operations[name] = Combine(r.Operations[name], o)
@@ -148,7 +150,8 @@ func (r *Report) Add(other *Report) {
 // Sum computes the totals and warnings from the other fields.
 func (r *Report) Sum() {
 	all := r.Total()
-	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount()+r.WarmUp.Errors, all.Failed+r.WarmUp.Failed
+	r.Bytes, r.BytesPerSec, r.Errors, r.Failed = all.Bytes, all.BytesPerSec, all.ErrorCount(), all.Failed+r.WarmUp.Failed
+	r.Errors += r.WarmUp.Errors + r.ErrorsBeforeDelete
 	r.ClientCPU, r.ServersCPU = 0, 0
 	for _, h := range r.Hosts {
 		r.ClientCPU += h.CPUSeconds

@@ -70,7 +70,8 @@ func (v *Verification) Totals() []Figure {
 
 func (t *totals) addLedger(v *Verification) {
 	through := words.Count(int64(v.Nodes), "endpoint")
-	t.addIf(v.Acknowledged > 0, "Verified", "%s read, and %d deleted ones found absent, through %s", words.Count(v.Objects, "object"), v.Absent, through)
+	t.addIf(v.Acknowledged > 0, "Verified", "%s read, and %d deleted ones found absent, through %s",
+		words.Count(v.Objects, "object"), v.Absent, through)
 	t.addIf(v.Superseded > 0, "Superseded", "%s, since completed, overwritten or deleted", words.Count(v.Superseded, "earlier write"))
 	t.addIf(v.Ambiguous > 0, "Ambiguous", "%s that may or may not have taken effect", words.Count(v.Ambiguous, "unacknowledged write"))
 	t.addIf(v.Listed > 0, "Not read", "%s of incomplete uploads, checked only by size and ETag", words.Count(v.Listed, "part"))

@@ -20,7 +20,8 @@ const (
 
 // Check validates e.
 func (e Encryption) Check() error {
-	if key, named := strings.CutPrefix(string(e), "sse-kms:"); named && key != "" || e == "" || e == "sse-s3" || e == "sse-kms" || e == "sse-c" {
+	key, named := strings.CutPrefix(string(e), "sse-kms:")
+	if named && key != "" || e == "" || e == "sse-s3" || e == "sse-kms" || e == "sse-c" {
 		return nil
 	}
 	return fmt.Errorf("--encrypt %q: want sse-s3, sse-kms, sse-kms:KEY or sse-c", string(e))

@@ -74,7 +74,9 @@ func (s s3Store) call(ctx context.Context, o objectRequest) (http.Header, error)
 // PutPart implements Store. S3 counts parts from 1.
 func (s s3Store) PutPart(ctx context.Context, bucket, key, uploadID string, number int, body content.Content) (string, error) {
 	query := url.Values{"uploadId": {uploadID}, "partNumber": {strconv.Itoa(number + 1)}}
-	h, err := s.call(ctx, objectRequest{method: http.MethodPut, bucket: bucket, key: key, query: query, body: body, header: s.encryption.using()})
+	h, err := s.call(ctx, objectRequest{
+		method: http.MethodPut, bucket: bucket, key: key, query: query, body: body, header: s.encryption.using(),
+	})
 	return strings.Trim(h.Get("ETag"), `"`), err
 }
 
@@ -86,7 +88,9 @@ func (s s3Store) PutObject(ctx context.Context, bucket, key string, body content
 
 // GetObject implements Store.
 func (s s3Store) GetObject(ctx context.Context, bucket, key, byteRange string) (io.ReadCloser, error) {
-	resp, err := s.open(ctx, objectRequest{method: http.MethodGet, bucket: bucket, key: key, byteRange: byteRange, header: s.encryption.using()})
+	resp, err := s.open(ctx, objectRequest{
+		method: http.MethodGet, bucket: bucket, key: key, byteRange: byteRange, header: s.encryption.using(),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -21,16 +21,18 @@ func TestEveryAddressOfANameGetsRequests(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, port, _ = net.SplitHostPort(listener.Addr().String())
-		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			mu.Lock()
 			defer mu.Unlock()
 			got[address+" "+strings.TrimSuffix(r.Host, ":"+port)+r.URL.Path]++
-		})}}
+		})
+		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
 		server.Start()
 		t.Cleanup(server.Close)
 	}
 	stores, hangUp := Target{
-		Endpoints: []string{"http://store.invalid:" + port}, Dialect: "s3", Region: "r", VirtualHost: true, AccessKeyID: "a", SecretAccessKey: "b",
+		Endpoints: []string{"http://store.invalid:" + port}, Dialect: "s3", Region: "r", VirtualHost: true,
+		AccessKeyID: "a", SecretAccessKey: "b",
 		LookUp: func(context.Context, string) ([]string, error) {
 			return []string{"127.0.0.4", "127.0.0.2", "127.0.0.3"}, nil
 		},
