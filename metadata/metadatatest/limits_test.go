@@ -62,3 +62,17 @@ func TestOnlyADeleteThatChangesNothingSkipsItsCommit(t *testing.T) {
 		t.Errorf("a node that cannot know answered with %v", err)
 	}
 }
+
+func TestRequestsDoNotHoldLargeLifecycleRules(t *testing.T) {
+	ctx, r := t.Context(), metadatatest.New(t, metadata.Known)
+	must(t, r.CreateBucket(ctx, metadata.Bucket{Name: "b"}))
+	for _, size := range []int{0, 100, 16 << 10, 16<<10 + 1, metadata.MaxRulesSize, 0} {
+		document := bytes.Repeat([]byte{metadata.LaterForm}, size)
+		must(t, r.ChangeSetting(ctx, "b", metadata.SettingLifecycle, document))
+		b, err := r.BucketPermissions(ctx, "b")
+		must(t, err)
+		if len(b.Lifecycle) > 16<<10 || !b.HasLifecycle(document) || b.HasLifecycle(append(document, 0)) || b.HasLifecycle(nil) != (size == 0) {
+			t.Errorf("with %d bytes of rules, a request holds %d, or mistakes them for others", size, len(b.Lifecycle))
+		}
+	}
+}

@@ -29,7 +29,8 @@ func TestObjectsExpireWhenAnnounced(t *testing.T) {
 		if o.Bucket, o.Modified = "b", noon; o.Key == "match" {
 			want = Expiration{due, "r"}
 		}
-		if got, err := s.Expiration(metadata.BucketPermissions{Lifecycle: []byte("rule")}, *o); err != nil || got != want {
+		got, err := s.Expiration(t.Context(), metadata.BucketPermissions{Lifecycle: []byte("rule")}, *o)
+		if err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", o.Key, got, err, want)
 		}
 	}

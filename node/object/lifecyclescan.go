@@ -1,7 +1,6 @@
 package object
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -113,7 +112,7 @@ func (s *bucketScan) check(ctx context.Context) error {
 		return metadata.ErrReplicaBucket
 	case b.Migrating: // the tags of objects that are not migrated yet may be unknown
 		return metadata.ErrMigrating
-	case !bytes.Equal(b.Lifecycle, s.document):
+	case !b.HasLifecycle(s.document):
 		return errRulesChanged
 	default:
 		s.replicated = b.Replicated

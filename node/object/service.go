@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,15 +19,16 @@ import (
 
 // Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.
 type Service struct {
-	cfg        Config
-	adjusted   atomic.Pointer[adjustable] // nil until Adjust is called
-	creations  uploadCreations
-	policies   policyCache[policy.Policy]
-	cors       policyCache[CORS]
-	lifecycles policyCache[[]LifecycleRule]
-	source     atomic.Pointer[Source]
-	forwarders forwarders
-	busy       busyUploads
+	cfg            Config
+	adjusted       atomic.Pointer[adjustable] // nil until Adjust is called
+	creations      uploadCreations
+	policies       policyCache[policy.Policy]
+	cors           policyCache[CORS]
+	lifecycles     policyCache[[]LifecycleRule] // the key of a large document is its SHA-256
+	largeLifecycle sync.Mutex                   // held while one is read and parsed
+	source         atomic.Pointer[Source]
+	forwarders     forwarders
+	busy           busyUploads
 
 	confirmPlaintext func(context.Context) error // nil until ConfirmPlaintextWith is called
 

@@ -291,7 +291,7 @@ func (c *call) tellExpiration(o metadata.Object) {
 	var e object.Expiration
 	var err error
 	if c.query["versionId"] == "" {
-		e, err = c.Objects.Expiration(c.bucket, o)
+		e, err = c.Objects.Expiration(c.r.Context(), c.bucket, o)
 	} else {
 		e, err = c.Objects.VersionExpiration(c.r.Context(), c.bucket, o)
 	}

@@ -155,7 +155,7 @@ func (c *call) kept(ctx context.Context) ([]byte, error) {
 // QingStor documents.
 func (c *call) keep(ctx context.Context, document []byte, status int) error {
 	if limit := documents[c.route.params].MaxSize(); len(document) > limit {
-		return object.Refuse(errMalformedXML, "The document is larger than %d bytes", limit)
+		return object.Refuse(errMalformedXML, "The document is larger than %d bytes when stored", limit)
 	}
 	return api.Empty(c.w, status, c.Objects.PutSetting(ctx, object.Setting{Bucket: c.bucket.Name, Name: documents[c.route.params], Document: document}))
 }

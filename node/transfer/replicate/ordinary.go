@@ -162,8 +162,8 @@ func (l link) expiry(ctx context.Context) (func(key string) bool, error) {
 	if gone := errors.Is(err, metadata.ErrBucketNotFound) || !l.consumer.Deleted.IsZero(); gone {
 		return func(string) bool { return true }, nil // nobody is left to report to
 	}
-	if err == nil && len(b.Lifecycle) > 0 {
-		rules, err = l.Objects.NewJudge(ctx).Settings.Lifecycle(b.Lifecycle)
+	if err == nil {
+		rules, err = l.Objects.LifecycleRules(ctx, &b)
 	}
 	return func(key string) bool {
 		return slices.ContainsFunc(rules, func(r object.LifecycleRule) bool {

@@ -1,7 +1,9 @@
 package objects
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"strings"
 
@@ -185,13 +187,16 @@ type BucketPermissions struct {
 	ACL, Policy []byte
 	// Public is the Block Public Access setting. It is loaded only if the bucket has an ACL or a policy, or if
 	// Ownership enables ACLs.
-	Public    []byte
-	CORS      []byte // the cross-origin rules for browsers
-	Lifecycle []byte // the lifecycle rules, so that a response can say when an object expires
-	Ownership Ownership
-	Mirror    []byte // the external site from which objects that the bucket lacks are fetched
-	Logging   []byte // where requests are logged
-	Website   []byte // the configuration for serving the bucket as a static website
+	Public []byte
+	CORS   []byte // the cross-origin rules for browsers
+	// Lifecycle has the rules, so that a response can say when an object expires. Each request holds them, so large ones
+	// are left out, and LargeLifecycle has their SHA-256 instead.
+	Lifecycle      []byte
+	LargeLifecycle [sha256.Size]byte
+	Ownership      Ownership
+	Mirror         []byte // the external site from which objects that the bucket lacks are fetched
+	Logging        []byte // where requests are logged
+	Website        []byte // the configuration for serving the bucket as a static website
 }
 
 // BucketPermissions returns a bucket and its settings. They may be out of date by up to one second
@@ -222,6 +227,25 @@ func (r *Catalog) LocalBucketPermissions(name string) (*BucketPermissions, error
 	return BucketPermissionsQuery.Local(r.db, &r.permissions, name)
 }
 
+// maxHeldLifecycle is the size above which BucketPermissions leaves out the lifecycle rules.
+const maxHeldLifecycle = 16 << 10
+
+func (b *BucketPermissions) decodeLifecycle(c *codec.Coder) {
+	if document := c.Take(c.Count(0, MaxRulesSize)); len(document) > maxHeldLifecycle {
+		b.LargeLifecycle = sha256.Sum256(document)
+	} else {
+		b.Lifecycle = bytes.Clone(document)
+	}
+}
+
+// HasLifecycle reports whether document is the bucket's lifecycle setting.
+func (b *BucketPermissions) HasLifecycle(document []byte) bool {
+	if b.LargeLifecycle != [sha256.Size]byte{} {
+		return sha256.Sum256(document) == b.LargeLifecycle
+	}
+	return bytes.Equal(b.Lifecycle, document)
+}
+
 var BucketPermissionsQuery = txn.CachedQuery[*BucketPermissions]{Table: txn.BucketTable, Absent: txn.ErrBucketNotFound, Load: loadBucketPermissions}
 
 func loadBucketPermissions(rows pebble.Reader, name string) (*BucketPermissions, int, error) {
@@ -232,7 +256,7 @@ func loadBucketPermissions(rows pebble.Reader, name string) (*BucketPermissions,
 	_, err := txn.GetRow(rows, SettingKey(name, SettingACL), CodeSetting(&b.ACL))
 	_, err2 := txn.GetRow(rows, SettingKey(name, SettingPolicy), CodeSetting(&b.Policy))
 	_, err3 := txn.GetRow(rows, SettingKey(name, SettingCORS), CodeSetting(&b.CORS))
-	_, err4 := txn.GetRow(rows, SettingKey(name, SettingLifecycle), CodeSetting(&b.Lifecycle))
+	_, err4 := txn.GetRow(rows, SettingKey(name, SettingLifecycle), b.decodeLifecycle)
 	var ownership []byte
 	_, err5 := txn.GetRow(rows, SettingKey(name, SettingOwnership), CodeSetting(&ownership))
 	b.Ownership = ReadOwnership(ownership)
