@@ -54,6 +54,17 @@ func TestEncryptionIsAppliedOrRefused(t *testing.T) {
 	if status != 1 || !strings.Contains(stderr, "ignores --encrypt") {
 		t.Errorf("status %d, %s", status, stderr)
 	}
+	unable := &fakeS3{}
+	unable.fault = func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Header.Get("X-Amz-Server-Side-Encryption") == "" {
+			return false
+		}
+		failS3(w, http.StatusNotImplemented, "NotImplemented")
+		return true
+	}
+	if status, r, _ := s3Load(t, startFakeS3(t, unable), append(tinyUploads, "--encrypt", "sse-kms")...); status != 1 || r.Errors > 2 {
+		t.Errorf("a store that cannot encrypt: status %d, %v", status, r.Verdict())
+	}
 	for _, args := range []string{"--api qingstor --encrypt sse-s3", "--api s3 --encrypt aes", "--api s3 --virtual-host", "--warm-up -1s"} {
 		if status, _, stderr := partload(t, "http://127.0.0.1:1", strings.Fields(args)...); status != 2 {
 			t.Errorf("%s: status %d, %s", args, status, stderr)
@@ -183,7 +194,14 @@ func TestCmpIsAGate(t *testing.T) {
 		return dir
 	}
 	same := func(*report.Report) {}
-	before := side(100, 5, same)
+	rare := func(runs int, ms float64) func(*report.Report) {
+		return func(r *report.Report) {
+			if runs--; runs >= 0 {
+				r.Operations["complete"] = report.Operation{Count: 1, PerSecond: 1, P50: ms, P99: ms}
+			}
+		}
+	}
+	before := side(100, 5, rare(2, 1))
 	for name, c := range map[string]struct {
 		after        string
 		plain, gated int
@@ -192,6 +210,7 @@ func TestCmpIsAGate(t *testing.T) {
 		"faster":            {side(200, 5, same), 0, 0},
 		"a little slower":   {side(94, 5, same), 0, 0},
 		"much slower":       {side(70, 5, same), 0, 3},
+		"a rare slow one":   {side(100, 5, rare(2, 70)), 0, 3},
 		"too few runs":      {side(100, 2, same), 0, 3},
 		"an edited mix":     {side(200, 5, func(r *report.Report) { r.Mixes[0].Text = "get" }), 0, 3},
 		"failed operations": {side(200, 5, func(r *report.Report) { r.Failed, r.Errors = 3, 30 }), 0, 3},

@@ -119,7 +119,11 @@ func TestAWarmUpCountsOnlyForTheVerdict(t *testing.T) {
 			t.Errorf("rate %g: %.1f/s for %.1f s, at most %.0f ms, %+v", rate, o.PerSecond, r.Seconds, o.Max, r.WarmUp)
 		}
 	}
-	r := measure(t, time.Second, 4*time.Second, func(c *Config) { c.WarmUp, c.Timeout, c.Retries = 8*time.Second, time.Second, 0 })
+	r := measure(t, 7*time.Second, 12*time.Second, func(c *Config) { c.Rate, c.WarmUp = mix.Rate{}, 8*time.Second })
+	if o := r.Operations["put_object"]; math.Abs(o.Max-4000) > 10 {
+		t.Errorf("a stall that lasts 4 s beyond the warm-up shows as %.0f ms", o.Max)
+	}
+	r = measure(t, time.Second, 4*time.Second, func(c *Config) { c.WarmUp, c.Timeout, c.Retries = 8*time.Second, time.Second, 0 })
 	if r.Failed == 0 || r.Total().Failed > 0 || r.Verdict().Grade != report.Warning {
 		t.Errorf("%d operations failed, %d of them in the figures: %v", r.Failed, r.Total().Failed, r.Verdict())
 	}
@@ -133,6 +137,10 @@ func TestARampFindsTheCapacity(t *testing.T) {
 		if slo.Apply(r); err != nil || r.Capacity == nil || *r.Capacity != want {
 			t.Fatalf("%s: want %g/s, got %v, %v", objectives, want, r.Totals(), err)
 		}
+	}
+	short := measure(t, 0, 0, func(c *Config) { c.Rate = mix.Rate{From: 0, To: 2000, Over: 1000 * time.Second} })
+	if stages := short.RisingStages(); len(stages) != 1 || stages[0].Rate != 10 {
+		t.Errorf("a ramp that ends at 20/s has the stages %+v", short.Ramp)
 	}
 	var page strings.Builder
 	if err := r.WriteHTML(&page); err != nil || !strings.Contains(page.String(), "put_object, ms by offered rate") {

@@ -85,7 +85,7 @@ func (c *client) recordWhole(s report.Sample, size int64, err error) {
 func (c *client) do(ctx context.Context, o *operation) error {
 	s := c.sample(o.name)
 	s.Writes = o.writes.Do != ""
-	if c.meter == c.measured.Load() && !s.Due.Before(c.meter.Began()) {
+	if c.meter == c.measured.Load() && !s.Began.Before(c.meter.Began()) {
 		defer c.ops.Add(1)
 	}
 	var failed []int
@@ -250,6 +250,9 @@ func codeOf(err error) string {
 // passing reports whether an error is transient, so that a retry may succeed.
 func passing(err error) bool {
 	e, answered := errors.AsType[*qsclient.Error](err)
+	if answered && e.Status == http.StatusNotImplemented {
+		return false
+	}
 	return !answered || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout ||
 		slices.Contains([]string{"RequestTimeout", "request_timeout", "OperationAborted"}, e.Code)
 }

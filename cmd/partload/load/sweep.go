@@ -113,9 +113,7 @@ func (c *client) removeAll(ctx context.Context, left *Leftovers, ours func(strin
 	for after := (qsclient.Item{}); ; {
 		var page qsclient.ItemPage
 		err := c.do(ctx, &operation{name: "list", send: func(ctx context.Context, to store.Store) (_ int64, err error) {
-			if page, err = list(to, ctx, c.cfg.Bucket, c.cfg.Prefix, after); isStatus(err, http.StatusNotImplemented) {
-				return 0, &refusal{"list", err}
-			}
+			page, err = list(to, ctx, c.cfg.Bucket, c.cfg.Prefix, after)
 			return 0, err
 		}})
 		items := marker

@@ -96,6 +96,13 @@ func (c *Comparison) Tolerate(share float64) {
 		if d.Verdict == Worse && (d.Low > 100*share || d.High < -100*share) {
 			c.Beyond = append(c.Beyond, fmt.Sprintf("%s %s changed by %+.1f%%", d.Operation, d.Figure, d.Percent))
 		}
+		slower := d.Percent
+		if d.Figure == "rate" {
+			slower = -slower
+		}
+		if d.Verdict == TooShort && slower > 100*share {
+			c.Beyond = append(c.Beyond, fmt.Sprintf("%s %s changed by %+.1f%%, with too few samples to tell", d.Operation, d.Figure, d.Percent))
+		}
 	}
 	if !slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.Verdict != TooShort }) {
 		c.Beyond = append(c.Beyond, "there are too few samples; use four runs, or four blocks, on each side")

@@ -85,7 +85,7 @@ func (t term) covers(name string) bool {
 
 // Apply compares a report with the objectives, and stores the results in it. It does the same for each stage of a ramp.
 func (slo SLO) Apply(r *report.Report) {
-	r.SLO, r.Capacity = nil, nil
+	r.SLO, r.Capacity, r.RampOperation = nil, nil, ""
 	for _, t := range slo {
 		r.SLO = append(r.SLO, t.evaluate(r))
 	}
@@ -109,10 +109,21 @@ func (slo SLO) Apply(r *report.Report) {
 		if failed = failed || s.Missed != nil; !failed && measured {
 			capacity = s.Rate
 		}
-		if len(ofStages) > 0 {
-			r.Capacity = &capacity
+		if len(ofStages) > 0 && r.Err() == nil {
+			r.Capacity, r.RampOperation = &capacity, ofStages.slowest(r)
 		}
 	}
+}
+
+// slowest returns the operation with the highest p99 among those that have an objective for their latency, or "".
+func (slo SLO) slowest(r *report.Report) (name string) {
+	for _, next := range slices.Sorted(maps.Keys(r.Operations)) {
+		timed := slices.ContainsFunc(slo, func(t term) bool { return t.covers(next) && units(t.figure)["ms"] > 0 })
+		if timed && r.Operations[next].P99 > r.Operations[name].P99 {
+			name = next
+		}
+	}
+	return name
 }
 
 // stageFigures are those that a stage of a ramp has.
@@ -169,6 +180,9 @@ func (t term) harm(r *report.Report) float64 {
 	found := of(r.Harm())
 	if r.Ledger != nil {
 		found += of(r.Ledger.Harm)
+	}
+	if found == 0 && t.figure == "lost" && r.Harm().False404 > 0 && r.Ledger == nil {
+		return math.NaN() // only a verification tells a loss from a false 404
 	}
 	if found == 0 && !readsBack(r) && (t.figure != "false_404" || r.Total().Count == 0) {
 		return math.NaN()

@@ -82,6 +82,8 @@ func EndOf(err error) End {
 	switch status := qsclient.StatusOf(err); {
 	case err == nil:
 		return OK
+	case status == http.StatusNotImplemented:
+		return Refused
 	case status/100 == 4 && status != http.StatusRequestTimeout, errors.As(err, &network) && network.Op == "dial":
 		return Refused
 	}

@@ -28,13 +28,11 @@ type Meter struct {
 	timeline Timeline
 	steps    int // the number of steps in the timeline
 
-	eased                time.Time     // when the load began to end; zero before
-	aside                time.Duration // that the clients spent on other work before then
-	silentFrom, silentTo time.Time     // the latest second or more without a success
-	warmUp               WarmUp
-	stall                time.Duration
-	succeeded            time.Time // of the last request, also in the warm-up
-	stages               []Stage
+	eased         time.Time     // when the load began to end; zero before
+	aside         time.Duration // that the clients spent on other work before then
+	warmUp        WarmUp
+	reads, writes stallWatch
+	stages        []Stage
 }
 
 // openPoint is the point of the current step.
@@ -59,10 +57,10 @@ func NewMeter(operations ...string) *Meter { return Plan{Operations: operations}
 func (p Plan) Start() *Meter {
 	now := time.Now()
 	m := &Meter{
-		began: now.Add(p.WarmUp), plan: p, succeeded: now, stages: newStages(p.Rate), warmUp: WarmUp{Seconds: p.WarmUp.Seconds()},
+		began: now.Add(p.WarmUp), plan: p, stages: newStages(p.Rate), warmUp: WarmUp{Seconds: p.WarmUp.Seconds()},
 		ops: map[string]*Operation{}, open: map[string]*openPoint{}, timeline: Timeline{1, map[string]Line{}},
 	}
-	m.lap.last = m.began
+	m.lap.last, m.reads.succeeded, m.writes.succeeded = m.began, now, now
 	m.point(All)
 	m.point(Writes)
 	for _, name := range p.Operations {
@@ -75,7 +73,7 @@ func (p Plan) Start() *Meter {
 // Began returns when the warm-up ends.
 func (m *Meter) Began() time.Time { return m.began }
 
-// WarmUp counts the requests that were due before the measurement. They count for the verdict, but not for the figures.
+// WarmUp counts the requests that ended before the measurement. They count for the verdict, but not for the figures.
 type WarmUp struct {
 	Seconds float64 `json:"seconds"`
 	Count   int64   `json:"count"`
@@ -116,14 +114,23 @@ func (m *Meter) Record(s Sample) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.advance()
-	m.noteStall(s, now)
+	if s.Writes {
+		m.writes.note(s, now)
+	} else if s.Operation != WholeUpload {
+		m.reads.note(s, now)
+	}
 	if s.Error == "" {
 		o, share := m.op(s.Operation), m.shareUnderLoad(s, now)
 		o.PerSecond, o.BytesPerSec = o.PerSecond+share, o.BytesPerSec+share*float64(s.Bytes) // Report divides them
 	}
-	if m.plan.WarmUp > 0 && s.Due.Before(m.began) {
+	if now.Before(m.began) {
 		m.warmUp.record(s)
 		return
+	}
+	for _, t := range []*time.Time{&s.Due, &s.Began, &s.Sent} {
+		if m.plan.WarmUp > 0 && t.Before(m.began) {
+			*t = m.began // only the wait after the warm-up counts
+		}
 	}
 	m.op(s.Operation).record(s, now)
 	if stage := m.stageAt(s.Arrival); stage != nil {
@@ -155,23 +162,6 @@ func (m *Meter) shareUnderLoad(s Sample, now time.Time) float64 {
 		return 1
 	}
 	return max(0, to.Sub(from).Seconds()) / max(now.Sub(s.Began), 1).Seconds()
-}
-
-// quickBytes is the size below which a request is expected to take no seconds.
-const quickBytes = 16 << 20
-
-// noteStall measures the time in which a request waited, and none succeeded. The one that has waited longest need not be
-// the first to end.
-func (m *Meter) noteStall(s Sample, now time.Time) {
-	if now.Sub(m.succeeded) >= time.Second {
-		m.silentFrom, m.silentTo = m.succeeded, now
-	}
-	if s.Bytes < quickBytes && s.Operation != WholeUpload && !m.silentTo.IsZero() {
-		m.stall = max(m.stall, min(m.silentTo.Sub(s.Began), m.silentTo.Sub(m.silentFrom)))
-	}
-	if s.Error == "" {
-		m.succeeded = now
-	}
 }
 
 // Ease notes that the clients start no more work. What they finish afterwards counts for the rates only in part.
@@ -310,12 +300,13 @@ func (m *Meter) Report() *Report {
 	now := time.Now()
 	r.Seconds, r.LongestGap = max(0, now.Sub(m.began).Seconds()), m.total(now).Gap
 	r.LoadSeconds = max(0, cmp.Or(m.eased, now).Sub(m.began)-m.aside).Seconds()
-	r.WarmUp, r.Stall = m.warmUp, float64(m.stall.Milliseconds())
+	r.WarmUp, r.Stall = m.warmUp, float64(max(m.reads.longest, m.writes.longest).Milliseconds())
 	for name, o := range m.ops {
 		rated := Combine(*o)
 		rated.PerSecond, rated.BytesPerSec = o.PerSecond/cmp.Or(r.LoadSeconds, 1), o.BytesPerSec/cmp.Or(r.LoadSeconds, 1)
 		r.Operations[name] = rated
 	}
 	r.addStages(m.stages)
+	r.rateStages(m.plan.Rate, cmp.Or(m.eased, now).Sub(m.began))
 	return r
 }

@@ -24,10 +24,18 @@ type Stage struct {
 
 func newStages(r mix.Rate) (stages []Stage) {
 	for i := 0; i < rampStages && r.Over > 0 && r.From != r.To; i++ {
-		middle := time.Duration((float64(i) + 0.5) / rampStages * float64(r.Over))
-		stages = append(stages, Stage{Rate: math.Round(r.At(middle)*1e4) / 1e4, Operations: map[string]Operation{}})
+		stages = append(stages, Stage{Operations: map[string]Operation{}})
 	}
 	return stages
+}
+
+// rateStages gives each stage the mean rate of the part of it that has run.
+func (r *Report) rateStages(rate mix.Rate, ran time.Duration) {
+	length := rate.Over / rampStages
+	for i := range r.Ramp {
+		from := time.Duration(i) * length
+		r.Ramp[i].Rate = math.Round(rate.At((from+max(from, min(from+length, ran)))/2)*1e4) / 1e4
+	}
 }
 
 // stageAt returns nil unless the arrival was due during a ramp.
@@ -84,30 +92,32 @@ func (r *Report) RisingStages() (stages []*Stage) {
 func (r *Report) describeCapacity() string {
 	stages := r.RisingStages()
 	switch {
+	case r.Err() != nil:
+		return "unknown, because the run has failed"
 	case r.Capacity == nil:
 		return "unknown; give --slo an objective for latency, errors or failures"
 	case *r.Capacity == 0:
 		return "no rate of the ramp met the objectives"
 	case *r.Capacity == stages[len(stages)-1].Rate:
-		return fmt.Sprintf("at least %.4g/s; the objectives were met up to the end of the ramp", *r.Capacity)
+		return fmt.Sprintf("at least %.4g/s; no offered rate missed an objective for latency, errors or failures", *r.Capacity)
 	}
 	return fmt.Sprintf("%.4g/s is the highest rate that met the objectives", *r.Capacity)
 }
 
 func (r *Report) rampTable() Table {
-	name := r.mainOperation()
+	name := cmp.Or(r.RampOperation, r.mainOperation())
 	t := newTable("Ramp", "offered per s|"+name+"|p50 ms|p99 ms|errors|dropped|objectives missed")
 	for _, s := range r.RisingStages() {
 		o := s.Operations[name]
 		failed, missed := total(s.Operations).ErrorCount(), strings.Join(s.Missed, "\n")
-		t.add("%.4g|%d|%.1f|%.1f|%d|%d|%s", s.Rate, o.Count, o.P50, o.P99, failed, s.Dropped, missed)
+		t.add("%.4g|%d|%s|%s|%d|%d|%s", s.Rate, o.Count, unlessZero("%.1f", o.P50), unlessZero("%.1f", o.P99), failed, s.Dropped, missed)
 	}
 	return t
 }
 
 // latencyByRate plots the latency of the main operation against the offered rate.
 func (r *Report) latencyByRate() []chart.Plot {
-	name, stages := r.mainOperation(), r.RisingStages()
+	name, stages := cmp.Or(r.RampOperation, r.mainOperation()), r.RisingStages()
 	if len(stages) == 0 {
 		return nil
 	}

@@ -35,7 +35,7 @@ type Report struct {
 
 	Operations  map[string]Operation `json:"operations"`
 	LongestGap  float64              `json:"longest_gap_ms"` // the longest time without a success
-	Stall       float64              `json:"stall_ms"`       // the longest such time in which a small request was waiting
+	Stall       float64              `json:"stall_ms"`       // the longest such time for reads or writes, while a small one was waiting
 	Bytes       int64                `json:"bytes"`
 	BytesPerSec float64              `json:"bytes_per_second"`
 	Errors      int64                `json:"errors"` // failed requests, most of which were retried
@@ -48,8 +48,9 @@ type Report struct {
 	ErrorsBeforeDelete int64  `json:"errors_before_delete,omitempty"` // failed requests of those reads
 	Left               string `json:"left,omitempty"`                 // what could not be removed from the store
 
-	Ramp     []Stage  `json:"ramp,omitempty"`
-	Capacity *float64 `json:"capacity_per_second,omitempty"` // the highest rate of the ramp up to which all met the objectives
+	Ramp          []Stage  `json:"ramp,omitempty"`
+	Capacity      *float64 `json:"capacity_per_second,omitempty"` // the highest rate of the ramp up to which all met the objectives
+	RampOperation string   `json:"ramp_operation,omitempty"`      // the slowest that an objective for latency covers
 
 	Ledger *Verification `json:"ledger,omitempty"`
 	Faults []Fault       `json:"faults,omitempty"`

@@ -84,3 +84,17 @@ func TestThePageStandsAloneAndObeysNobody(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsDoNotHideAStallOfWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, began := NewMeter(), time.Now()
+		for range 60 {
+			time.Sleep(100 * time.Millisecond)
+			m.Record(Sample{Operation: "get", Due: time.Now(), Began: time.Now()})
+		}
+		m.Record(Sample{Operation: "put_object", Writes: true, Due: began, Began: began})
+		if r := m.Report(); r.Stall != 6000 || r.Verdict().Grade != Warning {
+			t.Errorf("a stall of %.0f ms: %v", r.Stall, r.Verdict())
+		}
+	})
+}

@@ -68,7 +68,7 @@ func (r *Report) Verdict() Verdict {
 	v.sayIf(succeeded == 0, "No operation succeeded.")
 	v.sayIf(r.Failed > 0, "%s failed permanently.", words.Count(r.Failed, "operation"))
 	v.sayIf(r.Arrivals.Dropped > 0, "%s never started, because all clients were busy.", words.Count(r.Arrivals.Dropped, "operation"))
-	v.sayIf(r.Stall >= longStall, "The store stalled: for %.1f s, requests waited and none succeeded.", r.Stall/1000)
+	v.sayIf(r.Stall >= longStall, "The store stalled: for %.1f s, reads or writes waited and none of them succeeded.", r.Stall/1000)
 	v.sayIf(r.Left != "", "%s", r.Left)
 	v.sayIf(r.failsStrictly(), "--strict allows no failed or dropped request, and the run had %d.", r.Errors+r.Arrivals.Dropped)
 	if v.Grade == Failed {
