@@ -49,10 +49,10 @@ func (p Provisioned) Names(result string) (names []string) {
 	return names
 }
 
-// Provision applies a provisioning document.
 // yamlMemory is the most memory that one byte of a document takes once it is parsed.
 const yamlMemory = 200
 
+// Provision applies a provisioning document.
 var Provision = changes[Provisioning, Provisioned]("POST /v1/provision", metadata.EventSettings, "apply provisioning document").
 	holds(0, yamlMemory)
 

@@ -67,7 +67,7 @@ func (s *store) prepare(r *row) (send func()) {
 		}
 		body = s.encrypted[body]
 	}
-	do := s.request(r, body)
+	do := s.request(r, body) //nolint:bodyclose // the function below closes the response
 	return func() {
 		resp, err := do()
 		if err != nil {

@@ -66,7 +66,7 @@ func (c *client) sweep(ctx context.Context, left *Leftovers, ours func(key strin
 	errUploads := c.removeAll(ctx, left, ours, store.Store.Uploads, abort)
 	errVersions := c.removeAll(ctx, left, ours, store.Store.Versions, store.Store.DeleteVersion)
 	if _, refused := errors.AsType[*refusal](errVersions); refused { // by a store without versions, or for a key with few permissions
-		_ = c.removeAll(ctx, left, ours, listCurrent, deleteCurrent) // the key may not be allowed to list at all
+		_ = c.removeCurrent(ctx, left, ours) // the key may not be allowed to list at all
 		if !c.hasVersions(ctx) {
 			errVersions = nil
 		}
@@ -88,19 +88,22 @@ func (c *client) hasVersions(ctx context.Context) bool {
 	return c.do(ctx, o) == nil && o.note.Versioned
 }
 
-func listCurrent(to store.Store, ctx context.Context, bucket, prefix string, after qsclient.Item) (items qsclient.ItemPage, _ error) {
-	page, err := to.List(ctx, bucket, prefix, after.ID, pageLimit)
-	for _, k := range page.Keys {
-		items.Items = append(items.Items, qsclient.Item{Key: k.Key})
+// removeCurrent removes the current objects, which takes no permission for versions.
+func (c *client) removeCurrent(ctx context.Context, left *Leftovers, ours func(string) bool) error {
+	list := func(to store.Store, ctx context.Context, bucket, prefix string, after qsclient.Item) (items qsclient.ItemPage, _ error) {
+		page, err := to.List(ctx, bucket, prefix, after.ID, pageLimit)
+		for _, k := range page.Keys {
+			items.Items = append(items.Items, qsclient.Item{Key: k.Key})
+		}
+		items.Next.ID = page.Next
+		return items, err
 	}
-	items.Next.ID = page.Next
-	return items, err
+	return c.removeAll(ctx, left, ours, list, func(to store.Store, ctx context.Context, bucket string, it qsclient.Item) error {
+		return to.DeleteObject(ctx, bucket, it.Key)
+	})
 }
 
-func deleteCurrent(to store.Store, ctx context.Context, bucket string, it qsclient.Item) error {
-	return to.DeleteObject(ctx, bucket, it.Key)
-}
-
+// These have the form of the methods of store.Store.
 type (
 	listFunc   func(to store.Store, ctx context.Context, bucket, prefix string, after qsclient.Item) (qsclient.ItemPage, error)
 	removeFunc func(to store.Store, ctx context.Context, bucket string, it qsclient.Item) error
