@@ -421,7 +421,8 @@ func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStat
 	c := feed.consumers[s.Target]
 	entries, err := b.reader().FeedEntries(t.Context(), s.ConsumerID, s.Cursor, 1<<20)
 	retries, err2 := b.reader().Retries(s.ConsumerID, "", 1<<20)
-	noErrors(t, err, err2)
+	whole, err3 := b.reader().WithRules(s.Consumer)
+	noErrors(t, err, err2, err3)
 	if !slices.EqualFunc(entries, feed.entries[c.cursor:], isAsAnnounced) {
 		t.Fatalf("the backlog of %+v is %+v, want %d entries", s.ConsumerID, entries, len(feed.entries)-c.cursor)
 	}
@@ -440,7 +441,7 @@ func (f *feedModel) compareConsumer(t *testing.T, b *bench, s feeds.ConsumerStat
 			want.Failed++
 		}
 	}
-	if s.BacklogEntries != int64(len(entries)) || s.Lost != c.lost || s.Scan.CatchUp != c.catchUp || string(s.Rules) != c.rules ||
+	if s.BacklogEntries != int64(len(entries)) || s.Lost != c.lost || s.Scan.CatchUp != c.catchUp || string(whole.Rules) != c.rules ||
 		len(retries) != len(c.retries) || s.Retries != int64(len(retries)) || s.Failed != want.Failed || !s.Oldest.Equal(want.Oldest) {
 		t.Fatalf("status %+v, want %+v and the oldest change at %s", s, c, want.Oldest)
 	}
