@@ -63,8 +63,7 @@ const settingMemory = 8
 
 // ReserveRules is ReserveListing for a read of the settings that can have 1,000 rules. It does nothing for other requests.
 func ReserveRules(ctx context.Context, r *http.Request, s metadata.Setting, size func() int, body *front.Body, memory *shares.Pool) error {
-	rules := s == metadata.SettingLifecycle || s == metadata.SettingReplication || s == metadata.SettingNotification
-	if !rules || r.Method != http.MethodGet {
+	if s.MaxSize() <= metadata.MaxSettingSize || r.Method != http.MethodGet {
 		return nil
 	}
 	if n := size(); n > freeResponse {

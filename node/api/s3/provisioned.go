@@ -128,7 +128,7 @@ func storedXML(v any) ([]byte, error) {
 	document, err := xml.Marshal(v)
 	limit := metadata.MaxSettingSize
 	if _, ok := v.(lifecycle); ok {
-		limit = metadata.MaxRulesSize
+		limit = metadata.SettingLifecycle.MaxSize()
 	}
 	if len(document) >= limit {
 		return nil, fmt.Errorf("the document has more than %d KiB when stored", limit>>10)
