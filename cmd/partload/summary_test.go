@@ -167,6 +167,9 @@ func TestTotalsEqualWhatTheServerCounted(t *testing.T) {
 		if underLoad := r.Total().PerSecond * r.LoadSeconds; underLoad > float64(requests) || underLoad < 23 || r.Total().Count > 30 {
 			t.Errorf("%.1f of %d requests were made under load", underLoad, requests)
 		}
+		if underLoad := math.Round(r.BytesPerSec * r.LoadSeconds / partSize); underLoad > float64(parts) || underLoad < float64(parts-2) {
+			t.Errorf("the throughput stands for %v parts, but the server got %d", underLoad, parts)
+		}
 	})
 	if strings.Contains(text, "delete_object") != (r.Operations["delete_object"].Count > 0) {
 		t.Errorf("the rows are not those of the operations that ran:\n%s", text)

@@ -20,6 +20,7 @@ type client struct {
 	rng    *rand.Rand
 	meter  *report.Meter
 	only   int      // restricts it to this endpoint, counted from 1; 0 for no restriction
+	quiet  bool     // its caller notes the breaches
 	serial int      // counts the keys that it has created
 	held   []stored // objects kept for a while to be read again
 

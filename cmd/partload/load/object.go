@@ -175,7 +175,7 @@ func (c *client) drop(ctx context.Context, key string) error {
 // loss afterwards. The read is not part of the figures. After an error, the object should stay as it is.
 func (c *client) readBeforeLosing(ctx context.Context, key string, allowed func() ledger.Allowed) error {
 	defer c.meter.Aside(time.Now())
-	reader := &client{Load: c.Load, id: c.id, meter: c.unmeasured}
+	reader := &client{Load: c.Load, id: c.id, meter: c.unmeasured, quiet: true}
 	err := reader.read(ctx, key, content.Range{}, allowed)
 	b, breached := errors.AsType[*breach](err)
 	if err == nil {

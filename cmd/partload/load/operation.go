@@ -220,7 +220,7 @@ func (o *operation) breach(err error, last bool) *breach {
 func (c *client) report(b *breach, o *operation, node int) error {
 	b.Time, b.Operation, b.Endpoint = time.Now(), o.name, c.cfg.Endpoints[node-1]
 	b.RequestID, b.Key, b.UploadID = o.note.RequestID, o.key, o.upload
-	if c.meter != c.unmeasured {
+	if !c.quiet {
 		c.note(b)
 	}
 	return b
