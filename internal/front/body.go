@@ -43,6 +43,8 @@ type Body struct {
 
 	authenticated bool
 	reserved      int64 // bytes that Reserve has obtained and Hold has not used yet
+
+	turn *shares.Lease // held from Reserve until the response is built
 }
 
 // NewBody wraps the body of r. Reading more than limit bytes fails with ErrBodyTooLarge.
@@ -92,11 +94,15 @@ func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.P
 }
 
 // Release returns all of the request's memory to the pool.
-func (b *Body) Release() { b.lease.Release() }
+func (b *Body) Release() {
+	b.turn.Release()
+	b.lease.Release()
+}
 
 // Hold charges n bytes to the request, for data that the request keeps in memory. It first uses any bytes that
 // Reserve has obtained. It takes the rest from the memory pool, and waits if the pool does not have enough.
 func (b *Body) Hold(n int64) error {
+	b.turn.Release() // requests that wait for a turn hold memory
 	covered := min(n, b.reserved)
 	if b.reserved, n = b.reserved-covered, n-covered; n == 0 {
 		return nil
@@ -109,15 +115,20 @@ func (b *Body) Hold(n int64) error {
 
 // Reserve takes n bytes from the memory pool in advance, waiting if necessary. It is for a request that has no
 // body but needs memory to build its response. Hold uses the reserved bytes before it takes more, and Unreserve
-// returns the unused ones.
+// returns the unused ones. Until either is called, the request also has a turn to compute.
 func (b *Body) Reserve(ctx context.Context, memory *shares.Pool, n int64) error {
-	b.lease.Release()
+	b.Release()
 	b.lease, b.reserved = memory.LeaseFor(ctx, shares.Reading), min(n, memory.Total())
-	return b.lease.Queue(ctx, n)
+	if err := b.lease.Queue(ctx, n); err != nil {
+		return err
+	}
+	b.turn = memory.AwaitTurn(ctx)
+	return nil
 }
 
 // Unreserve returns the bytes that Reserve took and Hold has not used.
 func (b *Body) Unreserve() {
+	b.turn.Release()
 	b.lease.Return(b.reserved)
 	b.reserved = 0
 }

@@ -101,6 +101,7 @@ type Pool struct {
 	total   int64
 	timeout atomic.Int64 // see Timeout
 	bulk    *Pool        // the queue of ReserveBulk
+	turns   *Pool        // the queue of AwaitTurn
 
 	mu             sync.Mutex
 	free           int64
@@ -131,7 +132,7 @@ type waiter struct {
 // New returns a Pool of the given size with the default queue timeout.
 func New(total int64) *Pool {
 	p := newPool(total)
-	p.bulk = newPool(total / 4)
+	p.bulk, p.turns = newPool(total/4), newTurns()
 	return p
 }
 

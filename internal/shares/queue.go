@@ -106,6 +106,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 func (p *Pool) CloseQueue() {
 	if p.bulk != nil {
 		p.bulk.CloseQueue()
+		p.turns.CloseQueue()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
