@@ -2,8 +2,11 @@ package datadir
 
 import (
 	"cmp"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -143,4 +146,11 @@ const tokenPrefix = "partstore-"
 func IsToken(text string) bool {
 	secret, ok := strings.CutPrefix(text, tokenPrefix)
 	return ok && len(secret) == len(rand.Text()) && strings.Trim(secret, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
+}
+
+// Digest lets two nodes with the same cluster secret compare the value of a setting without sending it.
+func (s Secrets) Digest(setting, value string) string {
+	mac := hmac.New(sha256.New, []byte(s.ClusterSecret))
+	mac.Write([]byte("partstore setting " + setting + "=" + value))
+	return hex.EncodeToString(mac.Sum(nil))
 }

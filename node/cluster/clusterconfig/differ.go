@@ -12,7 +12,7 @@ import (
 
 // Differences returns the settings for which the members would answer clients differently.
 func (s *Service) Differences(members []Member) admin.SettingDifferences {
-	return differences(members, s.current().Values, s.registry.Knows(metadata.Version11))
+	return append(s.rootKeyDifferences(members), differences(members, s.current().Values, s.registry.Knows(metadata.Version11))...)
 }
 
 func differences(members []Member, cluster map[string]string, upgraded bool) (all admin.SettingDifferences) {

@@ -14,6 +14,8 @@ type Profile struct {
 	Own  map[string]OwnValue `json:"own,omitempty"`  // the explicit values, and the defaults that are not the usual ones
 	File string              `json:"file,omitempty"` // the settings file
 	Unit string              `json:"unit,omitempty"` // the systemd service
+
+	RootKey map[string]string `json:"root_key,omitempty"` // a digest of each of its two settings
 }
 
 // OwnValue is a value with its source.
@@ -32,7 +34,7 @@ type Member struct {
 
 // Profile returns that of this node.
 func (s *Service) Profile() Profile {
-	p := Profile{Own: map[string]OwnValue{}, File: s.cfg.SettingsFile, Unit: s.cfg.Installation.Unit}
+	p := Profile{Own: map[string]OwnValue{}, File: s.cfg.SettingsFile, Unit: s.cfg.Installation.Unit, RootKey: s.cfg.RootKey}
 	own, _ := s.live.With(nil) // only cluster values cause errors
 	for _, setting := range clustersettings.All() {
 		if value := setting.Show(own); value != defaultOf(setting) {

@@ -29,6 +29,7 @@ type Config struct {
 
 	SettingsFile string
 	Installation admin.Installation
+	RootKey      map[string]string // see Profile
 
 	// PlainReplication lists the replication to targets without HTTPS.
 	PlainReplication func(context.Context) ([]metadata.Consumer, error)

@@ -1,9 +1,6 @@
 package membership
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -23,9 +20,7 @@ type secretDigest struct {
 // digestSecrets returns the digests of the root key and of each key-encryption key.
 func digestSecrets(s datadir.Secrets) (digests []secretDigest) {
 	add := func(setting, value string) {
-		mac := hmac.New(sha256.New, []byte(s.ClusterSecret))
-		mac.Write([]byte("partstore setting " + setting + "=" + value))
-		digests = append(digests, secretDigest{setting, hex.EncodeToString(mac.Sum(nil))})
+		digests = append(digests, secretDigest{setting, s.Digest(setting, value)})
 	}
 	add("access_key_id", s.AccessKeyID)
 	add("secret_access_key", s.SecretAccessKey)
