@@ -8,4 +8,5 @@ type Contact string
 const (
 	ContactStopped Contact = "stopped" // it announced its stop, or its machine refuses connections
 	ContactRunning Contact = "running" // it responds to calls
+	ContactEmptied Contact = "emptied" // a node with its name runs on an empty data directory, and waits to join
 )

@@ -13,4 +13,6 @@ type Evidence struct {
 	GCGrace  string // the value of gc_grace
 	// FormerAddress is set while the node announces another gossip address than this one, which was the last to work.
 	FormerAddress string
+	// OtherSecret has the peer addresses at which a missing node is expected, but a node with another cluster secret responds.
+	OtherSecret []string
 }

@@ -117,7 +117,7 @@ func (s *scene) replacedAfterBackup() {
 }
 
 func TestAdviceFitsTheState(t *testing.T) {
-	unit := admin.Installation{Unit: "partstore"}
+	unit, pod := admin.Installation{Unit: "partstore"}, admin.Installation{Container: true, Kubernetes: true}
 	for name, tc := range map[string]struct {
 		fault              func(*scene)
 		cause, want, never string
@@ -156,6 +156,18 @@ func TestAdviceFitsTheState(t *testing.T) {
 		"packaged": {
 			func(s *scene) { s.missing(); s.drive.DirEmpty = true; s.Evidence.Installation = unit },
 			"n3: /mnt/d is empty", "partd replace-drive /mnt/d --old n3:/mnt/d", "--with",
+		},
+		"dead machine": {func(s *scene) { s.stopped(pod); s.node.Contact = "" }, "n3 is down", "Replace a dead machine", "replicas"},
+		"new volume": {
+			func(s *scene) { s.stopped(pod); s.node.Contact, s.DataDir = admin.ContactEmptied, "/data" },
+			"n3 is running with an empty volume", "partd replace-drive /data --yes", "is down",
+		},
+		"other secret": {
+			func(s *scene) {
+				s.stopped(unit)
+				s.node.Contact, s.node.LastAddress, s.Evidence.OtherSecret = "", "n3:7071", []string{"n3:7071"}
+			},
+			" has another cluster_secret", "give all nodes the new one", "network",
 		},
 		"data disk": {func(s *scene) { s.stopped(unit) }, "n3 is down", "partd replace-drive", "--with"},
 	} {

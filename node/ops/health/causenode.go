@@ -104,6 +104,12 @@ func (s causeSearch) describeOffline(c *admin.Cause, n admin.Node) {
 		c.Summary += ", and its drives are marked dead"
 		start.Text = "unless you have removed it from the cluster, " + start.Text
 		c.Steps = []admin.Remedy{start}
+	case n.Contact == admin.ContactEmptied:
+		s.describeEmptied(c, n)
+		return
+	case slices.Contains(s.Evidence.OtherSecret, n.LastAddress):
+		c.Summary = n.Name + " cannot be reached, because the node at its address has another cluster_secret"
+		return
 	case n.Contact == admin.ContactRunning:
 		c.Summary = n.Name + " is running, but is cut off from the cluster's gossip"
 		c.Steps = []admin.Remedy{checkNetwork("", n.Name)}
@@ -123,7 +129,8 @@ func (s causeSearch) describeOffline(c *admin.Cause, n admin.Node) {
 	default:
 		c.Summary += " or cut off"
 		start.Text = "if it is not running, " + start.Text
-		c.Steps = []admin.Remedy{checkNetwork("if it is running, ", n.Name), start}
+		sameSecret := when(len(s.Evidence.OtherSecret) > 0, " with the same cluster_secret")
+		c.Steps = []admin.Remedy{checkNetwork("if it is running"+sameSecret+", ", n.Name), start}
 	}
 	if packaged(s.in) && len(c.Steps) > 0 && n.Contact != admin.ContactRunning && n.MaintenanceUntil.IsZero() {
 		c.Steps = append(c.Steps, admin.Remedy{Text: "if the disk of its data directory has failed, " + swapDisk})
@@ -131,15 +138,34 @@ func (s causeSearch) describeOffline(c *admin.Cause, n admin.Node) {
 	s.adviseOnLoss(c, n)
 }
 
+// describeEmptied describes a pod that has got an empty volume for its data directory.
+func (s causeSearch) describeEmptied(c *admin.Cause, n admin.Node) {
+	c.Summary = n.Name + " is running with an empty volume at " + s.DataDir + ", and has not rejoined yet"
+	if s.Leader == nil || isUnreadable(s.Status) {
+		c.Steps = []admin.Remedy{{Text: "if its previous volume still exists, give it back to the pod"}}
+		s.adviseOnLoss(c, n)
+		return
+	}
+	c.Steps = []admin.Remedy{{
+		Text:     "if its previous volume is lost, start the rebuild now instead of after out_grace",
+		Commands: commands(append(kubectl(s.in, "exec", n.Name)[0], "--", "partd", "replace-drive", s.DataDir, "--yes")...),
+	}}
+}
+
 // adviseOnLoss adds what the cluster needs if an offline node does not come back.
 func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 	ifLost := when(len(c.Steps) > 0, "if it is lost permanently, ")
+	replace := howToReplaceNode(s.in, ifLost)
 	switch {
 	case n.Retired():
 		c.Summary += "; the other nodes have all its data"
 		if n.Role.Votes() || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 { // else a node may have been added
 			c.Findings = []string{admin.ReasonVote, admin.ReasonNarrowed}
-			c.Steps = append(c.Steps, howToAddNode(s.in, ifLost))
+			c.Steps = append(c.Steps, replace)
+			return
+		}
+		if s.in.Kubernetes { // only the last pod can be removed, so it is replaced too
+			c.Steps = append(c.Steps, replace)
 			return
 		}
 		remove := commands("partctl", "node", "decommission", toRemove(s.Status, n.Ref()))
@@ -152,8 +178,10 @@ func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 	case slices.ContainsFunc(n.Stores, func(d admin.Store) bool { return s.Evidence.Stuck[d.ID] }):
 		c.Summary += noTarget
 		c.Findings = slices.Concat(c.Findings, outageCodes, []string{admin.ReasonWaiting})
-		c.Steps = append(c.Steps, howToAddNode(s.in, ifLost))
+		c.Steps = append(c.Steps, replace)
+	case s.in.Kubernetes && n.Contact != admin.ContactRunning: // Kubernetes never moves the pod by itself
+		c.Steps = append(c.Steps, replace)
 	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < min(s.Quorum().Size(), 3) || s.Alone):
-		c.IfLost = append(c.IfLost, howToAddNode(s.in, ifLost))
+		c.IfLost = append(c.IfLost, replace)
 	}
 }

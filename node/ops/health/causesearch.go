@@ -80,7 +80,11 @@ func (s causeSearch) faults() []admin.Cause {
 		nodes = append(nodes, s.nodeCause(n)...)
 		drives = append(drives, s.driveCauses(n)...)
 	}
-	causes := slices.Concat(s.newAddress(), s.isolation(), nodes, drives, s.fullDrives())
+	causes := s.otherSecret()
+	if causes == nil {
+		causes = append(s.newAddress(), s.isolation()...)
+	}
+	causes = slices.Concat(causes, nodes, drives, s.fullDrives())
 	causes = append(causes, s.rebuildCause(causes)...)
 	if codes := unexplained(causes, outageCodes); slices.ContainsFunc(codes, s.has) {
 		causes = append(causes, admin.Cause{

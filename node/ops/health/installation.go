@@ -98,6 +98,14 @@ func howToAddNode(in admin.Installation, why string) admin.Remedy {
 	return admin.Remedy{Text: why + "add a node", Commands: inviteNode(nil)}
 }
 
+// howToReplaceNode says how to replace an offline node. `why` begins the sentence.
+func howToReplaceNode(in admin.Installation, why string) admin.Remedy {
+	if in.Kubernetes {
+		return admin.Remedy{Text: `if its machine is lost permanently, follow "Replace a dead machine" in docs/guides/kubernetes.md`}
+	}
+	return howToAddNode(in, why)
+}
+
 // howToRecreateDataDrive says how to get an empty drive inside a data directory, which a running node cannot do.
 func howToRecreateDataDrive(in admin.Installation, node, dataDir string) admin.Remedy {
 	const ifLost = "if its files are lost, "

@@ -26,8 +26,11 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	counted.Go(func() { cl.open.Member.CheckRemoved(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
 	nodes := cl.nodesIn(ctx, topology)
+	otherSecret := cl.withOtherSecret(ctx, nodes)
 	counted.Wait()
-	return cl.status(ctx, topology, nodes, pending), nil
+	s := cl.status(ctx, topology, nodes, pending)
+	s.Evidence.OtherSecret = otherSecret
+	return s, nil
 }
 
 // status builds the cluster's status from the descriptions of the nodes and from this node's own state. A topology

@@ -51,7 +51,7 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 			node.Addresses = admin.Addresses{Client: member.ClientAddr(), Peer: member.PeerAddr(), Admin: member.AdminAddr()}
 			cl.askStatus(ctx, &node)
 		} else if !node.Retired() {
-			node.Contact = cl.contact(ctx, m.ID)
+			node.Contact = cl.contactOrNamesake(ctx, m)
 		}
 		cl.addHardware(&node)
 		return node

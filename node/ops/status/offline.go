@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
+	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
+	"github.com/partstore/partstore/node/peer/gossip"
 )
 
 // lastSeenPeers is the maximum number of other nodes that LastSeen asks.
@@ -65,6 +69,48 @@ func Locate(node *admin.Node, last datadir.Peer) {
 func (cl *Cluster) Responds(ctx context.Context, id layout.NodeID) bool {
 	return cl.contact(ctx, id) == admin.ContactRunning
 }
+
+// contactOrNamesake is like contact, but also notices a node that has lost its identity with its data directory.
+func (cl *Cluster) contactOrNamesake(ctx context.Context, m metadata.Member) admin.Contact {
+	contact := cl.contact(ctx, m.ID)
+	isNamesake := func(other gossip.Member) bool { return other.Name == m.Name && other.ID != m.ID && !other.Formed }
+	if cl.cfg.Installation.Kubernetes && contact != admin.ContactRunning && slices.ContainsFunc(cl.cfg.Calls.Gossip.Members(), isNamesake) {
+		return admin.ContactEmptied // only a pod's name is certain to be unique
+	}
+	return contact
+}
+
+// withOtherSecret returns admin.Evidence.OtherSecret. It tries the last addresses of the silent nodes, and the seeds, because
+// a pod gets a new address when it restarts.
+func (cl *Cluster) withOtherSecret(ctx context.Context, nodes []admin.Node) []string {
+	var addrs []string
+	for _, n := range nodes {
+		if !n.Alive && !n.Retired() && n.Contact != admin.ContactRunning {
+			addrs = append(addrs, n.LastAddress)
+		}
+	}
+	if len(addrs) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout/3)
+	defer cancel()
+	refusing := func(addrs []string) []string {
+		return fanout.Map(addrs, func(addr string) string {
+			if _, err := cl.cfg.Calls.Peers.CallAddr(ctx, addr, calls.Serves, nil); !errors.Is(err, peer.ErrUnauthorized) {
+				return ""
+			}
+			return addr
+		})
+	}
+	var seeds []string
+	var asked sync.WaitGroup
+	asked.Go(func() { seeds = refusing(cl.cfg.Calls.Gossip.MissingSeedPeers(ctx)) })
+	addrs = refusing(slices.DeleteFunc(addrs, isEmpty))
+	asked.Wait()
+	return slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(append(addrs, seeds...), isEmpty))))
+}
+
+func isEmpty(s string) bool { return s == "" }
 
 // contact calls a node that gossip does not show as alive, to tell a stopped node from one that is cut off. Most such
 // nodes never respond, so it waits less than for others.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -62,6 +63,29 @@ func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missi
 	return missing, errors.Join(unknown...)
 }
 
+// MissingSeedPeers returns peer addresses for some of the seeds that are not live members. It assumes that they use the same
+// ports as this node, and leaves out those with another gossip port.
+func (c *Cluster) MissingSeedPeers(ctx context.Context) (peers []string) {
+	self, _ := c.Member(c.id)
+	seeds, _ := c.missingSeeds(ctx, c.liveAddrs()) // keepJoined logs a name that does not resolve
+	for _, seed := range seeds {
+		if addr, err := netip.ParseAddrPort(seed); err == nil && int(addr.Port()) == c.port {
+			peers = append(peers, hostport(addr.Addr().String(), self.PeerPort))
+		}
+	}
+	return peers
+}
+
+func (c *Cluster) liveAddrs() map[string]bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	live := make(map[string]bool, len(c.addrs))
+	for _, addr := range c.addrs {
+		live[addr] = true
+	}
+	return live
+}
+
 // missingKnown is the missingFunc for the stored addresses of members. It returns a random sample of them.
 func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]string, error) {
 	missing := slices.DeleteFunc(c.knownAddrs(), func(addr string) bool { return skip[addr] })
@@ -100,13 +124,9 @@ func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error
 	if list == nil || c.ended.Load() {
 		return nil
 	}
-	skip := make(map[string]bool)
+	var skip map[string]bool
 	if !all {
-		c.mu.Lock()
-		for _, addr := range c.addrs {
-			skip[addr] = true
-		}
-		c.mu.Unlock()
+		skip = c.liveAddrs()
 	}
 	addrs, unknown := missing(ctx, skip)
 	if c.list.Load() != list {
