@@ -58,6 +58,9 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("drives", c.driveManager.Run)
 	if c.backups != nil {
 		w.spawn("backups", c.backups.Run)
+		w.spawn("backup for an upgrade", func(ctx context.Context) error {
+			return c.backups.KeepWhileHeld(ctx, func() bool { return c.dir.Identity().Held })
+		})
 	}
 	w.spawn("backup copies", func(ctx context.Context) error {
 		return c.driveManager.KeepBackupCopies(ctx, c.backups, c.cfg.SealingKeys)

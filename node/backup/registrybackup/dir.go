@@ -33,7 +33,7 @@ const (
 	bufferSize = 256 << 10
 )
 
-var ownFile = regexp.MustCompile(`^registry-.+-(\d{8}T\d{6}Z\.backup|partial)$`)
+var ownFile = regexp.MustCompile(`^(` + heldPrefix + `)?registry-.+-(\d{8}T\d{6}Z\.backup|partial)$`)
 
 // IsOwnFile reports whether a Schedule of any node may create a file of this name.
 func IsOwnFile(name string) bool { return ownFile.MatchString(name) }

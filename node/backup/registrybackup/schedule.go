@@ -160,13 +160,9 @@ func (s *Schedule) backUp(ctx context.Context, maxAge tunable.Duration) error {
 		s.began, s.fault = now, nil
 		return errNotNeeded
 	}
-	shared := s.cfg.Shared
-	if s.cfg.Check != nil {
-		used, err := s.cfg.Check()
-		if err != nil {
-			return err
-		}
-		shared = shared || used
+	shared, err := s.isShared()
+	if err != nil {
+		return err
 	}
 	made, err := s.list(now)
 	if err != nil {
@@ -193,6 +189,15 @@ func (s *Schedule) backUp(ctx context.Context, maxAge tunable.Duration) error {
 		return err
 	}
 	return s.prune(made, min(keep, s.fitting(made)))
+}
+
+// isShared reports whether the directory is on a drive that holds data. It fails if that drive is not mounted.
+func (s *Schedule) isShared() (bool, error) {
+	if s.cfg.Check == nil {
+		return s.cfg.Shared, nil
+	}
+	used, err := s.cfg.Check()
+	return s.cfg.Shared || used, err
 }
 
 // isDue reports whether the newest backup is at least maxAge old. It confirms maxAge, because a new backup replaces an old one.
