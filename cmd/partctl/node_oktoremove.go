@@ -14,7 +14,7 @@ import (
 )
 
 func newNodeOKToRemove(e *env) *cobra.Command {
-	return &cobra.Command{
+	return e.ifFormed(&cobra.Command{
 		Use:   "ok-to-remove NODE...",
 		Short: "Check whether the machines of nodes can be deleted",
 		Long: `Check that the given nodes (names or IDs) are drained and decommissioned, so that
@@ -25,7 +25,7 @@ A name that the cluster does not know passes, because a pod may never have joine
 		Example: "  partctl node ok-to-remove partstore-5 partstore-6",
 		Args:    atLeast(1, "NODE..."),
 		RunE:    e.runs(e.okToRemove),
-	}
+	})
 }
 
 // removalVerdict is the result of "node ok-to-remove".

@@ -4,15 +4,17 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
 func newUpgrade(e *env) *cobra.Command {
-	var hold, release, yes bool
+	var hold, release, yes, ifOther bool
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Check a rolling upgrade, or keep a downgrade possible",
@@ -22,7 +24,10 @@ enables its features. Older releases then refuse to open its data directories.
 
 To keep a downgrade possible, run "partctl upgrade --hold" before you upgrade
 any node. No node then raises its minimum version until you run "partctl upgrade
---release". A hold cannot lower a version that has already risen.`,
+--release". A hold cannot lower a version that has already risen.
+
+Until then, each node keeps a registry backup from the start of the hold, among
+its automatic backups. Its name begins with "before-upgrade-".`,
 		Example: `  partctl upgrade status
   partctl upgrade --hold
   partctl upgrade --release`,
@@ -31,14 +36,16 @@ any node. No node then raises its minimum version until you run "partctl upgrade
 			switch {
 			case hold && release:
 				return fmt.Errorf("%w: --hold and --release cannot be used together", errUsage)
+			case !hold && (ifOther || cmd.Flags().Changed("if-formed")):
+				return fmt.Errorf("%w: --if-formed and --if-other-release need --hold", errUsage)
 			case hold:
-				return e.holdUpgrade(true, "The cluster keeps its version until you run \"partctl upgrade --release\".")(cmd, args)
+				return e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.holdUpgrade(ctx, c, ifOther) })(cmd, args)
 			case release:
 				const will = "This ends the hold. Once all nodes run the new release, you can no longer downgrade."
 				if err := e.askFirst(cmd.Context(), yes, will); err != nil {
 					return err
 				}
-				return e.holdUpgrade(false, "The cluster moves to the next version once all nodes support it.")(cmd, args)
+				return e.runs(e.releaseUpgrade)(cmd, args)
 			}
 			return cmd.Help()
 		},
@@ -46,29 +53,41 @@ any node. No node then raises its minimum version until you run "partctl upgrade
 	cmd.Flags().BoolVar(&hold, "hold", false, "keep the cluster version, so that nodes can be downgraded")
 	cmd.Flags().BoolVar(&release, "release", false, "end the hold and let the cluster version advance")
 	cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
+	cmd.Flags().BoolVar(&ifOther, "if-other-release", false, "with --hold, do nothing if all nodes run the release of this partctl")
 	cmd.AddCommand(newUpgradeStatus(e))
-	return cmd
+	return e.ifFormed(cmd)
 }
 
-func (e *env) holdUpgrade(hold bool, text string) func(*cobra.Command, []string) error {
-	return e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
-		if err := c.HoldUpgrade(ctx, hold); err != nil {
-			return err
-		}
-		if !hold {
-			return e.printDone("upgrade", text)
-		}
+func (e *env) releaseUpgrade(ctx context.Context, c *admin.Client, _ []string) error {
+	if err := c.HoldUpgrade(ctx, false); err != nil {
+		return err
+	}
+	return e.printDone("upgrade", "The cluster moves to the next version once all nodes support it.")
+}
+
+func (e *env) holdUpgrade(ctx context.Context, c *admin.Client, ifOtherRelease bool) error {
+	if ifOtherRelease {
 		u, err := c.Upgrade(ctx)
 		if err != nil {
-			return fmt.Errorf(`the hold is set, but its version is unknown; run "partctl upgrade status": %w`, err)
+			return err
 		}
-		result := heldVersion{done{"upgrade", true}, u.Version, lateHoldWarning(u)}
-		return e.print(result, func(w io.Writer) {
-			if result.Warning != "" {
-				fmt.Fprintln(w, result.Warning)
-			}
-			fmt.Fprintln(w, text)
-		})
+		if !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return m.Program != "" && m.Program != version.String() }) {
+			return e.printDone("upgrade", "All nodes that respond run this release, so nothing was done (--if-other-release).")
+		}
+	}
+	if err := c.HoldUpgrade(ctx, true); err != nil {
+		return err
+	}
+	u, err := c.Upgrade(ctx)
+	if err != nil {
+		return fmt.Errorf(`the hold is set, but its version is unknown; run "partctl upgrade status": %w`, err)
+	}
+	result := heldVersion{done{"upgrade", true}, u.Version, lateHoldWarning(u)}
+	return e.print(result, func(w io.Writer) {
+		if result.Warning != "" {
+			fmt.Fprintln(w, result.Warning)
+		}
+		fmt.Fprintln(w, `The cluster keeps its version until you run "partctl upgrade --release".`)
 	})
 }
 

@@ -67,7 +67,7 @@ keeps retrying while the node is unreachable.`,
 			return waits, err
 		})
 	})
-	return cmd
+	return e.ifFormed(cmd)
 }
 
 // waited is the answer to "wait".

@@ -115,7 +115,9 @@ func StatusOf(err error) (status int, code string) {
 type Error struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
-	status  int
+	// Unformed is set by a starting node that does not belong to a cluster yet.
+	Unformed bool `json:"unformed,omitempty"`
+	status   int
 }
 
 func (e *Error) Error() string {

@@ -9,6 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
@@ -47,7 +48,10 @@ func (a *Agent) WhyStarting() error {
 	}
 	a.formation.mu.Lock()
 	defer a.formation.mu.Unlock()
-	if w := a.formation.waiting; w.cause != nil && (!a.formation.id.Formed || w.space) {
+	switch w := a.formation.waiting; {
+	case w.cause != nil && !a.formation.id.Formed:
+		return admin.UnformedError{Err: fmt.Errorf("%w: %w", calls.ErrStarting, w.cause)}
+	case w.cause != nil && w.space:
 		return fmt.Errorf("%w: %w", calls.ErrStarting, w.cause)
 	}
 	if a.Opening.Load() {

@@ -164,7 +164,7 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) 
 			message += ": " + waits
 		}
 	}
-	writeJSON(w, status, &admin.Error{Code: code, Message: message})
+	writeJSON(w, status, &admin.Error{Code: code, Message: message, Unformed: errors.As(err, new(admin.UnformedError))})
 }
 
 // writeJSON responds with v. It ignores a client that has disconnected.
