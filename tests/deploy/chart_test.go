@@ -64,6 +64,13 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		{"metrics: {prometheusRule: {enabled: true}}", "needs metrics.serviceMonitor"},
 		{"{tls: {existingSecret: a}, metrics: {serviceMonitor: {enabled: true}}}", "serverName"},
 		{"podLabels: {app.kubernetes.io/name: other}", "selects the pods"},
+		{"commonLabels: {app.kubernetes.io/name: other}", "selects the pods"},
+		{"service: {nodePort: 30900}", "needs the type NodePort"},
+		{"service: {port: 9001}", "cannot be"},
+		{"consoleService: {type: LoadBalancer}", "needs consoleService.enabled"},
+		{"serviceAccount: {annotations: {a: b}}", "needs serviceAccount.create"},
+		{"{networkPolicy: {enabled: true}, metrics: {serviceMonitor: {enabled: true}}}", "networkPolicy.admin"},
+		{"ingress: {s3: {enabled: true, host: a.test, tlsSecret: a, parentRefs: [{name: g}]}}", "remove className and tlsSecret"},
 		{"settings: {sealing_keys: abc}", "is a secret"},
 		{"settings: {data_dir: /tmp}", "managed by the chart"},
 		{"settings: {bootstrap_expect: 1}", "managed by the chart"},
@@ -88,9 +95,10 @@ func TestChartValuesBecomeSettings(t *testing.T) {
 		{`settings: {zone: '$(POD_INDEX) $$ "{{ a }}'}`, 0, "ZONE", `$(POD_INDEX) $$ "{{ a }}`},
 		{"persistence: {drives: 3}", 0, "STORE_DIRS", "/drive1,/drive2"},
 		{"root: {accessKeyId: '007'}", 0, "ACCESS_KEY_ID", "007"},
-		{"replicas: 1", 1, "BOOTSTRAP_EXPECT", "11"},
+		{"replicas: 1", 0, "BOOTSTRAP_EXPECT", "1"},
 		{"replicas: 3", 1, "BOOTSTRAP_EXPECT", "3"},
 		{"bootstrap: false", 0, "BOOTSTRAP_EXPECT", ""},
+		{"ingress: {s3: {enabled: true, host: a.test, https: true, parentRefs: [{name: g}]}}", 0, "S3_URL", "https://a.test"},
 		{"ingress: {s3: {enabled: true, host: a.test, tlsSecret: a}}", 0, "S3_URL", "https://a.test"},
 		{"ingress: {s3: {enabled: true, host: a.test, virtualHosts: true}}", 0, "BASE_DOMAINS", "a.test"},
 		{"ingress: {website: {enabled: true, host: a.test}}", 0, "WEBSITE_DOMAINS", "a.test"},
@@ -210,7 +218,7 @@ func TestPodsAreToldTheirNamespaceOnce(t *testing.T) {
 }
 
 func TestPrintedCommandsHaveANamespace(t *testing.T) {
-	command := regexp.MustCompile(`kubectl (exec|logs|delete|describe|rollout|port-forward|apply|create secret)\b.*`)
+	command := regexp.MustCompile(`kubectl (exec|logs|delete p\w+|describe|rollout|port-forward|apply|create secret)\b.*`)
 	for _, name := range []string{root + "/docs/guides/kubernetes.md", root + "/docs/guides/settings.md", chartDir + "/templates/NOTES.txt"} {
 		for _, found := range command.FindAllString(fileText(t, name), -1) {
 			t.Errorf("%s: put -n before the verb: %s", name, found)

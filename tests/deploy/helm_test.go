@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -80,7 +81,12 @@ func rendered(t *testing.T, values ...string) *manifests {
 // manifests holds the resources of one release. Those that it lacks are zero.
 type manifests struct {
 	nodes          apps.StatefulSet
-	check          batch.Job
+	check, hold    batch.Job
+	bootstrap      core.ConfigMap
+	consoleService core.Service
+	account        core.ServiceAccount
+	network        networking.NetworkPolicy
+	routes         [2]customResource[routeSpec] // of S3 and the console
 	backup, expect batch.CronJob
 	peers, clients core.Service
 	budget         policy.PodDisruptionBudget
@@ -111,6 +117,19 @@ type monitorSpec struct {
 	} `json:"endpoints"`
 }
 
+type routeSpec struct {
+	ParentRefs []map[string]string `json:"parentRefs"`
+	Hostnames  []string            `json:"hostnames"`
+	Rules      []struct {
+		Matches     any `json:"matches"`
+		Timeouts    any `json:"timeouts"`
+		BackendRefs []struct {
+			Name string `json:"name"`
+			Port int    `json:"port"`
+		} `json:"backendRefs"`
+	} `json:"rules"`
+}
+
 type ruleFile struct {
 	Groups []struct {
 		Name  string           `json:"name"`
@@ -137,31 +156,31 @@ func decode(text string) (*manifests, error) {
 
 // field returns a pointer to the field for a resource, or nil.
 func (m *manifests) field(header meta.PartialObjectMetadata) any {
-	service, ingress := &m.clients, &m.s3
-	if strings.HasSuffix(header.Name, "-peers") {
-		service = &m.peers
+	kind := header.APIVersion + " " + header.Kind
+	suffix := header.Name[strings.LastIndex(header.Name, "-")+1:]
+	fields := map[string]any{
+		"apps/v1 StatefulSet":                            &m.nodes,
+		"batch/v1 Job check":                             &m.check,
+		"batch/v1 Job hold":                              &m.hold,
+		"batch/v1 CronJob backup":                        &m.backup,
+		"batch/v1 CronJob expect":                        &m.expect,
+		"v1 Service":                                     &m.clients,
+		"v1 Service peers":                               &m.peers,
+		"v1 Service console":                             &m.consoleService,
+		"v1 ServiceAccount":                              &m.account,
+		"v1 ConfigMap provisioning":                      &m.provisioning,
+		"v1 ConfigMap bootstrap":                         &m.bootstrap,
+		"policy/v1 PodDisruptionBudget":                  &m.budget,
+		"networking.k8s.io/v1 Ingress s3":                &m.s3,
+		"networking.k8s.io/v1 Ingress console":           &m.console,
+		"networking.k8s.io/v1 Ingress website":           &m.website,
+		"networking.k8s.io/v1 NetworkPolicy":             &m.network,
+		"gateway.networking.k8s.io/v1 HTTPRoute s3":      &m.routes[0],
+		"gateway.networking.k8s.io/v1 HTTPRoute console": &m.routes[1],
+		"monitoring.coreos.com/v1 ServiceMonitor":        &m.monitor,
+		"monitoring.coreos.com/v1 PrometheusRule":        &m.alerts,
 	}
-	if strings.HasSuffix(header.Name, "-console") {
-		ingress = &m.console
-	}
-	if strings.HasSuffix(header.Name, "-website") {
-		ingress = &m.website
-	}
-	cronJob := &m.backup
-	if strings.HasSuffix(header.Name, "-expect") {
-		cronJob = &m.expect
-	}
-	return map[string]any{
-		"apps/v1 StatefulSet":                     &m.nodes,
-		"batch/v1 Job":                            &m.check,
-		"batch/v1 CronJob":                        cronJob,
-		"v1 Service":                              service,
-		"v1 ConfigMap":                            &m.provisioning,
-		"policy/v1 PodDisruptionBudget":           &m.budget,
-		"networking.k8s.io/v1 Ingress":            ingress,
-		"monitoring.coreos.com/v1 ServiceMonitor": &m.monitor,
-		"monitoring.coreos.com/v1 PrometheusRule": &m.alerts,
-	}[header.APIVersion+" "+header.Kind]
+	return cmp.Or(fields[kind+" "+suffix], fields[kind])
 }
 
 func (m *manifests) pod() core.PodSpec     { return m.nodes.Spec.Template.Spec }

@@ -29,6 +29,8 @@ func (m *manifests) environment(t *testing.T, index int, ip, secrets string) map
 		switch from := v.ValueFrom; {
 		case from == nil:
 			all[v.Name] = strings.NewReplacer(expansions...).Replace(v.Value)
+		case from.ConfigMapKeyRef != nil && from.ConfigMapKeyRef.Name == m.bootstrap.Name:
+			all[v.Name] = m.bootstrap.Data[from.ConfigMapKeyRef.Key]
 		case from.SecretKeyRef != nil:
 			all[v.Name] = fileText(t, filepath.Join(secrets, from.SecretKeyRef.Name, from.SecretKeyRef.Key))
 		default:

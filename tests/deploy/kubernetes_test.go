@@ -59,6 +59,7 @@ func TestTheManifestAppliesOverTheReleasedOne(t *testing.T) {
 		m.peers.Spec.Ports = slices.DeleteFunc(m.peers.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 7072 })
 		settings := m.environment(t, 0, "127.0.0.1", "")
 		delete(settings, "POD_NAMESPACE")
+		delete(settings, "STATEFULSET_POD_INDEX")
 		return []any{
 			set, m.nodes.Name, m.nodes.Namespace, m.pod().Volumes, m.partd().VolumeMounts, m.pod().SecurityContext,
 			m.peers.Name, m.peers.Spec, m.clients.Name, m.clients.Spec.Ports, m.budget.Name, m.budget.Spec,
@@ -75,7 +76,7 @@ func TestTheManifestAppliesOverTheReleasedOne(t *testing.T) {
 
 func TestAMistakeInTheManifestsIsFound(t *testing.T) {
 	text := fileText(t, manifestFile)
-	for right, wrong := range map[string]string{"clusterIP:": "clusterIp:", `value: "6"`: "value: 6", "policy/v1": "policy/v2"} {
+	for right, wrong := range map[string]string{"clusterIP:": "clusterIp:", `expect: "6"`: "expect: 6", "policy/v1": "policy/v2"} {
 		if _, err := decode(strings.Replace(text, right, wrong, 1)); err == nil {
 			t.Errorf("%q is accepted in place of %q", wrong, right)
 		}

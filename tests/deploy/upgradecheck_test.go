@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -47,15 +48,78 @@ func (c installed) Get(_ context.Context, name string, _ meta.GetOptions, _ ...s
 	return &unstructured.Unstructured{Object: object}, err
 }
 
-// upgradeCheck returns the Job that runs before an upgrade from a release to new values.
-func upgradeCheck(t *testing.T, from *manifests, values ...string) batch.Job {
+func renderUpgrade(t *testing.T, from apps.StatefulSet, values ...string) (*manifests, error) {
 	t.Helper()
 	release := common.ReleaseOptions{Name: "media", Namespace: "storage", IsUpgrade: true}
-	text, err := renderChart(release, mergeValues(t, values...), installed{set: from.nodes})
+	text, err := renderChart(release, mergeValues(t, values...), installed{set: from})
+	if err != nil {
+		return nil, err
+	}
+	return decode(text)
+}
+
+// upgradeTo returns the resources of an upgrade from a running release to new values.
+func upgradeTo(t *testing.T, from *manifests, values ...string) *manifests {
+	t.Helper()
+	running := from.nodes
+	running.Status.ReadyReplicas = *running.Spec.Replicas
+	m, err := renderUpgrade(t, running, values...)
 	must(t, err)
-	m, err := decode(text)
-	must(t, err)
-	return m.check
+	return m
+}
+
+// upgradeCheck returns the Job that checks the cluster before such an upgrade.
+func upgradeCheck(t *testing.T, from *manifests, values ...string) batch.Job {
+	t.Helper()
+	return upgradeTo(t, from, values...).check
+}
+
+// hookCommands returns the arguments of partctl in both hooks.
+func (m *manifests) hookCommands() (all []string) {
+	for _, c := range slices.Concat(m.check.Spec.Template.Spec.Containers, m.hold.Spec.Template.Spec.Containers) {
+		all = append(all, strings.Join(c.Args, " "))
+	}
+	return all
+}
+
+func TestScalingRestartsNoPod(t *testing.T) {
+	want := rendered(t).nodes.Spec.Template
+	for _, values := range []string{"replicas: 3", "replicas: 6", "{replicas: 3, bootstrap: false}"} {
+		if got := rendered(t, values).nodes.Spec.Template; !reflect.DeepEqual(got, want) {
+			t.Errorf("%s changes the pod template to %+v", values, got)
+		}
+	}
+}
+
+func TestANewImageHoldsTheVersionAfterTheCheck(t *testing.T) {
+	m := upgradeTo(t, rendered(t), "image: {tag: next}")
+	equalYAML(t, m.hookCommands(), "[wait --for healthy --timeout 1m, upgrade --hold]")
+	equalYAML(t, []string{m.check.Annotations["helm.sh/hook-weight"], m.hold.Annotations["helm.sh/hook-weight"]}, "['0', '1']")
+	equalYAML(t, upgradeTo(t, rendered(t), "settings: {access_log: all}").hold, "{}")
+	equalYAML(t, upgradeTo(t, rendered(t), "{image: {tag: next}, skipUpgradeChecks: {health: true}}").hookCommands(), "[upgrade --hold]")
+	equalYAML(t, upgradeTo(t, rendered(t), "{image: {tag: next}, skipUpgradeChecks: {hold: true}}").hold, "{}")
+}
+
+func TestOnlyAnInstallWithoutAReadyPodMayBeUnformed(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas: 2":                     "[wait --for healthy --timeout 1m --if-formed, node ok-to-remove media-partstore-2 --if-formed]",
+		"{replicas: 3, bootstrap: false}": "[wait --for healthy --timeout 1m]",
+		"{replicas: 3, image: {tag: x}}":  "[wait --for healthy --timeout 1m --if-formed, upgrade --hold --if-formed]",
+	} {
+		m, err := renderUpgrade(t, rendered(t, "replicas: 3").nodes, values)
+		must(t, err)
+		equalYAML(t, m.hookCommands(), want)
+	}
+}
+
+func TestArgoCDGetsTheHooksWithoutALookup(t *testing.T) {
+	m := rendered(t, "{replicas: 3, argocd: {hooks: true}}")
+	equalYAML(t, []string{m.check.Annotations["argocd.argoproj.io/hook"], m.hold.Annotations["argocd.argoproj.io/sync-wave"]}, "[PreSync, '1']")
+	commands := m.hookCommands()
+	if len(commands) != 3 || !strings.HasPrefix(commands[1], "node ok-to-remove media-partstore-3 ") {
+		t.Fatalf("the hooks run %q", commands)
+	}
+	equalYAML(t, commands[2], "upgrade --hold --if-formed --if-other-release")
 }
 
 func TestChartChecksBeforeAnUpgrade(t *testing.T) {
@@ -64,7 +128,8 @@ func TestChartChecksBeforeAnUpgrade(t *testing.T) {
 	equalYAML(t, five.check, "{}") // an install has no cluster to check
 	for values, want := range map[string][]string{
 		"replicas: 5":                            {health},
-		"replicas: 6":                            {health},
+		"replicas: 6":                            nil,
+		"{replicas: 6, podLabels: {a: b}}":       {health},
 		"replicas: 3":                            {health, removal},
 		"{replicas: 3, skipUpgradeChecks: null}": {health, removal},
 		"{replicas: 3, skipUpgradeChecks: {health: true}}":    {removal},

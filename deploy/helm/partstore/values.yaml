@@ -8,6 +8,8 @@ bootstrap: true
 # unless it contains that word. Do not change it later: the claims are named after it.
 # The headless Service has the suffix "-peers".
 fullnameOverride: ""
+# Labels for every resource and pod, but not for the claims.
+commonLabels: {}
 
 image:
   # Push the image to your own registry, and name it here.
@@ -40,6 +42,8 @@ persistence:
   drives: 1
   # A claim to use instead, for one node with one drive.
   existingClaim: ""
+  # Annotations of the claims.
+  annotations: {}
 
 # Settings of partd, such as {scheme: 4+2}: docs/reference/configuration.md. Secrets, and the
 # paths, ports and cluster addresses that the chart manages, are refused. A cluster setting
@@ -55,9 +59,29 @@ tls:
   # certificates without a restart. Some Ingress controllers need an annotation to connect with HTTPS.
   existingSecret: ""
 
+# The Service for clients. It also has the console's port, 9001, but only with the type ClusterIP.
 service:
   type: ClusterIP
+  # The S3 port, and its port on the machines. With 0, Kubernetes chooses that.
+  port: 9000
+  nodePort: 0
   annotations: {}
+# A separate Service for the console, with the suffix "-console". ingress.console turns it on if it needs it.
+consoleService:
+  enabled: false
+  type: ClusterIP
+  port: 9001
+  nodePort: 0
+  annotations: {}
+
+# Admits only the nodes to their peer ports, and only the chart's own pods to the admin port. Both lists
+# take entries such as {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}.
+networkPolicy:
+  enabled: false
+  # Who may use S3, QingStor, the console and websites, including your Ingress controller. Default: everyone.
+  clients: []
+  # Who else may use the admin port, such as Prometheus.
+  admin: []
 
 # Serve published buckets on port 9002. ingress.website also turns this on. Without an Ingress,
 # set settings.website_domains too.
@@ -65,7 +89,8 @@ website:
   enabled: false
 
 # The chart derives s3_url and console_url from the hosts, with https if there is a tlsSecret. If TLS
-# ends elsewhere, set both in settings. A NetworkPolicy must allow ports 9000 and 9001 from the controller.
+# ends elsewhere, set https. A NetworkPolicy must allow ports 9000 and 9001 from the controller.
+# With parentRefs, such as [{name: public}], the chart creates a Gateway API HTTPRoute instead of an Ingress.
 # With its defaults, ingress-nginx fails large uploads and long headers: see docs/guides/kubernetes.md#ingress.
 ingress:
   s3:
@@ -76,6 +101,8 @@ ingress:
     className: ""
     annotations: {}
     tlsSecret: ""
+    https: false
+    parentRefs: []
   console:
     enabled: false
     host: ""
@@ -84,6 +111,8 @@ ingress:
     className: ""
     annotations: {}
     tlsSecret: ""
+    https: false
+    parentRefs: []
   website:
     enabled: false
     # Sites are served at BUCKET.host.
@@ -93,6 +122,8 @@ ingress:
     className: ""
     annotations: {}
     tlsSecret: ""
+    https: false
+    parentRefs: []
 
 # Both need the Prometheus Operator. The job is named NAMESPACE/NAME, and the alerts cover only that
 # job. Without the operator, scrape the admin port of every endpoint of the headless Service.
@@ -142,6 +173,11 @@ skipUpgradeChecks:
   health: false
   # Lower replicas although the last nodes are not decommissioned. This can make objects unreadable.
   scaleDown: false
+  # Change the image without holding the cluster version. You then cannot roll back.
+  hold: false
+argocd:
+  # Run the same checks before each sync. Argo CD renders the chart without them otherwise.
+  hooks: false
 
 # RollingUpdate or OnDelete.
 updateStrategy: RollingUpdate
@@ -168,7 +204,11 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 
+# Default: the name of the StatefulSet if the chart creates the account, and otherwise the namespace's default account.
 serviceAccountName: ""
+serviceAccount:
+  create: false
+  annotations: {}
 # Needed to use Kubernetes as an OIDC provider.
 automountServiceAccountToken: false
 podLabels: {}

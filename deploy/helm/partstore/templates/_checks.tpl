@@ -12,6 +12,9 @@
     {{- if and $ingress.enabled (not $ingress.host) }}
       {{- fail (printf "set ingress.%s.host" $port) }}
     {{- end }}
+    {{- if and $ingress.parentRefs (or $ingress.className $ingress.tlsSecret) }}
+      {{- fail (printf "ingress.%s has parentRefs, so its Gateway has the class and the certificate; remove className and tlsSecret" $port) }}
+    {{- end }}
   {{- end }}
   {{- if and .ingress.s3.enabled .ingress.console.enabled (eq .ingress.s3.host .ingress.console.host) }}
     {{- fail "ingress.console.host must differ from ingress.s3.host, or an uploaded page could steal console sessions" }}
@@ -30,8 +33,36 @@
   {{- if and .metrics.serviceMonitor.enabled (ne (empty .tls.existingSecret) (empty .metrics.serviceMonitor.tlsConfig)) }}
     {{- fail "set both tls.existingSecret and metrics.serviceMonitor.tlsConfig (with the certificate's serverName), or neither" }}
   {{- end }}
-  {{- if hasKey (.podLabels | default dict) "app.kubernetes.io/name" }}
-    {{- fail "podLabels cannot set app.kubernetes.io/name, because it selects the pods" }}
+  {{- range $value, $labels := pick . "podLabels" "commonLabels" }}
+    {{- if hasKey ($labels | default dict) "app.kubernetes.io/name" }}
+      {{- fail (printf "%s cannot set app.kubernetes.io/name, because it selects the pods" $value) }}
+    {{- end }}
+  {{- end }}
+  {{- range $value, $service := pick . "service" "consoleService" }}
+    {{- if and $service.nodePort (eq ($service.type | default "ClusterIP") "ClusterIP") }}
+      {{- fail (printf "%s.nodePort needs the type NodePort or LoadBalancer" $value) }}
+    {{- end }}
+  {{- end }}
+  {{- if has (int .service.port) (list 7070 9001 9002) }}
+    {{- fail "service.port cannot be 7070, 9001 or 9002, which are those of QingStor, the console and websites" }}
+  {{- end }}
+  {{- if and (.consoleService).type (ne .consoleService.type "ClusterIP") (not .consoleService.enabled) }}
+    {{- fail "consoleService.type needs consoleService.enabled" }}
+  {{- end }}
+  {{- if and (.serviceAccount).annotations (not .serviceAccount.create) }}
+    {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
+  {{- end }}
+  {{- if and (.networkPolicy).enabled .metrics.serviceMonitor.enabled (not .networkPolicy.admin) }}
+    {{- fail "add your Prometheus to networkPolicy.admin, or it cannot scrape the nodes" }}
+  {{- end }}
+  {{- if and .persistence.existingClaim .persistence.annotations }}
+    {{- fail "persistence.annotations does not apply to persistence.existingClaim; annotate that claim yourself" }}
+  {{- end }}
+  {{- $annotations := .persistence.annotations | default dict }}
+  {{- range ((lookup "apps/v1" "StatefulSet" $.Release.Namespace $name).spec).volumeClaimTemplates }}
+    {{- if ne (toJson $annotations) (.metadata.annotations | default dict | toJson) }}
+      {{- fail "Kubernetes cannot change persistence.annotations after the install; undo the change, and use \"kubectl annotate pvc\"" }}
+    {{- end }}
   {{- end }}
   {{- range $key, $_ := pick (.settings | default dict) "secret_access_key" "cluster_secret" "sealing_keys" "admin_token" }}
     {{- fail (printf "settings.%s is a secret; put it in the Secret that existingSecret names" $key) }}

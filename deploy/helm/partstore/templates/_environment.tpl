@@ -40,7 +40,7 @@ provision_file: /provisioning/provision.yaml
 log_format: json
 {{- range $port, $ingress := .Values.ingress }}
 {{- if .enabled }}
-{{ $port }}_url: http{{ if .tlsSecret }}s{{ end }}://{{ .host }}{{ .path | default "" | trimSuffix "/" }}
+{{ $port }}_url: http{{ if or .tlsSecret .https }}s{{ end }}://{{ .host }}{{ .path | default "" | trimSuffix "/" }}
 {{- if eq $port "website" }}
 website_domains: {{ quote .host }}
 {{- end }}
@@ -77,16 +77,11 @@ base_domains: {{ quote .host }}
 - name: POD_NAMESPACE
   valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
 {{- end }}
-{{- if and .Values.bootstrap (eq (int .Values.replicas) 1) }}
-# 1 for the first pod. Pods from "kubectl scale" get 11, 21 and so on,
-# so they join it and cannot start clusters of their own.
-- name: POD_INDEX
+# Only pods whose number is below PARTSTORE_BOOTSTRAP_EXPECT may start a cluster.
+- name: STATEFULSET_POD_INDEX
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-- {name: PARTSTORE_BOOTSTRAP_EXPECT, value: "$(POD_INDEX)1"}
-{{- else if .Values.bootstrap }}
-# Keep this equal to replicas, so that added pods cannot start a second cluster.
-- {name: PARTSTORE_BOOTSTRAP_EXPECT, value: "{{ int .Values.replicas }}"}
-{{- end }}
+- name: PARTSTORE_BOOTSTRAP_EXPECT
+  valueFrom: {configMapKeyRef: {name: {{ include "partstore.name" . }}-bootstrap, key: expect}}
 {{- with .Values.root }}
 {{- if .existingSecret }}
 - name: PARTSTORE_ACCESS_KEY_ID

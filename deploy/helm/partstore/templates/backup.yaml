@@ -42,15 +42,15 @@ spec:
       backoffLimit: {{ $copies | ternary 0 6 }}
       template:
         metadata:
-          # The Services and the PodDisruptionBudget must not select this pod.
-          labels:
-            app.kubernetes.io/name: {{ print $name "-backup" | quote }}
-            {{- with $.Values.podLabels }}{{ toYaml . | nindent 12 }}{{ end }}
+          labels: {{- include "partstore.podLabels" (list $ "-backup") | nindent 12 }}
         spec:
           restartPolicy: Never
           enableServiceLinks: false
           automountServiceAccountToken: false
-          {{- range $field, $value := pick $.Values "serviceAccountName" "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+          {{- with include "partstore.serviceAccount" $ }}
+          serviceAccountName: {{ . }}
+          {{- end }}
+          {{- range $field, $value := pick $.Values "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
             {{- if $value }}{{ dict $field $value | toYaml | nindent 10 }}{{ end }}
           {{- end }}
           securityContext: {{- toYaml $.Values.podSecurityContext | nindent 12 }}

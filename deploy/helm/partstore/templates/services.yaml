@@ -13,7 +13,8 @@ spec:
     - {name: gossip-udp, port: 7072, targetPort: gossip-udp, protocol: UDP}
     - {name: admin, port: 7073, targetPort: admin}
 ---
-# For clients and browsers.
+{{- $protocol := empty .Values.tls.existingSecret | ternary "" ", appProtocol: https" }}
+# For clients.
 apiVersion: v1
 kind: Service
 metadata: {{- include "partstore.metadata" (list . "" dict) | nindent 2 }}
@@ -24,10 +25,28 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{- include "partstore.selector" . | nindent 4 }}
   ports:
-    {{- $protocol := empty .Values.tls.existingSecret | ternary "" ", appProtocol: https" }}
-    - {name: s3, port: 9000, targetPort: s3{{ $protocol }}}
+    {{- with .Values.service }}
+    - {name: s3, port: {{ .port | default 9000 }}, targetPort: s3{{ with .nodePort }}, nodePort: {{ . }}{{ end }}{{ $protocol }}}
+    {{- end }}
     - {name: qingstor, port: 7070, targetPort: qingstor{{ $protocol }}}
+    {{- if eq .Values.service.type "ClusterIP" }}
     - {name: console, port: 9001, targetPort: console{{ $protocol }}}
+    {{- end }}
     {{- if include "partstore.servesWebsites" . }}
     - {name: website, port: 9002, targetPort: website{{ $protocol }}}
     {{- end }}
+{{- if eq (include "partstore.consoleService" .) (print (include "partstore.name" .) "-console") }}
+{{- $console := .Values.consoleService | default dict }}
+---
+apiVersion: v1
+kind: Service
+metadata: {{- include "partstore.metadata" (list . "-console" dict) | nindent 2 }}
+  {{- with $console.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $console.type | default "ClusterIP" }}
+  selector: {{- include "partstore.selector" . | nindent 4 }}
+  ports:
+    - {name: console, port: {{ $console.port | default 9001 }}, targetPort: console{{ with $console.nodePort }}, nodePort: {{ . }}{{ end }}{{ $protocol }}}
+{{- end }}

@@ -1,68 +1,102 @@
 {{- /*
-With podManagementPolicy: Parallel, Kubernetes restarts a pod even if one with a lower number is down,
-and it deletes pods that still hold data. This Job runs before Helm changes anything.
+With podManagementPolicy: Parallel, Kubernetes may restart a pod even if one with a lower number is down, and it deletes
+pods that still hold data. So the Job "check" runs before Helm changes anything. The Job "hold" then keeps a rollback possible.
 */}}
-{{- if .Release.IsUpgrade }}
+{{- $argo := (.Values.argocd).hooks }}
+{{- if or .Release.IsUpgrade $argo }}
 {{- $name := include "partstore.name" . }}
 {{- $replicas := int .Values.replicas }}
+{{- /* "helm upgrade --reuse-values" can leave skipUpgradeChecks out. */}}
+{{- $skip := .Values.skipUpgradeChecks | default dict }}
 
-{{- /* The running nodes have the Secrets and the size of the installed release. A client-side dry run cannot look them up. */}}
+{{- /* The running nodes have the Secrets and the size of the installed release. Argo CD and a client-side dry run cannot look them up. */}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $running := $replicas }}
 {{- $secrets := dict "secrets" (include "partstore.secret" .) "tls" .Values.tls.existingSecret }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- /* An account that this upgrade creates does not exist yet. */}}
+{{- $account := empty (.Values.serviceAccount).create | ternary .Values.serviceAccountName "" }}
+{{- $sameImage := false }}
+{{- $onlyAdds := false }}
+{{- with $installed }}
   {{- $running = int .spec.replicas }}
+  {{- $account = $account | default .spec.template.spec.serviceAccountName }}
   {{- $_ := set $secrets "tls" "" }}
   {{- range .spec.template.spec.volumes }}
     {{- if and .secret (hasKey $secrets .name) }}{{ $_ := set $secrets .name .secret.secretName }}{{ end }}
   {{- end }}
+  {{- range .spec.template.spec.containers }}
+    {{- if eq .name "partd" }}{{ $sameImage = eq (quote .image) (include "partstore.image" $) }}{{ end }}
+  {{- end }}
+  {{- $checksum := get (.metadata.annotations | default dict) "checksum/pod-template" }}
+  {{- $onlyAdds = and (gt $replicas $running) $sameImage (eq $checksum (include "partstore.pod" $ | sha256sum)) }}
 {{- end }}
 
-{{- /* "helm upgrade --reuse-values" can leave skipUpgradeChecks out. */}}
-{{- $checks := dict }}
-{{- if not (.Values.skipUpgradeChecks).health }}
-  {{- $_ := set $checks "health" (list "wait" "--for" "healthy" "--timeout" "1m") }}
+{{- /* The upgrade may be the fix of an install that has never started. */}}
+{{- $noneReady := not ($installed.status).readyReplicas }}
+{{- $ifFormed := list }}
+{{- if and $noneReady (or .Values.bootstrap $skip.health) }}{{ $ifFormed = list "--if-formed" }}{{ end }}
+
+{{- $jobs := dict "check" (dict) "hold" (dict) }}
+{{- if not (or $skip.health $onlyAdds) }}
+  {{- $_ := set $jobs.check "health" (concat (list "wait" "--for" "healthy" "--timeout" "1m") $ifFormed) }}
 {{- end }}
-{{- if and (lt $replicas $running) (not (.Values.skipUpgradeChecks).scaleDown) }}
+{{- /* Without a lookup, the names of the next pods are tried. One that the cluster does not know passes. */}}
+{{- $end := $running }}
+{{- if and $argo (not $installed) }}{{ $end = add $replicas 16 | int }}{{ end }}
+{{- if and (lt $replicas $end) (not $skip.scaleDown) }}
   {{- $args := list "node" "ok-to-remove" }}
-  {{- range untilStep $replicas $running 1 }}{{ $args = append $args (print $name "-" .) }}{{ end }}
-  {{- $_ := set $checks "scale-down" $args }}
+  {{- range untilStep $replicas $end 1 }}{{ $args = append $args (print $name "-" .) }}{{ end }}
+  {{- $_ := set $jobs.check "scale-down" (concat $args (.Values.bootstrap | ternary $ifFormed (list))) }}
+{{- end }}
+{{- if not (or $sameImage $skip.hold) }}
+  {{- $args := concat (list "upgrade" "--hold") $ifFormed }}
+  {{- $_ := set $jobs.hold "hold" (empty $installed | ternary (append $args "--if-other-release") $args) }}
 {{- end }}
 
 {{- /* Only pods that stay are asked, because a decommissioned node knows no leader. */}}
 {{- $addresses := list }}
-{{- range until (int (min $replicas $running 3)) }}
+{{- range until (int (min $replicas $running ($noneReady | ternary $replicas 3))) }}
   {{- $addresses = append $addresses (printf "%s://%s-%d.%s-peers:7073" (empty $secrets.tls | ternary "http" "https") $name . $name) }}
 {{- end }}
 
-{{- if and $checks $addresses }}
+{{- range $job, $commands := $jobs }}
+{{- if and $commands $addresses }}
+{{- $order := eq $job "check" | ternary "0" "1" }}
+---
 apiVersion: batch/v1
 kind: Job
-metadata: {{- include "partstore.metadata" (list . "-check" dict) | nindent 2 }}
+metadata: {{- include "partstore.metadata" (list $ (print "-" $job) dict) | nindent 2 }}
   annotations:
     helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: {{ quote $order }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
+    {{- if $argo }}
+    argocd.argoproj.io/hook: PreSync
+    argocd.argoproj.io/sync-wave: {{ quote $order }}
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+    {{- end }}
 spec:
   backoffLimit: 0
   # Less than Helm's default timeout.
   activeDeadlineSeconds: 240
   template:
     metadata:
-      # The Services and the PodDisruptionBudget must not select this pod.
-      labels:
-        app.kubernetes.io/name: {{ print $name "-check" | quote }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      labels: {{- include "partstore.podLabels" (list $ "-check") | nindent 8 }}
     spec:
       restartPolicy: Never
       enableServiceLinks: false
       automountServiceAccountToken: false
-      {{- range $field, $value := pick .Values "serviceAccountName" "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+      {{- with $account }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- range $field, $value := pick $.Values "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
         {{- if $value }}{{ dict $field $value | toYaml | nindent 6 }}{{ end }}
       {{- end }}
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      securityContext: {{- toYaml $.Values.podSecurityContext | nindent 8 }}
       containers:
-        {{- range $check, $args := $checks }}
-        - name: {{ $check }}
+        {{- range $container, $args := $commands }}
+        - name: {{ $container }}
           image: {{ include "partstore.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           command: [/partctl]
@@ -91,5 +125,6 @@ spec:
         - name: tls
           secret: {secretName: {{ quote . }}, items: [{key: tls.crt, path: tls.crt}]}
         {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
