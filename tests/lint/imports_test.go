@@ -106,7 +106,7 @@ var owner = map[string][]string{
 	"github.com/aws/smithy-go":                {"cmd/partload/load/store", "cmd/partd/internal/mc", "node/api/s3"},
 	"go.yaml.in/yaml/v3": {
 		"cmd/partd", "node/backup/nodebackup", "cmd/partload/load/mix", "cmd/partload/load/faults", "node/ops/provision/manifest", "tests/alerts",
-		"tests/monitoring", "internal/yamlkeys",
+		"tests/kubernetes", "tests/monitoring", "internal/yamlkeys",
 	},
 	"golang.org/x/time":                      {"node/transfer/remote"},
 	"golang.org/x/text":                      {"node/api/qingstor", "internal/textfile", "node/api/console"},
