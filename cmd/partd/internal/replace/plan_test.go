@@ -132,6 +132,7 @@ func TestPlanRetirement(t *testing.T) {
 		"rejoined":    func(f *clusterFacts) { f.former = f.self.ID },
 		"was-here":    func(f *clusterFacts) { f.formerDrive = layout.DriveID{1} },
 		"namesake":    namesake,
+		"lost-two":    func(f *clusterFacts) { f.nodes[0].Stores = append(f.nodes[0].Stores, drive(4, "/b", admin.StoreDown)) },
 		"earlier":     func(f *clusterFacts) { f.earlier = []layout.NodeID{{2}} },
 		"recorded":    func(f *clusterFacts) { f.former = layout.NodeID{2} },
 		"alive":       func(f *clusterFacts) { f.nodes[0].Alive = true },
@@ -180,6 +181,7 @@ func TestPlanRetirement(t *testing.T) {
 		"data created namesake recorded old=path":        "dead 3",
 		"data created namesake recorded alive":           "",
 		"data created namesake earlier":                  "dead 3?",
+		"data created namesake lost-two earlier":         "dead 3?",
 		"data created namesake":                          "", // it is this node's successor
 		"data created namesake old=3":                    "!not an old drive",
 	} {

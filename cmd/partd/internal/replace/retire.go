@@ -35,6 +35,9 @@ func (c *Command) retire(ctx context.Context, d disk, started bool) error {
 			return explainRefusal(err, f, p)
 		}
 	}
+	if !c.DryRun && p.action == markDead && len(f.candidates().where(p.old.isLostSibling)) > 0 && p.old.node.ID != f.self.ID {
+		return c.retire(ctx, d, true) // a predecessor has lost all its drives
+	}
 	switch {
 	case p.action == "" && !started:
 		c.say("Node %s already uses %s, and no drive is waiting to be replaced by it. Nothing was changed.",

@@ -54,6 +54,10 @@ func (d drive) down() bool   { return d.State == admin.StoreDown }
 func (d drive) lost() bool   { return d.down() && !d.dead() }
 func (d drive) failed() bool { return d.State != admin.StoreUp && !d.dead() && !d.Retiring }
 
+func (d drive) isLostSibling(other drive) bool {
+	return other.ID != d.ID && other.node.ID == d.node.ID && other.lost()
+}
+
 func (d drive) String() string {
 	if d.Dir == "" {
 		return fmt.Sprintf("drive %s of node %s", d.ID, terminal.Word(d.node.Name))
@@ -181,9 +185,17 @@ func (f clusterFacts) planForDataDir() (retirePlan, error) {
 	}
 	others := lost.where(func(d drive) bool { return d.node.ID != f.self.ID })
 	if old := others.where(func(d drive) bool { return d.node.ID == f.former }); len(old) > 0 {
-		return f.retire(old, false)
+		return f.retire(f.nextOfLostNode(old), false)
 	}
-	return f.retire(others.where(func(d drive) bool { return !d.Retired() }), true)
+	return f.retire(f.nextOfLostNode(others.where(func(d drive) bool { return !d.Retired() })), true)
+}
+
+// nextOfLostNode returns the first of a predecessor's drives, if this node has a new one for each. Otherwise it returns all.
+func (f clusterFacts) nextOfLostNode(old drives) drives {
+	if len(old) > len(f.self.Stores) || slices.ContainsFunc(old, func(d drive) bool { return d.node.ID != old[0].node.ID }) {
+		return old
+	}
+	return old[:min(len(old), 1)]
 }
 
 func (f clusterFacts) planForEmptyDisk() (retirePlan, error) {

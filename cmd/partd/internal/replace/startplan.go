@@ -19,7 +19,7 @@ type machineFacts struct {
 
 	member      bool     // the data directory holds a node of a cluster
 	usedDrives  int      // drives with data on other disks
-	absentDirs  []string // directories on other disks that should have a drive, but do not
+	absentDirs  []string // directories on other disks that have neither a drive nor a new disk
 	lostAllData bool     // the member has no drive to start with, and one of them was in disk.dir
 
 	// These matter only if member is false.

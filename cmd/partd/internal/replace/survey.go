@@ -49,7 +49,7 @@ func (c *Command) survey(ctx context.Context) (m machine, err error) {
 	for _, dir := range slices.DeleteFunc(slices.Clone(m.driveDirs), m.disk.contains) {
 		if _, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
 			m.usedDrives++
-		} else {
+		} else if !c.isNewDisk(dir) {
 			m.absentDirs = append(m.absentDirs, dir)
 		}
 	}
@@ -58,6 +58,12 @@ func (c *Command) survey(ctx context.Context) (m machine, err error) {
 	}
 	err = c.surveyMirror(ctx, &m)
 	return m, err
+}
+
+// isNewDisk reports whether an empty file system is mounted at dir, so that its drive is not merely unmounted.
+func (c *Command) isNewDisk(dir string) bool {
+	d := disk{mount: dir, dir: dir, mounted: datadir.IsMountPoint(dir)}
+	return d.examine(c.User) == nil && d.owned && d.checkNew() == nil
 }
 
 // responds is false only if nothing listens at the node's admin address.
