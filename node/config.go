@@ -118,6 +118,10 @@ type Config struct {
 	// Seeds bootstraps a cluster alone.
 	BootstrapExpect int
 
+	// SeedsAreRunning says that Seeds resolve only to running nodes, like the headless Service of a StatefulSet. The node then
+	// bootstraps only after it has reached all of them, because one may already have a cluster.
+	SeedsAreRunning bool
+
 	// Scheme is the erasure coding scheme with which a new cluster starts. Default: the cluster chooses a scheme
 	// that suits its nodes and drives, and changes it as drives are added.
 	Scheme layout.Scheme

@@ -219,7 +219,7 @@ func (n *Node) newAgent(privateSecret bool) *membership.Agent {
 	cfg := n.cfg
 	return membership.NewAgent(membership.Config{
 		Dir: n.dir, Calls: n.calls, Events: n.events, Now: cfg.Now, Logger: n.log, Reopen: n.requestReopen,
-		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect,
+		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect, SeedsAreRunning: cfg.SeedsAreRunning,
 		OutGrace: n.pace.outGrace, OwnOutGrace: n.settings.Explicit()["out_grace"] != "",
 		DriveDirs: cfg.driveDirs(), BackupDir: cfg.backupDir(), Secrets: cfg.secrets(), PrivateSecret: privateSecret,
 		Advertise: cfg.Advertise, PeerTLS: cfg.peerTLS(), PeerOnLoopback: servers.IsLoopback(cfg.PeerListen), BeforeJoin: n.promoteSettings,

@@ -75,20 +75,21 @@ func (c serveConfig) serve(cmd *cobra.Command, environ []string) error {
 	return explainOwnership(err, cfg)
 }
 
-// bootstrapExpectOfPod lets only the first bootstrap_expect pods of a StatefulSet start a cluster, so that added pods cannot
-// start a second one.
-func bootstrapExpectOfPod(cfg node.Config, podIndex string) int {
-	if index, err := strconv.Atoi(podIndex); err == nil && index >= cfg.BootstrapExpect && len(cfg.Seeds) > 0 {
-		return 0
+// asPod keeps the pods of a StatefulSet from starting a second cluster. Only the first bootstrap_expect pods may start one,
+// and only after they have reached all others.
+func asPod(cfg node.Config, podIndex string) node.Config {
+	index, err := strconv.Atoi(podIndex)
+	if cfg.SeedsAreRunning = err == nil && len(cfg.Seeds) > 0; cfg.SeedsAreRunning && index >= cfg.BootstrapExpect {
+		cfg.BootstrapExpect = 0
 	}
-	return cfg.BootstrapExpect
+	return cfg
 }
 
 // withLogger returns the node's configuration for this process, and logs suspicious settings.
 func (c serveConfig) withLogger(cmd *cobra.Command) node.Config {
 	cfg := c.node
 	cfg.InContainer = inImage()
-	cfg.BootstrapExpect = bootstrapExpectOfPod(cfg, os.Getenv("STATEFULSET_POD_INDEX"))
+	cfg = asPod(cfg, os.Getenv("STATEFULSET_POD_INDEX"))
 	cfg.RecentLog = new(support.Log)
 	cfg.Logger = newLogger(cmd.ErrOrStderr(), c.logFormat, c.logLevel, cfg.RecentLog.Handler())
 	warnings, _ := c.review() // validate has reported the errors

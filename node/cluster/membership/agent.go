@@ -31,6 +31,7 @@ type Config struct {
 	Zone            string
 	Seeds           []string
 	BootstrapExpect int
+	SeedsAreRunning bool
 	OutGrace        tunable.Duration
 	OwnOutGrace     bool     // the node overrides the cluster's out_grace
 	DriveDirs       []string // the directories of the drives outside the data directory
@@ -85,6 +86,9 @@ func NewAgent(cfg Config) *Agent {
 	}
 	if len(cfg.Seeds) == 0 && cfg.BootstrapExpect == 0 {
 		a.formation.expect = 1 // there are no other nodes to wait for
+	}
+	if cfg.SeedsAreRunning {
+		a.formation.unreached = cfg.Calls.Gossip.MissingSeeds
 	}
 	if id.Cluster.IsZero() {
 		a.formation.drives = datadir.FindUsedDrives(dir.cfg.Path, cfg.DriveDirs)

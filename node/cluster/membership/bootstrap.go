@@ -57,6 +57,8 @@ type formation struct {
 	call        func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log         *slog.Logger
 	secrets     []secretDigest // see restoredjoin.go
+	// returns the seeds that gossip does not show; nil unless the node must reach all before it proposes a cluster
+	unreached func(context.Context) ([]string, error)
 
 	// These fields let a node that has lost its data directory recover its identity from its drives; see
 	// lostdatadir.go. The field `drives` is set only if the node starts without a cluster, and lists its drives
@@ -144,6 +146,7 @@ func (f *formation) findCluster(ctx context.Context, members []gossip.Member) er
 	case len(formed) > 0:
 		return f.joinOne(ctx, formed)
 	case !f.mayPropose(members) || promised && !f.isManual():
+	case !f.isManual() && f.awaitsSeeds(ctx):
 	default:
 		f.log.Info("proposing a new cluster", "nodes", len(members))
 		return f.change(layout.ClusterID{}, func(id *datadir.Identity) { id.Cluster, id.Proposer = layout.NewRestrictedClusterID(), f.self })
@@ -182,6 +185,22 @@ func (f *formation) mayPropose(members []gossip.Member) bool {
 	f.readyRounds++
 	lowerIDs := slices.IndexFunc(members, func(m gossip.Member) bool { return m.ID == f.self })
 	return f.readyRounds > lowerIDs*turnRounds
+}
+
+// awaitsSeeds reports whether a running node that this one has not reached may already have a cluster.
+func (f *formation) awaitsSeeds(ctx context.Context) bool {
+	if f.unreached == nil {
+		return false
+	}
+	switch missing, err := f.unreached(ctx); {
+	case err != nil:
+		f.wait("cannot find out whether other nodes are running: %v", err)
+	case len(missing) > 0:
+		f.wait("waiting to reach all running nodes, which may already have a cluster; check the network and cluster_secret")
+	default:
+		return false
+	}
+	return true
 }
 
 // whyNotBootstrap returns the reason why this node takes part in a bootstrap only at an operator's request. It

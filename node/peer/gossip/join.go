@@ -63,11 +63,16 @@ func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missi
 	return missing, errors.Join(unknown...)
 }
 
+// MissingSeeds returns gossip addresses for some of the seeds that are not live members.
+func (c *Cluster) MissingSeeds(ctx context.Context) ([]string, error) {
+	return c.missingSeeds(ctx, c.liveAddrs())
+}
+
 // MissingSeedPeers returns peer addresses for some of the seeds that are not live members. It assumes that they use the same
 // ports as this node, and leaves out those with another gossip port.
 func (c *Cluster) MissingSeedPeers(ctx context.Context) (peers []string) {
 	self, _ := c.Member(c.id)
-	seeds, _ := c.missingSeeds(ctx, c.liveAddrs()) // keepJoined logs a name that does not resolve
+	seeds, _ := c.MissingSeeds(ctx) // keepJoined logs a name that does not resolve
 	for _, seed := range seeds {
 		if addr, err := netip.ParseAddrPort(seed); err == nil && int(addr.Port()) == c.port {
 			peers = append(peers, hostport(addr.Addr().String(), self.PeerPort))
