@@ -38,7 +38,7 @@ func TestHealthNamesASecretThatDiffers(t *testing.T) {
 
 	restartWith(func(cfg *node.Config) { cfg.ClusterSecret = other })
 	c.AwaitStatus(3, "the cluster secret is named", func(s admin.Status) bool {
-		return slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return strings.Contains(c.Summary, "another cluster_secret") })
+		return slices.ContainsFunc(s.Causes, func(c admin.Cause) bool { return strings.Contains(c.Summary, "cluster_secret differs") })
 	})
 
 	restartWith(func(*node.Config) {})

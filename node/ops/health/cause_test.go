@@ -167,7 +167,7 @@ func TestAdviceFitsTheState(t *testing.T) {
 				s.stopped(unit)
 				s.node.Contact, s.node.LastAddress, s.Evidence.OtherSecret = "", "n3:7071", []string{"n3:7071"}
 			},
-			" has another cluster_secret", "give all nodes the new one", "network",
+			"cluster_secret differs", "give all nodes the new one", "network",
 		},
 		"data disk": {func(s *scene) { s.stopped(unit) }, "n3 is down", "partd replace-drive", "--with"},
 	} {

@@ -179,6 +179,7 @@ func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 		c.Summary += noTarget
 		c.Findings = slices.Concat(c.Findings, outageCodes, []string{admin.ReasonWaiting})
 		c.Steps = append(c.Steps, replace)
+	case s.in.Kubernetes && len(s.Evidence.OtherSecret) > 0: // the pod is probably running at a new address
 	case s.in.Kubernetes && n.Contact != admin.ContactRunning: // Kubernetes never moves the pod by itself
 		c.Steps = append(c.Steps, replace)
 	case n.Needed() > 0 && (s.Stores.Up < s.Scheme.Total() || s.Nodes.Up < min(s.Quorum().Size(), 3) || s.Alone):

@@ -17,7 +17,7 @@ func (s causeSearch) otherSecret() []admin.Cause {
 		fix = `a pod reads it when it starts; if you have changed it, follow "Change a secret" in docs/guides/kubernetes.md`
 	}
 	return []admin.Cause{{
-		Summary:  s.Node.Name + " has another cluster_secret than the nodes that it expects, so they cannot connect",
+		Summary:  "cluster_secret differs between " + s.Node.Name + " and a node that it expects, so they cannot connect",
 		Detail:   "refused at " + strings.Join(addrs[:min(len(addrs), namedLapses)], ", "),
 		Findings: append([]string{admin.ReasonNoLeader, admin.ReasonAlone, admin.ReasonNodeDown}, outageCodes...),
 		Steps:    []admin.Remedy{{Text: fix}},
