@@ -83,6 +83,7 @@ func (m *manifests) hookCommands() (all []string) {
 }
 
 func TestScalingRestartsNoPod(t *testing.T) {
+	equalYAML(t, rendered(t).nodes.Spec.UpdateStrategy, "{type: RollingUpdate, rollingUpdate: {partition: 0}}")
 	want := rendered(t).nodes.Spec.Template
 	for _, values := range []string{"replicas: 3", "replicas: 6", "{replicas: 3, bootstrap: false}"} {
 		if got := rendered(t, values).nodes.Spec.Template; !reflect.DeepEqual(got, want) {

@@ -17,6 +17,7 @@ func TestTheGuide(t *testing.T) {
 		t.Run("upgrade", upgradeAndRollBack)
 		t.Run("secrets", changeEachSecret)
 		t.Run("scale", scaleAndRestore)
+		t.Run("grow", growAndLoseTheFirstPod)
 	})
 	t.Run("machines", loseMachinesAndVolumes) // last, because it disturbs every pod of a machine, and then ends one
 }
@@ -135,6 +136,23 @@ sed -i -e 's|^      restartPolicy: Never|&\n      affinity: {nodeAffinity: %s}|'
 	o.follow("guides/kubernetes.md#restore-a-backup")
 	o.run(partctl + "registry release")
 	o.verify()
+}
+
+// The first pod still expects to bootstrap alone, and loses both its volumes.
+func growAndLoseTheFirstPod(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.set(fmt.Sprintf("{replicas: 1, persistence: {size: 2Gi, drives: 2, storageClass: %q}, settings: {scheme: 1+1}}", *storageClass))
+	o.install()
+	o.run("kubectl -n storage scale statefulset/partstore --replicas 3; kubectl -n storage rollout status statefulset/partstore")
+	o.await(partctl+"node ok-to-stop partstore-0", "Safe to stop")
+	o.awaitOK()
+	o.startClient()
+	o.underLoad(func() {
+		o.run("kubectl -n storage delete pvc data-partstore-0 drive1-partstore-0 --wait=false; kubectl -n storage delete pod partstore-0")
+		o.await("kubectl -n storage exec partstore-1 -- partctl health", "partstore-0 is running with an empty volume")
+		t.Log(o.run("kubectl -n storage exec partstore-0 -- partd replace-drive /data --yes"))
+	})
 }
 
 func loseMachinesAndVolumes(t *testing.T) {

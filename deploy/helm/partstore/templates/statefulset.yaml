@@ -16,6 +16,9 @@ spec:
     type: {{ .Values.updateStrategy }}
     {{- if eq .Values.updateStrategy "OnDelete" }}
     rollingUpdate: null
+    {{- else }}
+    # Without this, Kubernetes can recreate an unready pod from the old template, and delete it again, in a loop.
+    rollingUpdate: {partition: 0}
     {{- end }}
   minReadySeconds: {{ int .Values.minReadySeconds }}
   selector:

@@ -42,7 +42,7 @@ pods that still hold data. So the Job "check" runs before Helm changes anything.
 {{- end }}
 {{- /* Without a lookup, the names of the next pods are tried. One that the cluster does not know passes. */}}
 {{- $end := $running }}
-{{- if and $argo (not $installed) }}{{ $end = add $replicas 16 | int }}{{ end }}
+{{- if and $argo (not $installed) }}{{ $end = add $replicas 4 | int }}{{ end }}
 {{- if and (lt $replicas $end) (not $skip.scaleDown) }}
   {{- $args := list "node" "ok-to-remove" }}
   {{- range untilStep $replicas $end 1 }}{{ $args = append $args (print $name "-" .) }}{{ end }}
