@@ -39,7 +39,9 @@ its automatic backups. Its name begins with "before-upgrade-".`,
 			case !hold && (ifOther || cmd.Flags().Changed("if-formed")):
 				return fmt.Errorf("%w: --if-formed and --if-other-release need --hold", errUsage)
 			case hold:
-				return e.runs(func(ctx context.Context, c *admin.Client, _ []string) error { return e.holdUpgrade(ctx, c, ifOther) })(cmd, args)
+				return e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
+					return e.holdUpgrade(ctx, c, ifOther)
+				})(cmd, args)
 			case release:
 				const will = "This ends the hold. Once all nodes run the new release, you can no longer downgrade."
 				if err := e.askFirst(cmd.Context(), yes, will); err != nil {

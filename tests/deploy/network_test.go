@@ -84,7 +84,8 @@ func TestLabelsAndAccountsLeaveImmutableFieldsAlone(t *testing.T) {
 	before := rendered(t)
 	m := upgradeTo(t, before, values)
 	equalYAML(t, []string{m.nodes.Labels["team"], m.clients.Labels["team"], m.nodes.Spec.Template.Labels["team"]}, "[a, a, a]")
-	equalYAML(t, []string{m.account.Name, m.pod().ServiceAccountName, m.account.Annotations["role"]}, "[media-partstore, media-partstore, b]")
+	equalYAML(t, []string{m.account.Name, m.pod().ServiceAccountName}, "[media-partstore, media-partstore]")
+	equalYAML(t, m.account.Annotations, "role: b")
 	equalYAML(t, m.check.Spec.Template.Spec.ServiceAccountName, "''") // the account does not exist yet
 	if m.nodes.Spec.Template = before.nodes.Spec.Template; !reflect.DeepEqual(m.nodes.Spec, before.nodes.Spec) {
 		t.Errorf("got %+v, want %+v", m.nodes.Spec, before.nodes.Spec)

@@ -115,7 +115,8 @@ func TestOnlyAnInstallWithoutAReadyPodMayBeUnformed(t *testing.T) {
 
 func TestArgoCDGetsTheHooksWithoutALookup(t *testing.T) {
 	m := rendered(t, "{replicas: 3, argocd: {hooks: true}}")
-	equalYAML(t, []string{m.check.Annotations["argocd.argoproj.io/hook"], m.hold.Annotations["argocd.argoproj.io/sync-wave"]}, "[PreSync, '1']")
+	equalYAML(t, m.check.Annotations["argocd.argoproj.io/hook"], "PreSync")
+	equalYAML(t, m.hold.Annotations["argocd.argoproj.io/sync-wave"], "'1'")
 	commands := m.hookCommands()
 	if len(commands) != 3 || !strings.HasPrefix(commands[1], "node ok-to-remove media-partstore-3 ") {
 		t.Fatalf("the hooks run %q", commands)

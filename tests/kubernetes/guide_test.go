@@ -132,7 +132,8 @@ kubectl -n storage delete secret/partstore pvc/data-partstore-{0,1,2}
 mv secrets lost-secrets`, *storageClass))
 	o.run(fmt.Sprintf(`cp -r deploy/kubernetes/restore .
 sed -i -e 's|registry.example.com/partstore|%s|; s|Name: local|Name: %s|; s|100Gi|2Gi|' restore/*.yaml
-sed -i -e 's|^      restartPolicy: Never|&\n      affinity: {nodeAffinity: %s}|' restore/metadata.yaml`, *image, *storageClass, onMachines("In")))
+sed -i -e 's|^      restartPolicy: Never|&\n      affinity: {nodeAffinity: %s}|' restore/metadata.yaml`,
+		*image, *storageClass, onMachines("In")))
 	o.follow("guides/kubernetes.md#restore-a-backup")
 	o.run(partctl + "registry release")
 	o.verify()

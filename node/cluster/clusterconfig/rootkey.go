@@ -36,5 +36,6 @@ func howToShareRootKey(in admin.Installation, key string) admin.Remedy {
 	if in.Kubernetes {
 		return admin.Remedy{Text: why + "a pod reads " + key + ` when it starts, so follow "Change a secret" in docs/guides/kubernetes.md`}
 	}
-	return admin.Remedy{Text: why + "give all nodes the same " + key + `, and restart those that you change; "partd config keys" prints a node's key`}
+	return admin.Remedy{Text: why + "give all nodes the same " + key + ", and restart those that you change; " +
+		`"partd config keys" prints a node's key`}
 }

@@ -682,9 +682,10 @@ var findings = []finding{
 	},
 	{
 		code: admin.ReasonUpgradeHeld, health: admin.HealthOK, severity: admin.SeverityInfo,
-		means: "an operator, `partctl cluster restart` or `helm upgrade` holds the cluster version, so that you can [downgrade](../guides/upgrade.md)",
-		risk:  "features that need a newer cluster version stay unavailable",
-		do:    "once you want to keep the new release, run `partctl upgrade --release`. You cannot downgrade afterwards",
+		means: "an operator, `partctl cluster restart` or `helm upgrade` holds the cluster version, " +
+			"so that you can [downgrade](../guides/upgrade.md)",
+		risk: "features that need a newer cluster version stay unavailable",
+		do:   "once you want to keep the new release, run `partctl upgrade --release`. You cannot downgrade afterwards",
 		found: func(s *admin.Status) string {
 			return when(len(s.Upkeep.UpgradeHolds) > 0, "the cluster version is held")
 		},
@@ -840,7 +841,8 @@ var findings = []finding{
 	{
 		code: admin.ReasonRebuildWait, health: admin.HealthOK, severity: admin.SeverityWarning, // the rebuild has its own alerts
 		means: "a pod [replaces a lost volume](../guides/kubernetes.md#replace-a-lost-volume), and stays unready until its data is rebuilt",
-		risk:  "the pod gets no client requests, and evictions wait. Do not restart other pods, because kubectl rollout restart may not wait",
+		risk: "the pod gets no client requests, and evictions wait. " +
+			"Do not restart other pods, because kubectl rollout restart may not wait",
 		do: "wait for the rebuild. If you override the wait with `partctl node skip-wait`, " +
 			"Kubernetes may evict another pod, which can make objects unreadable or lose them",
 		found: func(s *admin.Status) string {
@@ -954,7 +956,8 @@ var findings = []finding{
 		// Health stays ok, because the restarts that end this finding wait for that.
 		code: admin.ReasonSettingsDiffer, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: time.Hour,
 		means: "nodes use different root keys, or different values of a setting that changes the responses to clients",
-		risk:  "the result of a request depends on the node. For example, an upload can be refused, stored unencrypted, or stored in the wrong bucket",
+		risk: "the result of a request depends on the node. " +
+			"For example, an upload can be refused, stored unencrypted, or stored in the wrong bucket",
 		do: "give all nodes the same root key. For another setting, set one value with `partctl config set`, and " +
 			"[remove the nodes' own values](../guides/settings.md#remove-an-override). `partctl health` shows the steps",
 		found: func(s *admin.Status) string { return settingDifferencesMessage(s.SettingsDiffer) },
