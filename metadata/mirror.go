@@ -49,6 +49,10 @@ type mirroring struct {
 	mu    sync.Mutex
 	now   *mirror // the current mirror, or nil
 	fault error   // why the current mirror is not usable, or why none could be created
+
+	// compared has the directories whose mirror is known to hold nothing that the registry lacks. Only Open and then
+	// keepMirror use it.
+	compared map[string]bool
 }
 
 // mirror is an open mirror directory. It may still be catching up with the registry.
@@ -112,27 +116,50 @@ func (r *Raft) mirrorDirs() []string {
 
 // isMirror reports whether dir contains a mirror. It looks only for the vote file. That file is created last and
 // removed first, so a partly created or partly removed mirror does not count.
-func (r *Raft) isMirror(dir string) bool {
+func (r *Raft) isMirror(dir string) (bool, error) {
 	_, err := r.cfg.mirrorFS.Stat(filepath.Join(dir, journal.VoteName))
-	return err == nil
+	if vfs.Inconclusive(err) {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// openExistingMirror returns nil if dir has no mirror.
+func (r *Raft) openExistingMirror(dir string) (*mirror, error) {
+	if is, err := r.isMirror(dir); !is {
+		return nil, err
+	}
+	m, err := r.openMirror(dir, false)
+	if err != nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 // learnFromMirrors runs before Raft starts. A crash between the write to a mirror and the write to the registry
 // can leave entries or a vote that only the mirror has. learnFromMirrors copies those into the registry. The first
 // mirror that can be brought up to date from the registry's log becomes the current mirror.
+//
+// A stale copy of the registry is recognized only here, so failed reads are repeated for as long as a drive may take to
+// reset. After that the registry starts without the mirror, as it does if the drive is missing.
 func (r *Raft) learnFromMirrors() error {
+	r.mirroring.compared = map[string]bool{}
+	deadline := time.Now().Add(2 * r.cfg.Timeout)
 	for _, dir := range r.mirrorDirs() {
-		if !r.isMirror(dir) {
-			continue
+		m, err := r.openExistingMirror(dir)
+		for vfs.Inconclusive(err) && !disk.IsFull(err) && time.Now().Before(deadline) && tick.Sleep(r.ctx, r.cfg.Timeout/20) == nil {
+			m, err = r.openExistingMirror(dir)
 		}
-		m, err := r.openMirror(dir, false)
 		if err != nil {
 			r.log.Warn("cannot open the registry mirror", "dir", dir, "err", err)
+		}
+		if m == nil {
 			continue
 		}
 		if err := r.journal.CatchUpFromMirror(m.journal); err != nil {
 			return errors.Join(fmt.Errorf("registry in %s, mirror in %s: %w", r.cfg.Dir, dir, err), m.close())
 		}
+		r.mirroring.compared[dir] = true
 		if r.mirroring.now != nil || r.beginMirror(m) != nil {
 			r.closeOrAbandon(m)
 		}
@@ -160,6 +187,7 @@ func (r *Raft) beginMirror(m *mirror) error {
 		r.setMirror(nil, err)
 		return err
 	}
+	r.mirroring.compared[m.dir] = true
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()
 	if r.mirroring.fault == errBeginning { //nolint:errorlint // compare by identity: loseMirror replaces the value if the mirror has failed since
@@ -276,7 +304,7 @@ func (r *Raft) maintainMirror() error {
 		if err := r.upgradeMirror(m); err != nil {
 			return err
 		}
-		return r.removeMirrors(others)
+		return r.removeSuperseded(others)
 	case votes && len(others) == 0 && r.Leads():
 		return r.makeMirror(dirs)
 	}
@@ -287,10 +315,53 @@ func (r *Raft) maintainMirror() error {
 // there is no longer updated and would become stale.
 func (r *Raft) removeMirrors(dirs []string) (err error) {
 	for _, dir := range dirs {
-		if r.isMirror(dir) {
+		if is, _ := r.isMirror(dir); is { // after an error, the next call tries again
 			err = errors.Join(err, r.removeMirror(dir))
 		}
 	}
+	return err
+}
+
+// removeSuperseded is like removeMirrors, but keeps a mirror that may have entries which the registry has lost.
+func (r *Raft) removeSuperseded(dirs []string) (err error) {
+	for _, dir := range dirs {
+		if kept := r.compareMirror(dir); kept != nil {
+			err = errors.Join(err, fmt.Errorf("keeping the former mirror in %s: %w", dir, kept))
+		} else {
+			err = errors.Join(err, r.removeMirrors([]string{dir}))
+		}
+	}
+	return err
+}
+
+// compareMirror returns an error if dir has a mirror that cannot be read now, or is ahead of the registry.
+func (r *Raft) compareMirror(dir string) error {
+	if is, _ := r.isMirror(dir); !is || r.mirroring.compared[dir] {
+		return nil
+	}
+	m, err := r.openMirror(dir, false)
+	if err != nil {
+		if isDamage(err) {
+			return nil
+		}
+		return err
+	}
+	defer r.closeOrAbandon(m)
+	return r.checkNotOlder(m)
+}
+
+// isDamage reports whether an error from opening a mirror means that the mirror is damaged or belongs to a previous
+// registry. The other causes are a disk fault, a lack of space or file descriptors, and a lock on the mirror's files.
+func isDamage(err error) bool {
+	return err != nil && !vfs.Inconclusive(err) && !disk.IsFull(err) && !errors.Is(err, journal.ErrInUse)
+}
+
+// checkNotOlder returns ErrOlder if m has more than the registry, and one failed write cannot explain that.
+func (r *Raft) checkNotOlder(m *mirror) error {
+	if claim := m.snapshots.HighestIndex(); claim > r.journal.Log.Last() {
+		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
+	}
+	_, err := r.journal.Surplus(m.journal)
 	return err
 }
 
@@ -322,9 +393,7 @@ func (r *Raft) makeMirror(dirs []string) error {
 
 func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
-	// Rebuild the mirror unless the error is a disk fault, a lack of space or file descriptors, or a lock on the
-	// mirror's files. Any other error means that the mirror is damaged or belongs to a previous registry.
-	if err != nil && !vfs.Inconclusive(err) && !disk.IsFull(err) && !errors.Is(err, journal.ErrInUse) {
+	if isDamage(err) {
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err
@@ -334,9 +403,9 @@ func (r *Raft) mirrorTo(dir string) error {
 	if err != nil {
 		return err
 	}
-	if claim := m.snapshots.HighestIndex(); claim > r.journal.Log.Last() {
+	if err := r.checkNotOlder(m); err != nil {
 		r.closeOrAbandon(m)
-		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
+		return err
 	}
 	// If the mirror's log ends before the registry's log begins (ErrGap), the entries in between are no longer
 	// available, so copy a snapshot to the mirror first. That may have to be repeated, because the registry's log

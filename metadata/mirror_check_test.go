@@ -1,11 +1,14 @@
 package metadata
 
 import (
+	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -123,4 +126,61 @@ func TestAnUnreadableMirrorStaysUntilTheRegistryIsVerified(t *testing.T) {
 	c.eventually("the end of the old mirror", func() bool { return n.mirrorAt(dir) != old })
 	mirrorFails.Store(false)
 	c.mirrored(n)
+}
+
+// The data directory is a stale copy, and the mirror with the later writes fails its reads when the registry starts.
+func TestAStartDoesNotTakeAnUnreadableMirrorForNone(t *testing.T) {
+	t.Parallel()
+	for name, failedReads := range map[string]int32{"briefly": 3, "for a long time": math.MaxInt32} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dirs := []string{filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "second")}
+			var failures atomic.Int32
+			c := newCluster(t, 1, func(cfg *Config) {
+				mirrorIn(cfg, "")
+				cfg.Timeout = 2 * time.Second
+				cfg.Mirrors.Dirs = func() []string { return dirs }
+				cfg.openMirrorLog = journal.OpenFile
+				cfg.mirrorFS = errorfs.Wrap(cfg.withDefaults().fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+					if op.Kind == errorfs.OpFileReadAt && op.Path == filepath.Join(dirs[0], "vote") && failures.Add(-1) >= 0 {
+						return syscall.EIO
+					}
+					return nil
+				}))
+			})
+			n := c.nodes[0]
+			setUpRegistry(t, n)
+			c.mirrored(n)
+			c.stop(n)
+			if err := os.CopyFS(n.dir+"-earlier", os.DirFS(n.dir)); err != nil {
+				t.Fatal(err)
+			}
+			c.start(n)
+			c.mirrored(n)
+			later := newUpload(t, n, "b", "since")
+			for range 200 {
+				newUpload(t, n, "b", "since")
+			}
+			c.stop(n)
+			want, err := LookAtMirror(dirs[0])
+			if err := errors.Join(err, os.RemoveAll(n.dir), os.Rename(n.dir+"-earlier", n.dir)); err != nil {
+				t.Fatal(err)
+			}
+			failures.Store(failedReads)
+			c.start(n)
+			if failedReads < math.MaxInt32 {
+				if _, err := n.Upload(t.Context(), later); err != nil {
+					t.Errorf("what only the mirror had: %v", err)
+				}
+				return
+			}
+			c.eventually("a mirror on the second drive", func() bool { return n.Status().Mirror == dirs[1] })
+			left := failures.Load()
+			c.eventually("another look at the first", func() bool { return failures.Load() < left-1 })
+			c.stop(n)
+			if got, err := LookAtMirror(dirs[0]); err != nil || got.Last != want.Last {
+				t.Errorf("the unread mirror ends at entry %d, %v; want %d", got.Last, err, want.Last)
+			}
+		})
+	}
 }

@@ -129,10 +129,11 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	var failed error
 	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
 	end = m.end
-	if to.Log.Last() > 0 && to.Log.term > j.Votes.Term() {
-		return end, fmt.Errorf("%w, which has term %d", ErrOlder, to.Log.term)
+	surplus, err := j.Surplus(to)
+	if err == nil && surplus > 0 {
+		err = to.Log.DeleteRange(to.Log.Last()-surplus+1, to.Log.Last())
 	}
-	if err := to.Log.truncateToMatch(j.Log); err != nil {
+	if err != nil {
 		return end, err
 	}
 	if err := to.Log.copyFrom(ctx, j.Log); err != nil { // copy most entries without blocking appends to j
@@ -235,22 +236,26 @@ func (c *Log) lastCommonIndex(other *Log) (uint64, error) {
 	return 0, nil
 }
 
-// truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. One append
-// that succeeded on the mirror and failed on the primary can leave up to maxBatchEntries such entries. If there
-// are more than that, a failed append cannot explain them, so the primary must have lost entries. truncateToMatch
-// then removes nothing and returns ErrOlder.
-func (c *Log) truncateToMatch(primary *Log) error {
-	if c.Last() < primary.First() {
-		return nil // the logs do not overlap, so they cannot be compared
+// Surplus returns how many entries at the end of the mirror's log are not in j. One append that succeeded on the
+// mirror and failed on j can leave up to maxBatchEntries such entries. If there are more than that, or the mirror has a
+// later term, j must have lost entries, and Surplus returns ErrOlder.
+func (j *Journal) Surplus(mirror *Journal) (uint64, error) {
+	c := mirror.Log
+	if c.Last() > 0 && c.term > j.Votes.Term() {
+		return 0, fmt.Errorf("%w, which has term %d", ErrOlder, c.term)
 	}
-	common, err := c.lastCommonIndex(primary)
-	if err != nil || common == c.Last() {
-		return err
+	if c.Last() < j.Log.First() {
+		return 0, nil // the logs do not overlap, so they cannot be compared
 	}
-	if more := c.Last() - common; more > maxBatchEntries {
-		return fmt.Errorf("%w, which has %d other entries", ErrOlder, more)
+	common, err := c.lastCommonIndex(j.Log)
+	if err != nil {
+		return 0, err
 	}
-	return c.DeleteRange(common+1, c.Last())
+	more := c.Last() - common
+	if more > maxBatchEntries {
+		return 0, fmt.Errorf("%w, which has %d other entries", ErrOlder, more)
+	}
+	return more, nil
 }
 
 // maxBatchEntries is the number of entries that copyFrom copies per append. It is also the maximum number of
