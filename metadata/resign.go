@@ -66,13 +66,9 @@ func (r *Raft) canElect(voters []codec.Server) bool {
 // resign gives up the leadership of the given term. The caller must have checked canElect.
 func (r *Raft) resign(term uint64, reason string) {
 	if r.Leads() && r.raft.CurrentTerm() == term && r.lead.resignation.begin(term) {
-		r.reportResignation(term, reason)
+		r.log.Warn("stepping down as the registry leader", "term", term, "reason", reason)
+		r.cfg.SteppedDown(reason)
 	}
-}
-
-func (r *Raft) reportResignation(term uint64, reason string) {
-	r.log.Warn("stepping down as the registry leader", "term", term, "reason", reason)
-	r.cfg.SteppedDown(reason)
 }
 
 // resigned reports whether this node has resigned in its current term.

@@ -19,15 +19,14 @@ const resignAppends = 3
 
 // watchLeaderDisk resigns if this node's disk holds up the registry, and the disks of a majority would not.
 func (r *Raft) watchLeaderDisk() {
-	var reported uint64 // the last term in which a stuck append was reported
 	tick.WhileLeading(r.ctx, r.cfg.MembersInterval, r.Leads, func(context.Context) {
 		term := r.raft.CurrentTerm()
 		if voters, _ := r.otherVoters(); r.resigned() || !r.canElect(voters) {
 			return
 		}
-		if r.stuck() && reported != term { // the transport is silent already
-			reported = term
-			r.reportResignation(term, "a write to the registry's log is stuck; check the drive of data_dir")
+		if r.stuck() { // the transport is silent already, but would resume with the append
+			r.resign(term, "a write to the registry's log is stuck; check the drive of data_dir")
+			return
 		}
 		r.resignIfAppendsAreSlow(term)
 		r.resignIfApplyIsStuck(term)
