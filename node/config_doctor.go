@@ -62,8 +62,8 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 // findService returns the systemd service that runs a node with these settings, if any.
 func (c Config) findService() nextboot.Service {
 	paths := []string{c.SettingsFile, c.DataDir}
-	if volume := filepath.Dir(c.DataDir); datadir.InVolume(volume) == c.DataDir {
-		paths = append(paths, volume)
+	if filepath.Base(c.DataDir) == datadir.VolumeDataDir {
+		paths = append(paths, filepath.Dir(c.DataDir))
 	}
 	return nextboot.Find(os.DirFS("/"), paths...)
 }

@@ -84,7 +84,10 @@ if the service is not healthy or has a listen address that this machine lacks.`,
 
 // target makes the flags absolute. The data directory defaults to the node's own.
 func (r *nodeRestore) target(was string) (to nodebackup.Target, err error) {
-	if to.DataDir, err = filepath.Abs(datadir.InVolume(cmp.Or(r.to.DataDir, r.getenv(dataDirEnv), was))); err != nil {
+	if to.DataDir, err = datadir.InVolume(cmp.Or(r.to.DataDir, r.getenv(dataDirEnv), was)); err != nil {
+		return to, err
+	}
+	if to.DataDir, err = filepath.Abs(to.DataDir); err != nil {
 		return to, err
 	}
 	for _, dir := range r.to.Drives {

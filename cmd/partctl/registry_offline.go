@@ -61,8 +61,10 @@ func (t *takeover) open() (*datadir.Directory, error) {
 	return datadir.Open(t.dir, "")
 }
 
-func (t *takeover) locate() error {
-	t.dir = datadir.Locate(cmp.Or(t.dir, t.env.getenv(dataDirEnv)))
+func (t *takeover) locate() (err error) {
+	if t.dir, err = datadir.Locate(cmp.Or(t.dir, t.env.getenv(dataDirEnv))); err != nil {
+		return err
+	}
 	if t.dir == "" {
 		return fmt.Errorf("%w: --data-dir is required", errUsage)
 	}

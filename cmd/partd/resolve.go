@@ -249,8 +249,9 @@ func assemble(values []value) (serveConfig, error) {
 			errs = append(errs, fmt.Errorf("%s: %w", v.key, err))
 		}
 	}
-	c.node.DataDir = datadir.Locate(c.node.DataDir)
-	return c, errors.Join(errs...)
+	dir, err := datadir.Locate(c.node.DataDir)
+	c.node.DataDir = dir
+	return c, errors.Join(append(errs, err)...)
 }
 
 func (c serveConfig) validate() error {

@@ -48,12 +48,12 @@ func Covered(dir string, lock *os.File, fresh bool) error {
 	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {
 		return covered
 	}
-	mine, err := lock.Stat()
-	if err != nil {
-		return err
-	}
 	path := filepath.Join(dir, lockFile)
-	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
+	there, err := os.Stat(path)
+	if err != nil { // a failed file system is the registry's fault to report, and the other drives keep working
+		return nil
+	}
+	if mine, err := lock.Stat(); err == nil && os.SameFile(mine, there) {
 		return nil
 	}
 	// The file at path has a different inode number than the locked file. That does not prove that it is a

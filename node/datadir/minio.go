@@ -20,31 +20,36 @@ const (
 
 const minioSystemDir = ".minio.sys"
 
-func isPresent(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
 // Locate returns the data directory that dir stands for: its folder VolumeDataDir if it has one, or else dir.
-func Locate(dir string) string {
-	if inner := filepath.Join(dir, VolumeDataDir); dir != "" && LacksIdentity(dir) && isPresent(inner) {
-		return inner
-	}
-	return dir
-}
+func Locate(dir string) (string, error) { return innerIfHas(dir, VolumeDataDir) }
 
 // InVolume is like Locate, but also returns VolumeDataDir for a MinIO volume that does not have that folder yet.
-func InVolume(dir string) string {
-	if dir != "" && LacksIdentity(dir) && isPresent(filepath.Join(dir, minioSystemDir)) {
-		return filepath.Join(dir, VolumeDataDir)
+func InVolume(dir string) (string, error) { return innerIfHas(dir, VolumeDataDir, minioSystemDir) }
+
+// innerIfHas returns the folder VolumeDataDir in dir if dir holds no node and has one of the entries, or else dir.
+func innerIfHas(dir string, entries ...string) (string, error) {
+	if dir == "" {
+		return "", nil
 	}
-	return Locate(dir)
+	for _, name := range append([]string{IdentityFile}, entries...) {
+		_, err := os.Stat(filepath.Join(dir, name))
+		switch {
+		case vfs.Inconclusive(err):
+			return dir, fmt.Errorf("cannot check what %s holds: %w", dir, err)
+		case err != nil: // opening the directory explains a lack of permission
+		case name == IdentityFile:
+			return dir, nil
+		default:
+			return filepath.Join(dir, VolumeDataDir), nil
+		}
+	}
+	return dir, nil
 }
 
 // HasMinIOFiles reports whether the data directory dir is in a MinIO volume whose files have not been freed. After
 // an I/O error, it assumes that they are there.
 func HasMinIOFiles(dir string) bool {
-	if filepath.Base(dir) != VolumeDataDir || VolumeFreed(dir) {
+	if freed, _ := VolumeFreed(dir); freed || filepath.Base(dir) != VolumeDataDir {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(filepath.Dir(dir), minioSystemDir))
@@ -52,7 +57,13 @@ func HasMinIOFiles(dir string) bool {
 }
 
 // VolumeFreed reports whether MarkVolumeFreed was called for the data directory dir.
-func VolumeFreed(dir string) bool { return isPresent(filepath.Join(dir, freedNote)) }
+func VolumeFreed(dir string) (bool, error) {
+	_, err := os.Stat(filepath.Join(dir, freedNote))
+	if vfs.Inconclusive(err) {
+		return false, err
+	}
+	return err == nil, nil
+}
 
 // MarkVolumeFreed records that MinIO's files around the data directory dir have been deleted.
 func MarkVolumeFreed(dir string) error { return SaveNote(dir, freedNote, "freed\n") }

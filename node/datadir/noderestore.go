@@ -35,7 +35,7 @@ func CheckRestoring(dir string) error {
 	if vfs.Inconclusive(err) {
 		return err
 	}
-	if dir != "" && err == nil && (Swapping(dir) || !isPresent(filepath.Join(dir, IdentityFile))) {
+	if dir != "" && err == nil && (Swapping(dir) || LacksIdentity(dir)) {
 		return fmt.Errorf(`a restore into %s has not finished; wait for it, or repeat "partctl backup restore" if it was interrupted`, dir)
 	}
 	return nil

@@ -210,3 +210,8 @@ func FuzzShare(f *testing.F) {
 		}
 	})
 }
+
+func isPresent(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

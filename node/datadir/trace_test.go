@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -130,7 +131,7 @@ func TestADirectoryThatWasCovered(t *testing.T) {
 	defer lock.Close()
 	check := func(what string, fresh, want bool) {
 		t.Helper()
-		if err := Covered(dir, lock, fresh); (err != nil) != want {
+		if err := Covered(dir, lock, fresh); (err != nil) != want || err != nil && !errors.Is(err, ErrCovered) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -158,4 +159,14 @@ func TestADirectoryThatWasCovered(t *testing.T) {
 	}
 	check("a drive", false, true)
 	check("a drive, before anything was kept", true, true)
+
+	// After a shutdown, XFS fails every call, even on an open file.
+	if err := lock.Close(); err != nil {
+		t.Fatal(err)
+	}
+	check("a drive in place of a failed one", false, true)
+	if err := os.Rename(dir, drive); err != nil {
+		t.Fatal(err)
+	}
+	check("a failed drive", false, false)
 }
