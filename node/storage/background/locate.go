@@ -30,9 +30,12 @@ func (w *Work) HandleLocate(_ context.Context, _ layout.NodeID, request chunkLis
 		return nil, fmt.Errorf("drive %s: %w", request.Drive, chunkstore.ErrUnavailable)
 	}
 	damaged, allKnown := d.Workers().Healer.Damaged()
+	unread := d.HasUnread()
 	response := make([]plan.Presence, len(request.Chunks))
 	for i, id := range request.ids() {
 		switch size, found := d.Size(id); {
+		case !found && unread: // the chunk may be in a file that the index lacks
+			response[i] = plan.Unknown
 		case !found:
 			response[i] = plan.Absent
 		case damaged[id]:
