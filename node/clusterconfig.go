@@ -12,12 +12,8 @@ import (
 )
 
 func (c *core) newClusterConfig() *clusterconfig.Service {
-	secrets := c.cfg.secrets()
 	s := clusterconfig.New(clusterconfig.Config{
-		RootKey: map[string]string{
-			"access_key_id":     secrets.Digest("access_key_id", secrets.AccessKeyID),
-			"secret_access_key": secrets.Digest("secret_access_key", secrets.SecretAccessKey),
-		},
+		RootKey:  c.cfg.secrets().RootKeyDigests(),
 		Follower: c.follower, Calls: c.calls, Nodes: c.view.Nodes, IsAlone: c.member.IsAlone, PlainReplication: c.plainReplication,
 		SettingsFile: c.cfg.SettingsFile, Installation: c.cfg.installation(), Preview: c.newPreviewer().Preview,
 		EncryptedBefore: c.noteEncryption(),

@@ -43,6 +43,7 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("drive pace", c.driveManager.WatchPace)
 	w.spawn("drive sizes", c.driveManager.WatchSizes)
 	w.spawn("membership", c.member.Join)
+	w.spawn("diverged registries", c.member.KeepDiverged)
 	w.spawn("readmission", c.member.RejoinIfRemoved)
 	w.spawn("peers", func(ctx context.Context) error { return c.member.KeepPeers(ctx, c.status.DrivesOf) })
 	w.spawn("clock", func(ctx context.Context) error { return c.clock.Watch(ctx, c.clocks()) })

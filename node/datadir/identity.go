@@ -110,9 +110,18 @@ type Identity struct {
 	// RestoredKeys lists the IDs of the keys in secrets.json that the settings lacked during RestoreHold. They decrypt
 	// until they are erased, because the restored registry may be older than a rotation.
 	RestoredKeys []string `json:"restored_keys,omitempty"`
+	// Diverged lists the other nodes that have reported a diverged registry.
+	Diverged []DivergedCopy `json:"diverged,omitempty"`
 	// RestoredCluster, if not nil, is the restored cluster that the directory is being moved into. The node does not
 	// start until the move is finished.
 	RestoredCluster *RestoredCluster `json:"successor,omitempty"`
+}
+
+// DivergedCopy identifies another node's copy of the registry. It is of no account in a cluster that was restored since.
+type DivergedCopy struct {
+	Cluster    layout.ClusterID    `json:"cluster"`
+	Node       layout.NodeID       `json:"node"`
+	Generation metadata.Generation `json:"generation"`
 }
 
 // CheckVersion returns an error if this release does not support the node's minimum version.

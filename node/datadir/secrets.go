@@ -148,6 +148,14 @@ func IsToken(text string) bool {
 	return ok && len(secret) == len(rand.Text()) && strings.Trim(secret, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
+// RootKeyDigests returns the Digest of each half of the root key, by setting.
+func (s Secrets) RootKeyDigests() map[string]string {
+	return map[string]string{
+		"access_key_id":     s.Digest("access_key_id", s.AccessKeyID),
+		"secret_access_key": s.Digest("secret_access_key", s.SecretAccessKey),
+	}
+}
+
 // Digest lets two nodes with the same cluster secret compare the value of a setting without sending it.
 func (s Secrets) Digest(setting, value string) string {
 	mac := hmac.New(sha256.New, []byte(s.ClusterSecret))

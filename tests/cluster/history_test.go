@@ -107,8 +107,19 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 		return err
 	})
 
+	// The other nodes remember it without the node that knows.
+	c.Eventually("the report is saved", func() bool {
+		two, errTwo := datadir.Load(c.Dir(2), "")
+		three, errThree := datadir.Load(c.Dir(3), "")
+		return errTwo == nil && errThree == nil && len(two.Diverged) == 1 && len(three.Diverged) == 1
+	})
+	c.Must(errors.Join(c.Stop(1), c.Stop(2), c.Stop(3), c.Start(2), c.Start(3)))
+	c.Await("a write after the restart", func() error {
+		return c.Client(2).PutObject(t.Context(), bucket, "restarted", strings.NewReader("payload"), 7)
+	})
+	c.Must(absent(c, 2, http.StatusServiceUnavailable))
+
 	// The others' history counts.
-	c.Must(c.Stop(1))
 	knows := copyOf(c, 1)
 	d, err := datadir.Open(c.Dir(1), "")
 	c.Must(err)

@@ -84,6 +84,7 @@ func NewAgent(cfg Config) *Agent {
 		gossip: cfg.Calls.Gossip, call: a.callFormation, log: cfg.Logger, secrets: digestSecrets(cfg.Secrets),
 		privateSecret: cfg.PrivateSecret, hostNamed: dir.hostNamed, nameIsSet: dir.cfg.Name != "", dataDir: dir.cfg.Path,
 	}
+	a.diverged.load(id)
 	if len(cfg.Seeds) == 0 && cfg.BootstrapExpect == 0 {
 		a.formation.expect = 1 // there are no other nodes to wait for
 	}

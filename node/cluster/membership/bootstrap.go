@@ -383,6 +383,7 @@ func (f *formation) promise(req formRequest) (formReply, error) {
 			id.Cluster, id.Proposer = req.Cluster, req.Node
 		})
 		if err != nil {
+			f.log.Error("cannot join a new cluster; check the drive of data_dir", "err", err)
 			return formReply{}, err
 		}
 	default:

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
 	"github.com/partstore/partstore/node/peer/gossip"
 )
@@ -23,14 +26,42 @@ import (
 // that record. They therefore respond with 503 instead of "not found", and do not delete chunks that seem to have
 // no record.
 //
-// The reports are kept only in memory. A node that starts while the quarantined node is down does not learn about
-// the divergence. It still frees no chunks while the other voters know; see holds.Gate.HandleBackups.
+// The reports are saved in node.json, because the operator stops the quarantined node to resolve the divergence. A node
+// that has never heard one still frees no chunks while the other voters know; see holds.Gate.HandleBackups.
 
 // divergedNodes records the other nodes that have reported a diverged registry, each with the generation of its
 // diverged copy. A generation is a number that rises each time a node discards its copy of the registry.
 type divergedNodes struct {
 	mu          sync.Mutex
 	generations map[layout.NodeID]metadata.Generation
+	repeated    map[layout.NodeID]bool // the node has reported since this process started
+}
+
+func (d *divergedNodes) load(id datadir.Identity) {
+	d.generations, d.repeated = map[layout.NodeID]metadata.Generation{}, map[layout.NodeID]bool{}
+	for _, c := range id.Diverged {
+		if c.Cluster == id.Cluster {
+			d.generations[c.Node] = c.Generation
+		}
+	}
+}
+
+func (d *divergedNodes) list(cluster layout.ClusterID) (all []datadir.DivergedCopy) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, node := range slices.SortedFunc(maps.Keys(d.generations), CompareNodes) {
+		all = append(all, datadir.DivergedCopy{Cluster: cluster, Node: node, Generation: d.generations[node]})
+	}
+	return all
+}
+
+// withdraw drops a report from before this process started.
+func (d *divergedNodes) withdraw(node layout.NodeID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.repeated[node] {
+		delete(d.generations, node)
+	}
 }
 
 // divergedInterval is how often a quarantined node repeats its report.
@@ -65,13 +96,10 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, notice divergedNotice) (struct{}, error) {
 	a.diverged.mu.Lock()
 	defer a.diverged.mu.Unlock()
-	if a.diverged.generations == nil {
-		a.diverged.generations = map[layout.NodeID]metadata.Generation{}
-	}
-	if a.diverged.generations[from] != notice.Generation {
+	if a.diverged.generations[from] != notice.Generation || !a.diverged.repeated[from] {
 		a.cfg.Logger.Error("a node's registry has diverged; until you choose which copy to keep, requests for missing objects get 503 and no chunks are deleted", "peer", from)
 	}
-	a.diverged.generations[from] = notice.Generation
+	a.diverged.generations[from], a.diverged.repeated[from] = notice.Generation, true
 	return struct{}{}, nil
 }
 
@@ -99,4 +127,26 @@ func (mb *Member) Diverged() error {
 		delete(mb.diverged.generations, node)
 	}
 	return nil
+}
+
+// KeepDiverged saves the reports until ctx ends. It drops a saved report once its node makes a linearizable read, as it
+// does after an operator has put the right data directories back.
+func (mb *Member) KeepDiverged(ctx context.Context) error {
+	return tick.Every(ctx, divergedInterval, func() error {
+		saved := mb.cfg.Dir.Identity()
+		for _, c := range saved.Diverged {
+			asking, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
+			if _, err := calls.Ask[metadata.Members](asking, mb.cfg.Calls, c.Node, peer.ServiceMembers, struct{}{}); err == nil {
+				mb.diverged.withdraw(c.Node)
+			}
+			cancel()
+		}
+		_ = mb.Diverged() // drops the reports that have expired
+		if now := mb.diverged.list(saved.Cluster); !slices.Equal(now, saved.Diverged) {
+			if err := mb.cfg.Dir.Update(func(id *datadir.Identity) { id.Diverged = now }); err != nil {
+				mb.cfg.Logger.Warn("cannot save which registries have diverged; will retry", "err", err)
+			}
+		}
+		return nil
+	})
 }

@@ -42,7 +42,7 @@ func (a *Agent) MinVersion() metadata.Version {
 
 // checkRelease refuses a new node that could never become a member, before it saves the cluster's secrets or ID.
 func checkRelease(knows, cluster metadata.Version) error {
-	if needs := max(cluster, oldestPeer); knows < needs {
+	if needs := max(cluster, OldestPeer); knows < needs {
 		return fmt.Errorf("the joining node runs a release that is too old for cluster version %d; upgrade it, and join again", needs)
 	}
 	return nil

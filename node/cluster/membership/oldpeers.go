@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/node/peer/calls"
 )
 
-// oldestPeer is the cluster version of 0.7, the oldest release that this one runs beside.
-const oldestPeer = metadata.Version11
+// OldestPeer is the cluster version of 0.7, the oldest release that this one runs beside.
+const OldestPeer = metadata.Version11
 
 // These limit how long a start waits for a peer to respond, and for gossip to find one at another address.
 const (
@@ -32,7 +32,7 @@ type releaseReport struct {
 // RefuseOldPeers returns an error if another node of the cluster runs a release before 0.7. Call it before the drives
 // and the registry are opened. A node that does not respond counts as stopped, and none is asked again after the start.
 func (a *Agent) RefuseOldPeers(ctx context.Context) error {
-	if a.MinVersion() >= oldestPeer { // it was raised because all members supported that version
+	if a.MinVersion() >= OldestPeer { // it was raised because all members supported that version
 		return nil
 	}
 	if len(a.cfg.Seeds)+len(a.visiblePeers()) == 0 {
@@ -52,7 +52,7 @@ func refuseOldPeers(ctx context.Context, visible func() []datadir.Peer, ask func
 			if r == nil {
 				continue
 			}
-			if r.Knows < oldestPeer {
+			if r.Knows < OldestPeer {
 				return oldPeerError(peers[i].Name, r.Version)
 			}
 			responded[peers[i].Node] = true

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOnlyARunningOldPeerBlocksAStart(t *testing.T) {
-	const old, current = oldestPeer - 1, oldestPeer
+	const old, current = OldestPeer - 1, OldestPeer
 	for name, tc := range map[string]struct {
 		running map[string]metadata.Version // by address
 		refused bool

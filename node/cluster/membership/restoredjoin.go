@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -19,13 +20,12 @@ type secretDigest struct {
 
 // digestSecrets returns the digests of the root key and of each key-encryption key.
 func digestSecrets(s datadir.Secrets) (digests []secretDigest) {
-	add := func(setting, value string) {
-		digests = append(digests, secretDigest{setting, s.Digest(setting, value)})
+	root := s.RootKeyDigests()
+	for _, setting := range slices.Sorted(maps.Keys(root)) {
+		digests = append(digests, secretDigest{setting, root[setting]})
 	}
-	add("access_key_id", s.AccessKeyID)
-	add("secret_access_key", s.SecretAccessKey)
 	for _, key := range sealing.SplitKeys(s.SealingKeys) {
-		add("sealing_keys", key)
+		digests = append(digests, secretDigest{"sealing_keys", s.Digest("sealing_keys", key)})
 	}
 	return digests
 }

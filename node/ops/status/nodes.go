@@ -12,6 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster/clock"
+	"github.com/partstore/partstore/node/cluster/membership"
 	"github.com/partstore/partstore/node/cluster/plan"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer/calls"
@@ -129,6 +130,9 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	cl.activities.Store(node.ID, s.Activity)
 	cl.profiles.Store(node.ID, s.Settings) // a node that is starting reports none, and serves no clients
 	node.Outdated, node.Queue = s.Outdated, s.Queue
+	if s.Knows != 0 && s.Knows < membership.OldestPeer {
+		node.Outdated = "release " + s.Version + " cannot run beside this one"
+	}
 	node.RegistryStalled = s.RegistryStalled
 	node.DataDir = s.DataDir
 	node.OverdueTasks = s.OverdueTasks
