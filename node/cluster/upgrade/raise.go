@@ -56,7 +56,7 @@ func (ra *Raiser) Run(ctx context.Context) error {
 //
 //   - This node is not the leader.
 //   - The membership changed during the call.
-//   - A member did not respond or the raise failed, although gossip shows all members as online.
+//   - A member did not respond or the raise failed, and no member was shut down. Gossip alone may take a slow node for dead.
 func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	if ra.cfg.Registry.Knows(metadata.Known) {
 		return false
@@ -74,12 +74,7 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	if waits != "" {
 		ra.cfg.Logger.Info("the cluster version is not raised yet", "version", u.Version, "reason", waits)
 	}
-	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return !ra.isOnline(m.ID) })
-}
-
-func (ra *Raiser) isOnline(node layout.NodeID) bool {
-	_, online := ra.cfg.Gossip.Member(node)
-	return online
+	return again || slow && !slices.ContainsFunc(u.Members, func(m admin.UpgradeMember) bool { return ra.cfg.Gossip.Stopped(m.ID) })
 }
 
 // machines returns the members of the registry, with each former identity replaced by its successor.

@@ -47,6 +47,9 @@ func (o *Operator) upgradeWaits(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
+	if u.Waits == "" && u.Common() > u.Version {
+		return "the cluster is about to raise its version, so try again in a few seconds"
+	}
 	return u.Waits
 }
 
