@@ -2,8 +2,10 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
@@ -13,6 +15,10 @@ import (
 // fails from then on (see Operator.Leaving).
 func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) error {
 	if err := o.open.Registry.ChangeMembers(ctx, c); err != nil {
+		if errors.Is(err, metadata.ErrUnavailable) {
+			reason := fmt.Sprintf("%s, outcome unknown (%s)", o.memberReason(c), admin.ActorOf(ctx))
+			o.cfg.Events.Record(metadata.EventMember, layout.DriveID{}, reason)
+		}
 		return err
 	}
 	if c.Node == o.cfg.Self && (c.Verb == metadata.MembersRemove || c.Verb == metadata.MembersReplace) {

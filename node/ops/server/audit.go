@@ -1,12 +1,14 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -27,6 +29,9 @@ func (h *handler) audited(b admin.Binding) admin.AnswerFunc {
 		if err != nil {
 			_, code := admin.StatusOf(err)
 			h.log.InfoContext(ctx, admin.AuditMessage, "actor", actor.String(), "what", what, "result", code)
+			if errors.Is(err, metadata.ErrUnavailable) {
+				err = fmt.Errorf("%w; the change may still take effect, so check before you rely on either outcome", err)
+			}
 			return answer, err
 		}
 		did := what + details(r, params, answer) + notes.Details

@@ -10,6 +10,7 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testadmin"
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/ops/server"
 )
@@ -41,6 +42,19 @@ func TestChangesAreAudited(t *testing.T) {
 		}
 		if _, result, _ := strings.Cut(log.String(), "result="); strings.TrimSpace(result) != tc.result || strings.Contains(log.String(), "SECRET") {
 			t.Errorf("%s: log %q, want result %q and no secret", tc.name, &log, tc.result)
+		}
+	}
+}
+
+func TestAChangeWithoutAQuorumSaysThatItMayStillHappen(t *testing.T) {
+	for err, want := range map[error]bool{metadata.ErrUnavailable: true, admin.ErrMargin: false} {
+		h := testadmin.Handler(&fakeService{err: err}, server.Config{Metrics: metrics, Access: server.Access{Token: "SECRET"}})
+		r := httptest.NewRequest(http.MethodPost, "/v1/upgrade?hold=true", nil)
+		r.Header.Set("Authorization", "Bearer SECRET")
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, r)
+		if strings.Contains(w.Body.String(), "may still take effect") != want {
+			t.Errorf("after %v: %s", err, w.Body)
 		}
 	}
 }
