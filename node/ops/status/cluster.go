@@ -25,8 +25,9 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	counted.Go(func() { pending = cl.pending(ctx) })
 	counted.Go(func() { cl.open.Member.CheckRemoved(ctx) })
 	topology, _ := cl.open.Registry.LocalTopology()
+	var otherSecret []string
+	counted.Go(func() { otherSecret = cl.withOtherSecret(ctx, topology) })
 	nodes := cl.nodesIn(ctx, topology)
-	otherSecret := cl.withOtherSecret(ctx, nodes)
 	counted.Wait()
 	s := cl.status(ctx, topology, nodes, pending)
 	s.Evidence.OtherSecret = otherSecret

@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster/plan"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/peer"
 	"github.com/partstore/partstore/node/peer/calls"
@@ -82,15 +83,15 @@ func (cl *Cluster) contactOrNamesake(ctx context.Context, m metadata.Member) adm
 
 // withOtherSecret returns admin.Evidence.OtherSecret. It tries the last addresses of the silent nodes, and the seeds, because
 // a pod gets a new address when it restarts.
-func (cl *Cluster) withOtherSecret(ctx context.Context, nodes []admin.Node) []string {
-	var addrs []string
-	for _, n := range nodes {
-		if !n.Alive && !n.Retired() && n.Contact != admin.ContactRunning {
-			addrs = append(addrs, n.LastAddress)
-		}
-	}
-	if len(addrs) == 0 {
+func (cl *Cluster) withOtherSecret(ctx context.Context, t metadata.Topology) []string {
+	silent := cl.silentMembers(t)
+	if len(silent) == 0 {
 		return nil
+	}
+	var addrs []string
+	seen := cl.LastSeen(ctx)
+	for _, id := range silent {
+		addrs = append(addrs, seen[id].Addr)
 	}
 	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout/3)
 	defer cancel()
@@ -108,6 +109,26 @@ func (cl *Cluster) withOtherSecret(ctx context.Context, nodes []admin.Node) []st
 	addrs = refusing(slices.DeleteFunc(addrs, isEmpty))
 	asked.Wait()
 	return slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(append(addrs, seeds...), isEmpty))))
+}
+
+// silentMembers returns the nodes that gossip does not show as alive, and that the cluster still needs.
+func (cl *Cluster) silentMembers(t metadata.Topology) (silent []layout.NodeID) {
+	slots := plan.CountSlots(t)
+	for _, m := range t.Members {
+		if _, alive := cl.cfg.Calls.Gossip.Member(m.ID); alive {
+			continue
+		}
+		var node admin.Node
+		for _, s := range t.Stores {
+			if s.Node == m.ID {
+				node.Stores = append(node.Stores, plan.DescribeDrive(t, s, slots[s.ID], admin.StoreDown))
+			}
+		}
+		if !node.Retired() {
+			silent = append(silent, m.ID)
+		}
+	}
+	return silent
 }
 
 func isEmpty(s string) bool { return s == "" }
