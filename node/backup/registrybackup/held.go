@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -62,11 +63,10 @@ func (s *Schedule) followHold(ctx context.Context, held bool) error {
 	if err != nil {
 		return err
 	}
-	now := s.cfg.Now()
-	if _, err := s.list(now); err != nil { // creates the directory
+	if err := vfs.MkdirAll(s.cfg.FS, s.cfg.Dir); err != nil {
 		return err
 	}
-	file := path.Join(s.cfg.Dir, heldPrefix+path.Base(s.file(now)))
+	file := path.Join(s.cfg.Dir, heldPrefix+path.Base(s.file(s.cfg.Now())))
 	if err := s.add(ctx, file, shared); err != nil {
 		return err
 	}
