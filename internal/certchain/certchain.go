@@ -8,6 +8,7 @@ package certchain
 import (
 	"bytes"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +22,26 @@ type Path []*x509.Certificate
 
 // Paths are the alternatives from which a client chooses. There is at least one.
 type Paths []Path
+
+// ErrWrongIssuer reports further certificates that do not belong to the leaf, so that clients cannot verify it.
+var ErrWrongIssuer = errors.New("none of the further certificates in the file has issued the first")
+
+// CheckIssuer returns ErrWrongIssuer if the server sends further certificates, and neither one of them nor a trusted CA
+// has issued the leaf. Its arguments are those of Find.
+func CheckIssuer(leaf *x509.Certificate, others [][]byte, roots func() *x509.CertPool) error {
+	mayBeIssuer := func(der []byte) bool {
+		ca, err := x509.ParseCertificate(der)
+		return err != nil || issuedBy(leaf, ca)
+	}
+	if len(others) == 0 || issuedBy(leaf, leaf) || slices.ContainsFunc(others, mayBeIssuer) {
+		return nil
+	}
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return fmt.Errorf("%w, whose issuer is %q", ErrWrongIssuer, leaf.Issuer)
+	}
+	return nil
+}
 
 // Find returns the paths of a leaf. others are the further certificates that the server sends, in DER form. roots is
 // called only if necessary, and returns the trusted CAs, or nil for those of the system.

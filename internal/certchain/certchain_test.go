@@ -2,6 +2,7 @@ package certchain
 
 import (
 	"crypto/x509"
+	"errors"
 	"testing"
 	"time"
 
@@ -49,6 +50,29 @@ func TestTheVerdictIsThatOfAClient(t *testing.T) {
 		}
 		if want := now.AddDate(0, 0, tc.lastDay); path.NotAfter().Sub(want).Abs() > time.Hour {
 			t.Errorf("%s: ends at %v, want %v", name, path.NotAfter(), want)
+		}
+	}
+}
+
+func TestAChainOfAnotherCertificateIsNoticed(t *testing.T) {
+	root, ca, other := testcert.NewSubject(t, "root"), testcert.NewSubject(t, "ca"), testcert.NewSubject(t, "ca")
+	server := testcert.NewSubject(t, "server")
+	right, wrong := root.Issue(ca, -10, 10), root.Issue(other, -10, 10)
+	pool := x509.NewCertPool()
+	pool.AddCert(root.Issue(root, -10, 10))
+	for name, tc := range map[string]struct {
+		leaf   *x509.Certificate
+		others [][]byte
+		want   error
+	}{
+		"its issuer":            {ca.Issue(server, -1, 1), [][]byte{wrong.Raw, right.Raw}, nil},
+		"no chain":              {ca.Issue(server, -1, 1), nil, nil},
+		"from a trusted root":   {root.Issue(server, -1, 1), [][]byte{wrong.Raw}, nil},
+		"self-signed":           {server.Issue(server, -1, 1), [][]byte{wrong.Raw}, nil},
+		"an issuer of its name": {ca.Issue(server, -1, 1), [][]byte{wrong.Raw}, ErrWrongIssuer},
+	} {
+		if err := CheckIssuer(tc.leaf, tc.others, func() *x509.CertPool { return pool }); !errors.Is(err, tc.want) {
+			t.Errorf("%s: %v, want %v", name, err, tc.want)
 		}
 	}
 }

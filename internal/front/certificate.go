@@ -28,7 +28,8 @@ type Certificate struct {
 // keyPair is a certificate with its key, and the paths by which clients can verify it.
 type keyPair struct {
 	tls.Certificate
-	paths certchain.Paths
+	paths       certchain.Paths
+	wrongIssuer error
 }
 
 type certificateState struct {
@@ -69,6 +70,9 @@ func (c *Certificate) Leaf() *x509.Certificate { return c.state.Load().pair.Leaf
 
 // Chain returns Leaf and those of its issuers that clients need at the given time.
 func (c *Certificate) Chain(now time.Time) certchain.Path { return c.state.Load().pair.paths.Best(now) }
+
+// WrongIssuer returns the result of certchain.CheckIssuer for Leaf.
+func (c *Certificate) WrongIssuer() error { return c.state.Load().pair.wrongIssuer }
 
 // Fault returns the reason why Reload rejected the current files, or nil if they are in use.
 func (c *Certificate) Fault() error { return c.state.Load().fault }
@@ -128,7 +132,8 @@ func (c *Certificate) parse(files pemPair) (*keyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.certFile, c.keyFile, err)
 	}
-	return &keyPair{pair, certchain.Find(pair.Leaf, pair.Certificate[1:], c.trustedRoots)}, nil
+	others := pair.Certificate[1:]
+	return &keyPair{pair, certchain.Find(pair.Leaf, others, c.trustedRoots), certchain.CheckIssuer(pair.Leaf, others, c.trustedRoots)}, nil
 }
 
 // trustedRoots caches authorities.Public, because Reload parses rejected files again at each call.

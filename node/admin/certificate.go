@@ -22,6 +22,8 @@ type Certificate struct {
 	NotYetValid bool `json:"not_yet_valid,omitempty"`
 	// Problem names the certificate that is invalid or expiring. It is empty if only the expiry of the leaf matters.
 	Problem string `json:"problem,omitempty"`
+	// WrongIssuer is set if the intermediate certificates belong to another leaf.
+	WrongIssuer string `json:"wrong_issuer,omitempty"`
 }
 
 const (

@@ -166,6 +166,8 @@ type Heal struct {
 	AuditAgeSeconds float64 `json:"audit_age_seconds,omitempty"`
 	// LostParts is how many unreadable parts the node has recorded. Several nodes can record the same part.
 	LostParts int `json:"lost_parts,omitempty"`
+	// LostPartsFault says why the node cannot read the parts that it recorded before it started.
+	LostPartsFault string `json:"lost_parts_fault,omitempty"`
 	// LimitedBy is what keeps the node from healing, moving and re-encoding faster: paused, bandwidth,
 	// concurrency, clients, memory or hardware. It is absent if the node has no such work.
 	LimitedBy string `json:"limited_by,omitempty"`

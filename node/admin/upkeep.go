@@ -17,6 +17,7 @@ type Upkeep struct {
 	CertificatesExpiring Lapses `json:"certificates_expiring,omitempty"`
 	CertificatesUnusable Lapses `json:"certificates_unusable,omitempty"`
 	CertificatesEarly    Lapses `json:"certificates_not_yet_valid,omitempty"`
+	ChainsWrong          Lapses `json:"certificate_chains_wrong,omitempty"`
 	AdminTokensUnusable  Lapses `json:"admin_tokens_unusable,omitempty"`
 	RebuildWaits         Lapses `json:"rebuild_waits,omitempty"`
 	BackupsOld           Lapses `json:"backups_old,omitempty"`
@@ -30,6 +31,7 @@ type Upkeep struct {
 	VaultExpiring        Lapses `json:"vault_expiring,omitempty"`
 	ProvisioningDiffers  Lapses `json:"provisioning_differs,omitempty"`
 	PartsLost            Lapses `json:"parts_lost,omitempty"`
+	LostListsUnread      Lapses `json:"lost_lists_unread,omitempty"`
 	TasksOverdue         Lapses `json:"tasks_overdue,omitempty"`
 	DrivesUnchecked      Lapses `json:"drives_unchecked,omitempty"`
 	DrivesIncomplete     Lapses `json:"drives_incomplete,omitempty"`
@@ -58,6 +60,7 @@ func (u *Upkeep) Add(n Node) {
 		u.CertificatesExpiring.addIf(c.Expiring, n, end)
 		u.CertificatesEarly.addIf(c.NotYetValid, n, c.Problem)
 		u.CertificatesUnusable.addIf(c.Fault != "", n, c.Fault)
+		u.ChainsWrong.addIf(c.WrongIssuer != "", n, c.WrongIssuer)
 	}
 	u.RestoreHolds.addIf(n.RestoreHold, n, "held")
 	u.UpgradeHolds.addIf(n.HoldsUpgrade, n, "held")
@@ -97,6 +100,7 @@ func (u *Upkeep) Add(n Node) {
 	u.addImpairedDrives(n)
 	if h := n.Heal; h != nil {
 		u.PartsLost.addIf(h.LostParts > 0, n, words.Count(h.LostParts, "part"))
+		u.LostListsUnread.addIf(h.LostPartsFault != "", n, h.LostPartsFault)
 	}
 	if b := n.Backup; b != nil {
 		u.BackupsOld.addIf(b.Old, n, b.String())

@@ -57,6 +57,23 @@ func canDownload(c *testcluster.Cluster, key string) bool {
 	return err == nil
 }
 
+// startWithUnreadableList starts the node while its list of lost parts is damaged, and then puts the list back.
+func startWithUnreadableList(c *testcluster.Cluster) {
+	file := filepath.Join(c.Dir(1), "lost.json")
+	c.Must(os.Rename(file, file+".aside"))
+	c.Must(os.WriteFile(file, []byte("\x00"), 0o600))
+	c.Must(c.Start(1))
+	c.WaitReady()
+	s, err := c.Admin(1).Status(c.T.Context())
+	if err != nil || s.Health == admin.HealthOK || !hasFinding(s, admin.ReasonObjectsLost) {
+		c.T.Errorf("health is %s with %+v, %v", s.Health, s.Reasons, err)
+	}
+	if page, err := admin.ListLost.Call(c.T.Context(), c.Admin(1), admin.LostQuery{}); err != nil || len(page.Incomplete) != 1 {
+		c.T.Errorf("the list is %+v, %v; want it marked as incomplete", page, err)
+	}
+	c.Must(os.Rename(file+".aside", file))
+}
+
 func TestLostObjectsAreListedUntilTheyAreReplaced(t *testing.T) {
 	testtier.Gate(t)
 	c, ctx := startNodes(t, 1, layout.Scheme{}), t.Context()
@@ -85,8 +102,7 @@ func TestLostObjectsAreListedUntilTheyAreReplaced(t *testing.T) {
 		return strings.Count(string(b), "attempt") == 2
 	})
 	c.Must(c.Kill(1))
-	c.Must(c.Start(1))
-	c.WaitReady()
+	startWithUnreadableList(c)
 	awaitLost(c, "copy", "photo", "video")
 	if _, err := admin.ListLost.Call(ctx, c.Admin(1), admin.LostQuery{After: "copy"}); err == nil {
 		t.Error("a key was accepted as a cursor")

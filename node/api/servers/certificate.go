@@ -44,6 +44,9 @@ func (s *Servers) CertificateStatus() *admin.Certificate {
 	if err := s.cfg.Certificate.Fault(); err != nil {
 		c.Fault = err.Error()
 	}
+	if err := s.cfg.Certificate.WrongIssuer(); err != nil {
+		c.WrongIssuer = err.Error()
+	}
 	return &c
 }
 

@@ -4,6 +4,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -60,8 +61,8 @@ func Certificate(c *admin.Certificate) admin.Check {
 		return newCheck("certificate", true, "none is configured: clients use plain HTTP", "")
 	case c.Fault != "":
 		return newCheck("certificate", false, c.Fault, cure)
-	case c.Problem != "":
-		return newCheck("certificate", false, c.Problem, cure)
+	case c.Problem+c.WrongIssuer != "":
+		return newCheck("certificate", false, cmp.Or(c.Problem, c.WrongIssuer), cure)
 	}
 	found := fmt.Sprintf("for %s, valid until %s", strings.Join(c.Names, " "), c.NotAfter.UTC().Format(time.RFC3339))
 	return newCheck("certificate", !c.Expired && !c.Expiring, found, cure)

@@ -48,6 +48,10 @@ func advise(s *admin.Status, r *admin.Reason, f finding, lost bool) {
 		switch effect := effectOf(command); {
 		case waiting && (effect != "" || f.outage && slices.Equal(command, inviteNode(s)[0])):
 			withheld = true
+		case slices.Equal(command, inviteNode(s)[0]):
+			add := howToAddNode(s.Evidence.Installation, ". You can ")
+			r.Do += when(len(add.Commands) == 0, add.Text)
+			r.Commands = append(r.Commands, add.Commands...)
 		case effect == "":
 			r.Commands = append(r.Commands, command)
 		default:

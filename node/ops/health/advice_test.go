@@ -93,3 +93,14 @@ func TestAnOutageIsAsLongAsItsNewestFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceInvitesNoNodeWhereNodesAreDeclared(t *testing.T) {
+	for _, in := range []admin.Installation{{}, {Kubernetes: true}, {Compose: true}} {
+		s := admin.Status{Evidence: admin.Evidence{Installation: in}}
+		var r admin.Reason
+		advise(&s, &r, finding{do: "add a node", cure: inviteNode}, false)
+		if declared := in.Kubernetes || in.Compose; declared != (len(r.Commands) == 0) || declared != strings.Contains(r.Do, " your ") {
+			t.Errorf("%+v: %q, %q", in, r.Do, r.Commands)
+		}
+	}
+}

@@ -36,7 +36,7 @@ func CanRebuild(s *admin.Status) string {
 }
 
 func capacityLimit(s *admin.Status) string {
-	if s.Usable == nil || s.Usable.Limit == nil {
+	if s.Usable == nil || s.Usable.Limit == nil || s.Stores.Down > 0 { // an outage distorts the forecast
 		return ""
 	}
 	l := s.Usable.Limit

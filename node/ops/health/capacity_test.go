@@ -27,3 +27,15 @@ func TestOnlyWhatIsSurvivedCanBeRebuilt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutageIsNoCapacityLimit(t *testing.T) {
+	s := admin.Status{Usable: &admin.Usable{Limit: &admin.CapacityLimit{}}}
+	s.Nodes.Up, s.Stores.Up = 1, 2
+	if capacityLimit(&s) == "" {
+		t.Error("a small drive is not reported")
+	}
+	s.Nodes.Down, s.Stores.Down = 2, 2
+	if got := capacityLimit(&s); got != "" {
+		t.Errorf("an isolated node reports %q", got)
+	}
+}

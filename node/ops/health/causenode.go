@@ -63,7 +63,8 @@ func (s causeSearch) describeDataDiskFault(c *admin.Cause, n admin.Node) {
 	c.Summary = n.Name + ": the drive of the data directory does not accept writes"
 	c.Detail = n.Fault
 	c.Findings = append([]string{admin.ReasonDisk, admin.ReasonNoLeader}, outageCodes...)
-	c.Steps = []admin.Remedy{checkDisk(n.Name, "; the node resumes when the disk works again"), replaceDataDisk}
+	const resumes = "; the node resumes when the disk works again, but stop it if you need to mount the file system again"
+	c.Steps = []admin.Remedy{checkDisk(n.Name, resumes), replaceDataDisk}
 	for _, drive := range n.Stores {
 		if d := (nodeDrive{drive, n}); d.inDataDir() {
 			c.Findings = append(c.Findings, s.codes(d)...)
@@ -159,12 +160,11 @@ func (s causeSearch) adviseOnLoss(c *admin.Cause, n admin.Node) {
 	switch {
 	case n.Retired():
 		c.Summary += "; the other nodes have all its data"
-		if n.Role.Votes() || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 { // else a node may have been added
+		missed := n.Role.Votes() || s.Groups.NarrowNode > 0 && len(s.Rebuilds) == 0 // else a node may have been added
+		if missed {
 			c.Findings = []string{admin.ReasonVote, admin.ReasonNarrowed}
-			c.Steps = append(c.Steps, replace)
-			return
 		}
-		if s.in.Kubernetes { // only the last pod can be removed, so it is replaced too
+		if missed || s.in.Kubernetes { // only the last pod can be removed, so it is replaced too
 			c.Steps = append(c.Steps, replace)
 			return
 		}

@@ -130,7 +130,7 @@ func addSecondCopy(s *admin.Status) [][]string {
 
 // useAllDrives previews scheme 1+0 on a single node. Several nodes need another drive or node.
 func useAllDrives(s *admin.Status) [][]string {
-	if s.Nodes.Up == 1 {
+	if s.Nodes.Up == 1 && s.Nodes.Down == 0 {
 		return [][]string{append(setSingleCopy()[0], "--dry-run")}
 	}
 	return inviteNode(s)

@@ -228,6 +228,17 @@ var findings = []finding{
 		cure:  func(*admin.Status) [][]string { return commands("partctl", "object", "lost") },
 	},
 	{
+		code: admin.ReasonObjectsLost, health: admin.HealthDegraded, severity: admin.SeverityWarning,
+		means: "the named nodes have recorded lost objects before, and cannot read that record, the file `lost.json`",
+		risk:  "objects may be lost that `partctl object lost` does not list",
+		do: "check the drive that holds `data_dir`. The node keeps trying to read the file. " +
+			"If the error persists, delete the file and run `partctl scrub run`, which finds the objects again",
+		found: func(s *admin.Status) string {
+			return when(len(s.Upkeep.PartsLost) == 0, lapsesMessage(s.Upkeep.LostListsUnread, "objects may be lost; their list is unreadable on"))
+		},
+		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.LostListsUnread) },
+	},
+	{
 		code: admin.ReasonRestoreUnfinished, health: admin.HealthDegraded, severity: admin.SeverityWarning,
 		means: "the restore hold was released, although the data of some objects is not back",
 		risk:  "downloads of these objects get 503, and new backups are incomplete",
@@ -826,6 +837,16 @@ var findings = []finding{
 			return lapsesMessage(s.Upkeep.CertificatesUnusable, "the TLS certificate files are unusable, so the previous certificate is served")
 		},
 		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.CertificatesUnusable) },
+	},
+	{
+		code: admin.ReasonCertificateUnusable, health: admin.HealthOK, severity: admin.SeverityWarning,
+		means: "the TLS certificate file has intermediate certificates that belong to another certificate",
+		risk:  "clients that lack the right intermediate certificate refuse to connect",
+		do:    "write the certificate, followed by the chain that came with it, to `client_tls_cert`. No restart is needed",
+		found: func(s *admin.Status) string {
+			return when(len(s.Upkeep.CertificatesUnusable) == 0, lapsesMessage(s.Upkeep.ChainsWrong, "the TLS certificate has a wrong chain"))
+		},
+		nodes: func(s *admin.Status) []admin.NodeRef { return lapsesNodes(s.Upkeep.ChainsWrong) },
 	},
 	{
 		code: admin.ReasonAdminTokenUnusable, health: admin.HealthOK, severity: admin.SeverityWarning, alertAfter: 15 * time.Minute,

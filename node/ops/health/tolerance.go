@@ -175,7 +175,7 @@ func describeTolerance(s *admin.Status) string {
 		text = append(text, "That excludes the objects that were not restored.")
 	}
 	if len(s.Fenced) > 0 {
-		text = append(text, fmt.Sprintf("That relies on %s, which can still be read.", words.Count(len(s.Fenced), "fenced drive")))
+		text = append(text, fmt.Sprintf("That holds only while %s can still be read.", words.Count(len(s.Fenced), "fenced drive")))
 	}
 	if len(s.Upkeep.DrivesUnchecked) > 0 {
 		text = append(text, "It may be less, because some drives are not checked yet.")

@@ -9,7 +9,6 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/peer/calls"
 	"github.com/partstore/partstore/node/storage/lost"
 )
 
@@ -50,13 +49,8 @@ func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) 
 	ctx, cancel := context.WithTimeout(ctx, lostTimeout)
 	defer cancel()
 	var err error
-	if id == o.cfg.Self {
-		r.uploads, err = o.open.Background.HandleLost(ctx, id, struct{}{})
-	} else {
-		r.uploads, err = calls.Ask[[]layout.UploadID](ctx, o.cfg.Calls, id, calls.Lost, struct{}{})
-	}
-	if err != nil {
-		r.incomplete = "the node is offline, is starting, or runs an older release"
+	if r.uploads, err = o.open.Background.LostOn(ctx, id); err != nil {
+		r.incomplete = "the node is offline, is starting, or cannot read its list; see partctl health"
 	} else if len(r.uploads) >= lost.MaxParts {
 		r.incomplete = fmt.Sprintf("the node records only %d parts; restore or delete these objects, then run partctl scrub run", lost.MaxParts)
 	}

@@ -2,6 +2,7 @@ package background
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 
 	"github.com/partstore/partstore/internal/layout"
@@ -21,8 +22,9 @@ func (w *Work) openLostParts() *lost.Parts {
 	return lost.New(lost.Config{
 		Registry: w.cfg.Registry, Engine: w.cfg.Engine, Holders: w.cfg.View.Holders, Interval: w.cfg.HealInterval, Heal: w.cfg.Suspects.read.Add, Logger: w.cfg.Logger,
 		Corrupt: w.cfg.Suspects.corrupt.Add, Resolved: w.retryHealing,
+		Load: func() ([]lost.Part, error) { return statefile.Read[[]lost.Part](file) },
 		Save: func(parts []lost.Part) error { return statefile.SaveDurably(file, parts) },
-	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
+	})
 }
 
 func (w *Work) retryHealing() {
@@ -36,6 +38,9 @@ func (w *Work) retryHealing() {
 // HandleLost serves calls.Lost, a request from another node. For each lost part that this node has recorded, it
 // returns the ID of the upload that created the part. The caller uses those IDs to find the affected objects.
 func (w *Work) HandleLost(context.Context, layout.NodeID, struct{}) ([]layout.UploadID, error) {
+	if err := w.lostParts.Unread(); err != nil {
+		return nil, fmt.Errorf("cannot read its list of lost parts: %w", err)
+	}
 	return w.lostParts.Uploads(), nil
 }
 

@@ -148,6 +148,9 @@ func (w *Work) HealStatus() (all admin.Heal) {
 		all.RebuildSeconds += d.Workers().Healer.Spent().Seconds()
 	}
 	all.LostParts = w.lostParts.Count()
+	if err := w.lostParts.Unread(); err != nil {
+		all.LostPartsFault = err.Error()
+	}
 	all.LimitedBy = w.Pacer.Limit().String()
 	if began := w.walker.Last().Began; !began.IsZero() {
 		all.AuditAgeSeconds = time.Since(began).Seconds()

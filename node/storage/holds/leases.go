@@ -2,9 +2,6 @@ package holds
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -23,12 +20,8 @@ type savedLeases struct {
 
 // load adopts the saved holds. If it cannot read them, it starts a hold that outlasts any of them.
 func (c *Cluster) load() {
-	var saved savedLeases
-	b, err := os.ReadFile(filepath.Join(c.cfg.DataDir, leasesFile))
-	if err == nil {
-		err = json.Unmarshal(b, &saved)
-	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	saved, err := statefile.Read[savedLeases](filepath.Join(c.cfg.DataDir, leasesFile))
+	if err != nil {
 		c.cfg.Logger.Warn("cannot read the holds of backups; assuming that a backup is running", "for", nodebackup.HoldTime, "err", err)
 		_, _ = c.Backups.BeginCluster() // it fails only if there are holds already
 		return

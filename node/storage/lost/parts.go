@@ -49,7 +49,8 @@ type Config struct {
 	Heal     func(repair.Suspect) bool // gets the chunks of a part that is readable again
 	Corrupt  func(repair.Suspect) bool // gets the chunks that a check finds corrupt
 	Resolved func()                    // is called when lost parts have been restored, replaced or deleted
-	Save     func([]Part) error        // must be durable
+	Load     func() ([]Part, error)
+	Save     func([]Part) error // must be durable
 	Logger   *slog.Logger
 }
 
@@ -60,17 +61,35 @@ type Parts struct {
 
 	mu       sync.Mutex
 	parts    map[Part]bool
+	unread   error // why the saved parts are not in `parts` yet
 	unsaved  bool
 	unlogged []layout.UploadID
 }
 
 // New continues from the saved parts.
-func New(cfg Config, saved []Part) *Parts {
+func New(cfg Config) *Parts {
 	p := &Parts{cfg: cfg, wake: make(chan struct{}, 1), parts: map[Part]bool{}}
+	p.load()
+	return p
+}
+
+// load adds the saved parts.
+func (p *Parts) load() {
+	saved, err := p.cfg.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, id := range saved {
 		p.parts[id] = true
 	}
-	return p
+	p.unread = err
+}
+
+// Unread returns the reason why the saved parts cannot be read, or nil. Until they can, more parts may be lost than
+// Count and Uploads report, and nothing is saved.
+func (p *Parts) Unread() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.unread
 }
 
 // Count returns the number of lost parts. At MaxParts, there may be more.

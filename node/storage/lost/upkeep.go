@@ -23,6 +23,9 @@ func (p *Parts) Run(ctx context.Context) error {
 	})
 	for ctx.Err() == nil {
 		began := time.Now()
+		if p.Unread() != nil {
+			p.load()
+		}
 		saved := p.save()
 		gone := p.obsolete(p.all())
 		pause := max(tendInterval, restFactor*time.Since(began))
@@ -34,7 +37,7 @@ func (p *Parts) Run(ctx context.Context) error {
 		switch {
 		case !saved:
 			_ = tick.Sleep(ctx, time.Minute)
-		case p.Count() > 0:
+		case p.Count() > 0 || p.Unread() != nil:
 			_ = tick.Sleep(ctx, min(pause, time.Minute))
 		default:
 			select {
@@ -56,7 +59,7 @@ func (p *Parts) setUnsaved(unsaved bool) (before bool) {
 }
 
 func (p *Parts) save() (ok bool) {
-	if !p.setUnsaved(false) {
+	if p.Unread() != nil || !p.setUnsaved(false) {
 		return true
 	}
 	err := p.cfg.Save(p.all())

@@ -5,6 +5,7 @@ package statefile
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -12,19 +13,28 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Load returns the state that was saved in file. If the file is missing or invalid, Load returns the zero value,
-// and the task starts from the beginning. It logs every error except a missing file.
-func Load[S any](log *slog.Logger, file string) S {
+// Read returns the state that was saved in file, or the zero value if there is no such file.
+func Read[S any](file string) (S, error) {
 	var s, none S
 	b, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(b, &s)
+	if errors.Is(err, os.ErrNotExist) {
+		return none, nil
 	}
 	if err != nil {
-		if !errors.Is(err, os.ErrNotExist) {
-			log.Warn("cannot read the saved progress of a background task; it starts from the beginning", "file", file, "err", err)
-		}
-		return none
+		return none, err
+	}
+	if err := json.Unmarshal(b, &s); err != nil {
+		return none, fmt.Errorf("%s is damaged: %w", file, err)
+	}
+	return s, nil
+}
+
+// Load is like Read, but logs an error and returns the zero value. Use it only for a task that can safely start from
+// the beginning.
+func Load[S any](log *slog.Logger, file string) S {
+	s, err := Read[S](file)
+	if err != nil {
+		log.Warn("cannot read the saved progress of a background task; it starts from the beginning", "file", file, "err", err)
 	}
 	return s
 }
