@@ -76,7 +76,7 @@ func parseFlags(f *flag.FlagSet, args []string) (o options, err error) {
 	f.DurationVar(&o.duration, "duration", defaultTurn, "`time` for each store in each round of a row")
 	f.IntVar(&o.repeats, "repeats", 5, "`number` of rounds for each row")
 	f.StringVar(&o.only, "only", "", "run only the rows whose name or table heading contains `text`")
-	f.BoolVar(&o.summary, "summary", false, "run only the README's rows")
+	f.BoolVar(&o.summary, "summary", false, "run only the rows of the benchmarks page")
 	f.Float64Var(&o.maxGB, "max-gb", 60, "most `GB` of payload and parity to write to all stores together")
 	f.BoolVar(&o.tls, "tls", true, "mutual TLS between the nodes in all rows, as on separate hosts")
 	f.StringVar(&o.report, "report", "", "write the results section of this Markdown `file`")

@@ -6,37 +6,40 @@ import (
 	"strings"
 )
 
-// readmeTable has a row for each workload of the summary, and a column for each number of nodes.
+// readmeTable has a row for each number of nodes and use of TLS, and a column for each large transfer of the summary.
 func (c comparison) readmeTable() string {
-	columns := []int{1, 3, nodes}
-	var names []string
-	cells := map[string][]string{}
-	for _, t := range c.tables {
-		for _, out := range t.outcomes {
-			if !out.summary {
-				continue
-			}
-			name := out.sentence()
-			if t.https {
-				name += ", TLS in both stores"
-			}
-			if cells[name] == nil {
-				names = append(names, name)
-				cells[name] = slices.Repeat([]string{"not measured"}, len(columns))
-			}
-			if out.err == nil {
-				cells[name][slices.Index(columns, t.nodes)] = out.readmeCell()
-			}
-		}
+	var columns []string
+	for _, w := range largeTransfers() {
+		columns = append(columns, w.sentence())
 	}
 	var b strings.Builder
-	b.WriteString("| workload | one node | three nodes (2+1) | six nodes (4+2) |\n|---|---|---|---|\n")
-	for _, name := range names {
-		fmt.Fprintf(&b, "| %s | %s |\n", name, strings.Join(cells[name], " | "))
+	fmt.Fprintf(&b, "| nodes | TLS | %s |\n|---|---|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
+	for _, t := range slices.SortedStableFunc(slices.Values(c.tables), func(a, b table) int { return a.nodes - b.nodes }) {
+		if t.own || t.spinning {
+			continue
+		}
+		cells := slices.Repeat([]string{"not measured"}, len(columns))
+		for _, out := range t.outcomes {
+			if i := slices.Index(columns, out.sentence()); i >= 0 && out.summary && out.err == nil {
+				cells[i] = out.readmeCell()
+			}
+		}
+		fmt.Fprintf(&b, "| %d | %s | %s |\n", t.nodes, t.whereTLS(), strings.Join(cells, " | "))
 	}
 	o := c.options
 	fmt.Fprintf(&b, "\nMedians of %s, %s each, compared with %s `%s`.\n", c.rounds(), o.duration, o.other.name, o.otherVersion)
 	return b.String()
+}
+
+// whereTLS says which of the compared stores pays for encryption in a section.
+func (s section) whereTLS() string {
+	switch {
+	case s.https:
+		return "in both stores"
+	case s.nodes == 1:
+		return "in neither store (default)"
+	}
+	return "only between Partstore's nodes (default)"
 }
 
 func (out outcome) readmeCell() string {
@@ -54,12 +57,5 @@ func (w workload) sentence() string {
 	if w.verb == putPart {
 		things = "parts"
 	}
-	text := fmt.Sprintf("%d clients %s %s %s", w.clients, action, sizeText(w.size), things)
-	if w.clients == 1 {
-		text = fmt.Sprintf("1 client %ss %s %s", action, sizeText(w.size), things)
-	}
-	if w.slow {
-		text += fmt.Sprintf(", and each sync takes %d ms longer", syncDelay.Milliseconds())
-	}
-	return text
+	return fmt.Sprintf("%d clients %s %s %s", w.clients, action, sizeText(w.size), things)
 }

@@ -29,8 +29,15 @@ func TestSummaryFillsTheReadmeAndKeepsTheSpinningDrive(t *testing.T) {
 		}
 		c.tables = append(c.tables, table{s, []outcome{out}})
 	}
-	const want = "| 4 clients upload 64 MiB parts | 100 MiB/s, 1.00× | not measured | 300 MiB/s, 3.00× |\n" +
-		"| 4 clients upload 64 MiB parts, TLS in both stores | 400 MiB/s, 4.00× | 500 MiB/s, 5.00× | 600 MiB/s, 6.00× |\n"
+	const want = `| nodes | TLS | 4 clients upload 64 MiB parts | 4 clients download 256 MiB objects |
+|---|---|---|---|
+| 1 | in neither store (default) | 100 MiB/s, 1.00× | not measured |
+| 1 | in both stores | 400 MiB/s, 4.00× | not measured |
+| 3 | only between Partstore's nodes (default) | not measured | not measured |
+| 3 | in both stores | 500 MiB/s, 5.00× | not measured |
+| 6 | only between Partstore's nodes (default) | 300 MiB/s, 3.00× | not measured |
+| 6 | in both stores | 600 MiB/s, 6.00× | not measured |
+`
 	if got := c.readmeTable(); !strings.Contains(got, want) {
 		t.Errorf("the table is\n%s", got)
 	}

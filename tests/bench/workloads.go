@@ -31,7 +31,7 @@ type workload struct {
 	// limit is the most requests in one turn. It is 0 for cached reads, which end only when the time is up.
 	limit int
 
-	summary bool // the README shows it
+	summary bool // the benchmarks page shows it
 	cold    bool // each read comes from the drive
 	slow    bool // every sync is delayed
 	signed  bool // payloads are signed
@@ -73,6 +73,11 @@ func httpsWorkloads(o options) []workload {
 	if o.other.command == "" || !o.tls {
 		return nil
 	}
+	return largeTransfers()
+}
+
+// largeTransfers are the workloads of the README's table.
+func largeTransfers() []workload {
 	return slices.DeleteFunc(comparedWorkloads(), func(w workload) bool { return !w.summary || !w.large() })
 }
 
