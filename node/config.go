@@ -25,7 +25,7 @@ import (
 
 // Config holds the settings of one node. A field is optional unless its comment says that it is required, and its
 // zero value selects the default. Most fields correspond to a setting in docs/reference/configuration.md. The
-// terms are defined in docs/reference/glossary.md; in particular, the registry is the metadata store that Raft
+// terms are defined in docs/concepts.md; in particular, the registry is the metadata store that Raft
 // replicates to every node.
 //
 // A node serves two client APIs for the same objects: the S3 API and the API of QingStor Object Storage.

@@ -1,4 +1,4 @@
-# See docs/reference/releases.md. Only the last job can write, and it runs no tests and no compiler.
+# See docs/design/releasing.md. Only the last job can write, and it runs no tests and no compiler.
 name: release
 
 on:

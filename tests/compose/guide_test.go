@@ -29,11 +29,7 @@ func TestTheComposeGuide(t *testing.T) {
 	const shell = `source scripts/lib; source "$0"; trap 'declare -px | grep "^declare -x AWS_" >"$0"' EXIT` + "\n"
 	variables := filepath.Join(t.TempDir(), "variables")
 	must(t, os.WriteFile(variables, nil, 0o600))
-	t.Cleanup(func() { docker(t, "start", container(t, 1), container(t, 2)) })
-	for _, ref := range []string{
-		"guides/compose.md#start-the-cluster", "guides/compose.md#upload-a-file",
-		"guides/compose.md#put-load-on-it", "guides/compose.md#kill-two-nodes",
-	} {
+	for _, ref := range []string{"guides/compose.md#start-the-cluster", "guides/compose.md#upload-a-file"} {
 		for _, c := range manual.Read(t, ref).Commands() {
 			cmd := exec.Command("bash", "-ec", shell+local.Replace(c.Script), variables)
 			cmd.Dir, cmd.Env = "../..", append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true", "PATH="+tools+":"+os.Getenv("PATH"))

@@ -96,8 +96,6 @@ func TestLinksIntoTheManual(t *testing.T) {
 	}
 }
 
-const olderReleasesPage = "docs/reference/older-releases.md"
-
 func TestTheIndexListsEveryPage(t *testing.T) {
 	testtier.Gate(t)
 	index := textFiles(t, `^docs/README\.md$`)["docs/README.md"]
@@ -119,14 +117,18 @@ var (
 func TestReportTheSizeOfTheManual(t *testing.T) {
 	testtier.Gate(t)
 	pages := textFiles(t, `^(docs/.*|README|CHANGELOG|CONTRIBUTING|SECURITY)\.md$`)
-	words := 0
+	var forUsers, forContributors int
 	for name, text := range pages {
 		if generatedPage.MatchString(name) {
 			text = generatedPart.ReplaceAllString(text, "")
 		}
-		words += len(strings.Fields(text))
+		if words := len(strings.Fields(text)); name == "CONTRIBUTING.md" || strings.HasPrefix(name, "docs/design/") {
+			forContributors += words
+		} else {
+			forUsers += words
+		}
 	}
-	t.Logf("NOTE: the manual has %d words without the generated references", words)
+	t.Logf("NOTE: the manual has %d words without the generated references; the pages for contributors have %d", forUsers, forContributors)
 }
 
 // forbid fails for each match of a pattern in the pages.
@@ -140,10 +142,9 @@ func forbid(t *testing.T, pages map[string]string, pattern, advice string) {
 	}
 }
 
-func TestOnlyThePageOnOlderReleasesNamesClusterVersions(t *testing.T) {
+func TestOnlyTheChangelogNamesClusterVersions(t *testing.T) {
 	testtier.Gate(t)
 	pages := textFiles(t, guides+`|^docs/reference/.*\.md$`)
-	delete(pages, olderReleasesPage)
 	forbid(t, pages, `(?i)cluster\s+versions?(\]\([^)]*\))?\s+\d+`, "describe the current release, and put what differs in CHANGELOG.md")
 }
 
@@ -155,5 +156,11 @@ func TestNoGuideAppendsToTheSettingsFile(t *testing.T) {
 
 func TestNoPageOnlyPointsToAnother(t *testing.T) {
 	testtier.Gate(t)
-	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and list its new place in "+olderReleasesPage)
+	forbid(t, textFiles(t, `^docs/.*\.md$`), `(?i)this\s+page\s+has\s+moved`, "delete the page, and correct the links to it")
+}
+
+func TestOneTableSaysWhatHasBeenTried(t *testing.T) {
+	testtier.Gate(t)
+	pages := textFiles(t, guides+`|^docs/reference/.*\.md$`)
+	forbid(t, pages, `(?i)\bone\s+trial\b|with\s+Partstore\s+\d`, "add a row to docs/reference/tested.md")
 }

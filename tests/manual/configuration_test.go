@@ -4,8 +4,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
+
+// followOnSingleNode is follow with the override that the guide tells the operator of a single node to add to a restart.
+func (m *machine) followOnSingleNode(ref string) {
+	m.t.Helper()
+	_, err := manual.Read(m.t, ref).Follow(m.words, func(script string) (string, error) {
+		return m.try(strings.ReplaceAll(script, "partctl cluster restart", "partctl cluster restart --override allow-downtime"))
+	})
+	if err != nil {
+		m.t.Fatal(err)
+	}
+}
 
 func TestChangeASettingOfTheService(t *testing.T) {
 	testtier.Slow(t)
@@ -14,8 +26,8 @@ func TestChangeASettingOfTheService(t *testing.T) {
 	const file = "/etc/partstore/partstore.yaml"
 	unchanged := "stat -c '%U %G %a' " + file + " && grep '^#' " + file
 	before := m.run(unchanged)
-	m.follow("reference/configuration.md#change-a-setting")
-	m.follow("reference/configuration.md#check-the-configuration")
+	m.followOnSingleNode("guides/settings.md#change-a-setting")
+	m.run("partd config check | grep 'access_log.*errors'")
 	if after := m.run(unchanged); after != before {
 		t.Errorf("owner, mode or comments changed from:\n%s\nto:\n%s", before, after)
 	}
@@ -43,12 +55,10 @@ func TestChangeASettingWithAndWithoutThePackage(t *testing.T) {
 	all := machines(t, 2)
 	service, binary := all[0], all[1]
 	service.run("systemctl start partstore && partctl wait --for healthy")
-	service.follow("guides/settings.md#with-the-package-and-systemd")
-	service.run("partd config check | grep 'access_log.*errors'")
 	service.follow("guides/settings.md#for-the-whole-cluster")
 	service.run("partd config set gc_grace 1h && systemctl restart partstore && partctl wait --for healthy")
 	service.run("partctl config list | grep 'gc_grace.*1h (file)'")
-	service.follow("guides/settings.md#remove-an-override")
+	service.followOnSingleNode("guides/settings.md#remove-an-override")
 	service.run("partctl config list | grep 'gc_grace *30m *cluster *-'")
 
 	binary.mount("/mnt/home", "1g")

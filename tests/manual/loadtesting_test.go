@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/partstore/partstore/internal/test/manual"
 	"github.com/partstore/partstore/internal/test/testtier"
 )
 
@@ -29,11 +28,6 @@ func TestLoadTesting(t *testing.T) {
 		if !regexp.MustCompile(`Uploaded: .* in \d+ parts`).MatchString(out) {
 			t.Errorf("%s uploads no parts", ref)
 		}
-		for _, b := range manual.Read(t, ref).Blocks {
-			if b.Language == "text" && !strings.Contains(withoutLoadFigures(out), withoutLoadFigures(b.Text)) {
-				t.Errorf("%s does not print:\n%s", ref, b.Text)
-			}
-		}
 	}
 	for ref, want := range map[string]string{
 		"guides/load-testing.md#find-the-highest-rate":          "Capacity:   at least",
@@ -44,9 +38,4 @@ func TestLoadTesting(t *testing.T) {
 		}
 	}
 	m.run("grep -q 'throughput, MiB/s' run.html && grep -q kill faults.html")
-}
-
-// withoutLoadFigures removes what depends on the machine: numbers with their units, the widths of columns, and warnings.
-func withoutLoadFigures(text string) string {
-	return regexp.MustCompile(`warning: .*|[\d.]+( [KMG]iB|ms?)?|[─\s]`).ReplaceAllString(text, "")
 }

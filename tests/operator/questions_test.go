@@ -16,11 +16,11 @@ import (
 var question = regexp.MustCompile("(?m)^\\| (.*\\?) \\| `(partctl .*)` \\| `(.*)` \\|$")
 
 func (s *site) answersQuestions(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference/common-tasks.md")
+	table, err := os.ReadFile("testdata/questions.md")
 	must(t, err)
-	rows := question.FindAllStringSubmatch(string(manual), -1)
-	if all := strings.Count(string(manual), "? |"); len(rows) != all || all == 0 {
-		t.Fatalf("%d of the manual's %d questions have a command and its output", len(rows), all)
+	rows := question.FindAllStringSubmatch(string(table), -1)
+	if all := strings.Count(string(table), "? |"); len(rows) != all || all == 0 {
+		t.Fatalf("%d of the %d questions have a command and its output", len(rows), all)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients, asked sync.WaitGroup

@@ -63,7 +63,7 @@ and when it was last seen. If all nodes stopped together, that time can be up to
 
 Health first advises you to start the node or to wait. It lists destructive commands under *last resort* ('last_resort'
 in JSON), and only when every offline node and drive has been offline, and the node you ask has been running, for
-'out_grace' (10 minutes). 'partctl health --if-lost' lists them immediately. The command that replaces a drive also
+'out_grace'. 'partctl health --if-lost' lists them immediately. The command that replaces a drive also
 appears as soon as an empty one is in its place.
 
 ## Codes
