@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"mime"
 	"net/http"
 
@@ -90,7 +91,11 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
 		return refuse(http.StatusUnsupportedMediaType, "InvalidRequest", "The Content-Type must be application/json.")
 	}
-	switch err := strictjson.Decode(http.MaxBytesReader(w, r.Body, bodyLimit(r)), v); {
+	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyLimit(r)))
+	if err == nil {
+		err = strictjson.Unmarshal(text, v)
+	}
+	switch {
 	case errors.Is(err, strictjson.ErrTrailingData):
 		return invalid("The body has data after the JSON object.")
 	case err != nil:

@@ -21,7 +21,7 @@ type zipSelection struct {
 func (s *zipSelection) decode(text []byte) error {
 	notFolder := func(name string) bool { return name != "" && !strings.HasSuffix(name, "/") }
 	tooLong := func(name string) bool { return len(s.Prefix)+len(name) > 1024 }
-	switch err := strictjson.DecodeFirst(text, s); {
+	switch err := strictjson.Unmarshal(text, s); {
 	case err != nil:
 		return invalid("The selection is malformed: %.200v", err)
 	case s.Bucket == "" || len(s.Files)+len(s.Folders) == 0:

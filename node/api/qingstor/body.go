@@ -48,7 +48,7 @@ func (c *call) document(limit int64) ([]byte, error) {
 }
 
 // parseJSON reads a request's body, whatever its Content-Type says. Members
-// that are not known are left alone.
+// that are not known are left alone, and repeated ones are refused.
 func parseJSON(text []byte, v any) error {
 	err := json.Unmarshal(text, v)
 	if wrongType := new(json.UnmarshalTypeError); errors.As(err, &wrongType) {
@@ -62,6 +62,9 @@ func parseJSON(text []byte, v any) error {
 	}
 	if !strictjson.IsUnicode(text) {
 		return object.Refuse(errInvalidJSON, "The request body is not valid UTF-8 text")
+	}
+	if err := strictjson.Exact(text, v); err != nil {
+		return object.Refuse(errInvalidRequest, "The request body is not supported: %v", err)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 
 	"github.com/partstore/partstore/internal/front"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -102,6 +103,12 @@ func (f form) obeys(policy []byte) error {
 	var allowed map[string]string
 	if json.Unmarshal(policy, &allowed) != nil {
 		return object.Refuse(errFormPolicyViolated, "The policy is not a flat JSON object of strings")
+	}
+	if !strictjson.IsUnicode(policy) {
+		return object.Refuse(errFormPolicyViolated, "The policy is not valid UTF-8 text")
+	}
+	if name := strictjson.RepeatedField(policy, 1); name != "" {
+		return object.Refuse(errFormPolicyViolated, "The policy has the field %.64q more than once", name)
 	}
 	lower := map[string]string{}
 	for name, value := range allowed {

@@ -53,8 +53,12 @@ func readFormPolicy(encoded string) (formPolicy, error) {
 		return p, object.Refuse(errInvalidPolicyDocument, "Invalid Policy: Invalid Base64")
 	}
 	var conditions []json.RawMessage
+	seen := map[string]bool{}
 	err = strictjson.Members(text, func(name string, value json.RawMessage) (err error) {
-		switch name {
+		if seen[name] || !strictjson.IsUnicode(value) {
+			return object.Refuse(errInvalidPolicyDocument, "Invalid Policy: %.64q must appear once, and be valid UTF-8 text", name)
+		}
+		switch seen[name] = true; name {
 		case "expiration":
 			return json.Unmarshal(value, &p.expiration)
 		case "conditions":
@@ -62,6 +66,9 @@ func readFormPolicy(encoded string) (formPolicy, error) {
 		}
 		return errors.New("unexpected member")
 	})
+	if errors.Is(err, errInvalidPolicyDocument) {
+		return p, err
+	}
 	for _, condition := range conditions {
 		err = errors.Join(err, p.add(condition))
 	}

@@ -13,6 +13,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -239,10 +240,12 @@ func (c *call) takeTurn(ctx context.Context) (release func(), err error) {
 // decode parses the JSON body. It refuses unknown fields, because they might limit what is granted.
 // The error quotes no value, because that may be a secret.
 func (c *call) decode(into any) error {
-	err := strictjson.DecodeFirst(c.body, into)
+	err := strictjson.Unmarshal(c.body, into)
 	switch {
-	case err == nil && json.Valid(c.body):
+	case err == nil:
 		return nil
+	case errors.As(err, new(strictjson.Ambiguity)):
+		return refuse(badJSON, "The request body is not supported: %v.", err)
 	case err != nil && strings.Contains(err.Error(), "unknown field"):
 		return refuse(badJSON, "The request body is not supported: %.200s.", err)
 	}

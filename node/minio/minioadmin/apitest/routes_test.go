@@ -111,6 +111,8 @@ func TestBadRequests(t *testing.T) {
 	root.want("EntityTooLarge", "PUT add-canned-policy?name=p", strings.Repeat(" ", 128<<10+1))
 	root.want("XMinioAdminInvalidArgument", "DELETE remove-user?accessKey=a&accessKey=b", "")
 	root.want("XMinioAdminConfigBadJSON", "PUT add-service-account", `{"onlyOnSundays":true}`)
+	root.want("XMinioAdminConfigBadJSON", "PUT add-service-account", `{"name":"a","name":"b"}`)
+	root.want("XMinioAdminConfigBadJSON", "PUT add-service-account", `{"description":"\ud800"}`)
 	root.want("XMinioAdminInvalidSecretKey", "PUT add-user?accessKey=app", `{"secretKey":"short","status":"enabled"}`)
 	root.want("XMinioAdminInvalidAccessKey", "PUT add-user?accessKey=a", `{"secretKey":"`+password+`","status":"enabled"}`)
 	if r := root.send("PUT add-user?accessKey=app", []byte(`{"secretKey":"`+password+`","status":"enabled"}`), ""); r.code != "XMinioAdminConfigBadJSON" {
