@@ -49,7 +49,7 @@ type deleteError struct {
 }
 
 func (c *call) deleteObject(ctx context.Context) error {
-	if err := c.checkForcedDelete(ctx); err != nil {
+	if err := c.checkForcedDelete(ctx, c.addr.key); err != nil {
 		return err
 	}
 	d := meantBy(c.r.Header).deletion(c.target())
@@ -128,6 +128,9 @@ func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.
 			return object.Delete{}, err
 		}
 		if err := check(o); err != nil {
+			return object.Delete{}, err
+		}
+		if err := c.checkForcedDelete(ctx, o.Key); err != nil {
 			return object.Delete{}, err
 		}
 		d := meant{o.ETag, o.LastModifiedTime, o.Size}.deletion(object.Target{Bucket: c.bucket.Name, Key: o.Key, VersionID: o.VersionID})

@@ -91,7 +91,8 @@ func (c *call) checkMinIOWrite() error {
 			return object.Refuse(signature.NotImplemented, "MinIO's header %.100q is not supported", strings.ToLower(name))
 		}
 	}
-	return nil
+	_, err := c.forcesDelete()
+	return err
 }
 
 // checkFormExtensions refuses MinIO's form fields, such as the list of keys of a fan-out upload.

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -14,33 +15,33 @@ import (
 
 var errForcedDelete = object.Refuse(signature.NotImplemented,
 	"A forced delete (x-minio-force-delete) of a prefix is not supported, and nothing was deleted. "+
-		"List the keys and versions below this name, and delete them with DeleteObjects.")
+		"List the keys and versions below this name, and delete them without this header.")
 
 // checkForcedDelete refuses a delete that asks to remove the keys below its name too, if there are any. Many
 // applications set the header on every delete, so it is otherwise an ordinary delete.
-func (c *call) checkForcedDelete(ctx context.Context) error {
-	value := c.r.Header.Get(forceDeleteHeader)
-	if value == "" {
-		return nil
+func (c *call) checkForcedDelete(ctx context.Context, key string) error {
+	if forced, err := c.forcesDelete(); err != nil || !forced {
+		return err
 	}
-	forced, err := strconv.ParseBool(value)
-	if err != nil {
-		return object.Refuse(signature.InvalidArgument, "The header x-minio-force-delete must be true or false")
-	}
-	if !forced {
-		return nil
-	}
-	found, err := c.seesKeysBelow(ctx)
+	found, err := c.seesKeysBelow(ctx, key)
 	if err == nil && found {
 		return errForcedDelete
 	}
 	return err
 }
 
-// seesKeysBelow reports whether a listing would show the caller a key or version in the folder that the request names.
-func (c *call) seesKeysBelow(ctx context.Context) (bool, error) {
+func (c *call) forcesDelete() (bool, error) {
+	forced, err := strconv.ParseBool(cmp.Or(c.r.Header.Get(forceDeleteHeader), "false"))
+	if err != nil {
+		return false, object.Refuse(signature.InvalidArgument, "The header x-minio-force-delete must be true or false")
+	}
+	return forced, nil
+}
+
+// seesKeysBelow reports whether a listing would show the caller a key or version in the folder that key names.
+func (c *call) seesKeysBelow(ctx context.Context, key string) (bool, error) {
 	// The marker leaves out the object itself, if its key ends with a slash.
-	q := metadata.ListQuery{Prefix: strings.TrimSuffix(c.addr.key, "/") + "/", Marker: c.addr.key, Limit: 1}
+	q := metadata.ListQuery{Prefix: strings.TrimSuffix(key, "/") + "/", Marker: key, Limit: 1}
 	switch allowed, err := c.mayListFolder(ctx, policy.ListVersions, q.Prefix); {
 	case err != nil:
 		return false, err

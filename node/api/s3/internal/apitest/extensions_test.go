@@ -133,6 +133,25 @@ func TestForcedDelete(t *testing.T) {
 	force("dir", 501)
 }
 
+func TestForcedDeleteOfSeveralObjects(t *testing.T) {
+	s := newBucket(t)
+	for _, key := range []string{"dir", "dir/file", "plain"} {
+		s.must(call("PUT", "/"+key, "x"), 200)
+	}
+	batch := func(header string) request {
+		r := batchDelete("<Delete><Object><Key>dir</Key></Object><Object><Key>plain</Key></Object></Delete>")
+		r.header = append(r.header, header)
+		return r
+	}
+	s.refuses(batch("X-Minio-Force-Delete: maybe"), 400, "InvalidArgument")
+	s.refuses(call("DELETE", "", "", "X-Minio-Force-Delete: maybe"), 400, "InvalidArgument")
+	if got := s.must(batch(forceDelete), 200).body; !strings.Contains(got, "<Error><Key>dir</Key><Code>NotImplemented</Code>") {
+		t.Errorf("the result is %s", got)
+	}
+	s.must(call("HEAD", "/dir", ""), 200)
+	s.must(call("HEAD", "/plain", ""), 404)
+}
+
 func TestRepeatedAbortIsNotFound(t *testing.T) {
 	s := newBucket(t)
 	id := decode[createdUpload](t, s.must(call("POST", "/key?uploads", ""), 200)).ID
