@@ -206,19 +206,26 @@ func (s *Service) fill(ctx context.Context, stub metadata.Object) error {
 	return cmp.Or(err, metadata.ErrObjectChanged)
 }
 
-// StatStoredParts is like StatParts, but if the object is a stub, it first copies the data, so that the object has
-// part records.
-func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
+// StatStoredParts is like Stat, but also returns the object's list of parts, which reads its records only when they are
+// needed. If the object is a stub, it first copies the data, so that the object has part records.
+func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Object, metadata.PartList, error) {
 	for range maxStubLookups {
-		o, parts, err := s.StatParts(ctx, t)
-		if err != nil || o.Stub == metadata.NoStub {
-			return o, parts, err
+		var parts metadata.PartList
+		o, err := s.described(ctx, func() (o metadata.Object, err error) {
+			o, parts, err = s.cfg.Registry.VersionPartList(ctx, t.Bucket, t.Key, t.VersionID)
+			return o, err
+		})
+		if err := t.authorize(o, err); err != nil {
+			return metadata.Object{}, metadata.PartList{}, err
+		}
+		if o.Stub == metadata.NoStub {
+			return o, parts, nil
 		}
 		if err := s.fill(ctx, o); !errors.Is(err, metadata.ErrObjectChanged) {
-			return metadata.Object{}, nil, err
+			return metadata.Object{}, metadata.PartList{}, err
 		}
 	}
-	return metadata.Object{}, nil, metadata.ErrStub
+	return metadata.Object{}, metadata.PartList{}, metadata.ErrStub
 }
 
 // openStub returns a Reader that streams a stub's data from the source. It also finds the range of the

@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"encoding/xml"
+	"fmt"
 	"strings"
 
 	"github.com/partstore/partstore/internal/signature"
@@ -40,7 +41,7 @@ type objectPiece struct {
 // getAttributes returns the requested attributes of an object. In this response, S3 does not quote the ETag.
 func (c *call) getAttributes(ctx context.Context) error {
 	wanted := strings.Split(strings.Join(c.r.Header["X-Amz-Object-Attributes"], ","), ",")
-	var parts []metadata.Part
+	var parts metadata.PartList
 	o, err := c.Objects.Stat(ctx, c.target())
 	if err == nil && inParts(o) && strings.Contains(strings.Join(wanted, ","), "ObjectParts") {
 		o, parts, err = c.Objects.StatStoredParts(ctx, c.target())
@@ -62,7 +63,7 @@ func (c *call) getAttributes(ctx context.Context) error {
 			}
 		case "ObjectParts":
 			if inParts(o) {
-				answer.Parts, err = c.pieces(parts)
+				answer.Parts, err = c.pieces(&parts, o.Parts)
 			}
 		case "StorageClass":
 			answer.StorageClass = object.Attributes(o.Headers).StorageClass()
@@ -85,9 +86,9 @@ func inParts(o metadata.Object) bool { return strings.Contains(o.ETag, "-") }
 
 // pieces returns the page of parts that the headers select. Parts are numbered by position, as in a GET with a part
 // number.
-func (c *call) pieces(parts []metadata.Part) (*objectPieces, error) {
+func (c *call) pieces(parts *metadata.PartList, count int) (*objectPieces, error) {
 	paging := query{"x-amz-part-number-marker": c.r.Header.Get("X-Amz-Part-Number-Marker"), "x-amz-max-parts": c.r.Header.Get("X-Amz-Max-Parts")}
-	after, err := paging.number("x-amz-part-number-marker", 0, len(parts))
+	after, err := paging.number("x-amz-part-number-marker", 0, count)
 	if err != nil {
 		return nil, err
 	}
@@ -95,10 +96,17 @@ func (c *call) pieces(parts []metadata.Part) (*objectPieces, error) {
 	if err != nil {
 		return nil, err
 	}
-	end := min(after+limit, len(parts))
-	page := objectPieces{Total: len(parts), Marker: after, Next: end, MaxParts: limit, Truncated: limit > 0 && end < len(parts)}
-	for i, p := range parts[after:end] {
-		page.Parts = append(page.Parts, objectPiece{after + i + 1, p.Size, sumOf(p.Checksum)})
+	end := min(after+limit, count)
+	page := objectPieces{Total: count, Marker: after, Next: end, MaxParts: limit, Truncated: limit > 0 && end < count}
+	for n := after + 1; n <= end; n++ {
+		run, err := parts.Run(metadata.PartSelection{Nth: n})
+		if err != nil {
+			return nil, err
+		}
+		if len(run.Parts) == 0 {
+			return nil, fmt.Errorf("the record of part %d of %d is missing", n, count)
+		}
+		page.Parts = append(page.Parts, objectPiece{n, run.Parts[0].Size, sumOf(run.Parts[0].Checksum)})
 	}
 	return &page, nil
 }
