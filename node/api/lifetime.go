@@ -53,7 +53,7 @@ func DetailedPage(q metadata.ListQuery) metadata.ListQuery {
 	return q
 }
 
-// ReserveBucketList is ReserveListing for a list of buckets. It takes the registry's estimate for that table.
+// ReserveBucketList is Response.Reserve for a list of buckets. It takes the registry's estimate for that table.
 func ReserveBucketList(ctx context.Context, body *front.Body, memory *shares.Pool, estimate int64) error {
 	return body.Reserve(ctx, memory, max(listingMemory, min(estimate, memory.Total()/4)))
 }
@@ -61,24 +61,31 @@ func ReserveBucketList(ctx context.Context, body *front.Body, memory *shares.Poo
 // settingMemory is the memory for each stored byte of a setting, while it is converted to a response.
 const settingMemory = 8
 
-// ReserveRules is ReserveListing for a read of the settings that can have 1,000 rules. It does nothing for other requests.
-func ReserveRules(ctx context.Context, r *http.Request, s metadata.Setting, size func() int, body *front.Body, memory *shares.Pool) error {
-	if s.MaxSize() <= metadata.MaxSettingSize || r.Method != http.MethodGet {
+// A Response is what a request asks for, as far as its memory depends on that.
+type Response struct {
+	Action  policy.Action
+	Bucket  string
+	Setting metadata.Setting // the request's sub-resource, which need not be a setting
+}
+
+// SettingSizes is the part of the registry that Reserve uses.
+type SettingSizes interface {
+	SettingSize(bucket string, s metadata.Setting) int
+}
+
+// Reserve waits for memory before a listing or a large setting is built, or each request in the queue would hold one.
+// It does nothing for other requests.
+func (p Response) Reserve(ctx context.Context, r *http.Request, sizes SettingSizes, body *front.Body, memory *shares.Pool) error {
+	if a := p.Action; a == policy.ListObjects || a == policy.ListVersions || a == policy.ListUploads || a == policy.ListParts {
+		return body.Reserve(ctx, memory, listingMemory)
+	}
+	if r.Method != http.MethodGet || p.Action != policy.ManageBucket {
 		return nil
 	}
-	if n := size(); n > freeResponse {
+	if n := sizes.SettingSize(p.Bucket, p.Setting); n > freeResponse {
 		return body.Reserve(ctx, memory, min(settingMemory*int64(n), memory.Total()/4))
 	}
 	return nil
-}
-
-// ReserveListing waits for memory before a listing is built, or each request in the queue would hold a
-// page. It does nothing for other actions.
-func ReserveListing(ctx context.Context, action policy.Action, body *front.Body, memory *shares.Pool) error {
-	if action != policy.ListObjects && action != policy.ListVersions && action != policy.ListUploads && action != policy.ListParts {
-		return nil
-	}
-	return body.Reserve(ctx, memory, listingMemory)
 }
 
 // freeResponse is the size of a response document that does not count against the memory budget.

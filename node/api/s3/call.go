@@ -76,12 +76,8 @@ func (c *call) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := api.ReserveListing(ctx, c.route.action, c.body.Body, c.Memory); err != nil {
-		return err
-	}
-	setting := metadata.Setting(c.route.params)
-	size := func() int { return c.Registry.SettingSize(c.bucket.Name, setting) }
-	if err := api.ReserveRules(ctx, c.r, setting, size, c.body.Body, c.Memory); err != nil {
+	response := api.Response{Action: c.route.action, Bucket: c.bucket.Name, Setting: metadata.Setting(c.route.params)}
+	if err := response.Reserve(ctx, c.r, c.Registry, c.body.Body, c.Memory); err != nil {
 		return err
 	}
 	return c.hideKey(c.route.serve(c, ctx))

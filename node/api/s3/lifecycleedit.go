@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -39,7 +40,7 @@ func EditLifecycle(was []byte, before []object.LifecycleRule, remove []string, a
 		return nil, err
 	}
 	d.setGiven(given, now)
-	return storedXML(d)
+	return storedXML(metadata.SettingLifecycle, d)
 }
 
 func newLifecycleRule(r object.LifecycleRule) lifecycleRule {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/partstore/partstore/internal/sse"
+	"github.com/partstore/partstore/metadata"
 )
 
 // MigratedTags returns the stored form of another store's bucket tags.
@@ -18,7 +19,7 @@ func MigratedTags(document []byte) ([]byte, error) {
 	if err := checkTags(d.Tags, maxBucketTags); err != nil {
 		return nil, err
 	}
-	return storedXML(tagging{Tags: d.Tags})
+	return storedXML(metadata.SettingTags, tagging{Tags: d.Tags})
 }
 
 // MigratedCORS returns the stored form of another store's CORS rules.
@@ -35,13 +36,13 @@ func MigratedCORS(document []byte) ([]byte, error) {
 			return nil, errors.New(why)
 		}
 	}
-	return storedXML(d)
+	return storedXML(metadata.SettingCORS, d)
 }
 
 // MigratedSSE returns the stored form of the default encryption m.
 func MigratedSSE(m sse.Mode) ([]byte, error) {
 	rule := encryptionRule{Default: &defaultEncryption{Algorithm: string(m.Algorithm), KeyID: m.KeyID}, BucketKey: m.BucketKey}
-	return storedXML(encryptionOf(rule))
+	return storedXML(metadata.SettingEncryption, encryptionOf(rule))
 }
 
 // MigratedLifecycle returns the stored form of another store's lifecycle rules, or nil if none is
@@ -85,7 +86,7 @@ func MigratedLifecycle(document, before []byte, locked bool, now time.Time) (sto
 			d.Rules[i].Given = earlier.Rules[i].Given
 		}
 	}
-	stored, err = storedXML(d)
+	stored, err = storedXML(metadata.SettingLifecycle, d)
 	return stored, omitted, err
 }
 

@@ -72,7 +72,7 @@ func StoredCORS(body []byte) ([]byte, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
-	return storedXML(d)
+	return storedXML(metadata.SettingCORS, d)
 }
 
 // StoredLifecycle validates a request body as PutBucketLifecycleConfiguration does, and returns its
@@ -92,17 +92,18 @@ func StoredLifecycle(body, was []byte, now time.Time) ([]byte, error) {
 	}
 	d.Space, d.MinimumSize = before.Space, before.MinimumSize
 	d.setGiven(before.read(), now)
-	return storedXML(d)
+	return storedXML(metadata.SettingLifecycle, d)
 }
 
 // StoredEncryption returns the stored form of default encryption with SSE-S3.
 func StoredEncryption() ([]byte, error) {
-	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
+	return storedXML(metadata.SettingEncryption, encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: object.KeyAlgorithm}}))
 }
 
 // StoredKMSEncryption returns the stored form of default encryption with SSE-KMS. keyID is "" for the default key.
 func StoredKMSEncryption(keyID string) ([]byte, error) {
-	return storedXML(encryptionOf(encryptionRule{Default: &defaultEncryption{Algorithm: string(sse.KMS), KeyID: keyID}}))
+	rule := encryptionRule{Default: &defaultEncryption{Algorithm: string(sse.KMS), KeyID: keyID}}
+	return storedXML(metadata.SettingEncryption, encryptionOf(rule))
 }
 
 // CheckObjectTags validates the tags that a rule selects objects by.
@@ -124,13 +125,9 @@ func parseRules(body []byte, v any) error {
 	return err
 }
 
-func storedXML(v any) ([]byte, error) {
+func storedXML(s metadata.Setting, v any) ([]byte, error) {
 	document, err := xml.Marshal(v)
-	limit := metadata.MaxSettingSize
-	if _, ok := v.(lifecycle); ok {
-		limit = metadata.SettingLifecycle.MaxSize()
-	}
-	if len(document) >= limit {
+	if limit := s.MaxSize(); len(document) >= limit {
 		return nil, fmt.Errorf("the document has more than %d KiB when stored", limit>>10)
 	}
 	return marked(document), err

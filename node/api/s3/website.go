@@ -59,7 +59,7 @@ func StoredWebsite(site website.Config) ([]byte, error) {
 		return nil, err
 	}
 	site.Space = ""
-	return storedXML(site)
+	return storedXML(metadata.SettingWebsite, site)
 }
 
 // ReadWebsite parses the stored form of a website configuration.
