@@ -35,28 +35,36 @@ func routes() map[string]route {
 		both    = requestBody | responseBody
 
 		user, key, settings = metadata.EventUser, metadata.EventKey, metadata.EventSettings
+
+		users, keys, items, buckets = metadata.AllUsers, metadata.AllKeys, metadata.AllItems, metadata.AllBuckets
 	)
-	all := map[string]route{
+	return map[string]route{
 		"PUT add-user":        {serve: (*call).addUser, needs: access, self: true, parameters: "accessKey", encrypted: requestBody, event: user, what: "put user"},
 		"GET user-info":       {serve: (*call).userInfo, needs: access, self: true, parameters: "accessKey"},
-		"GET list-users":      {serve: (*call).listUsers, needs: access, encrypted: responseBody},
+		"GET list-users":      {serve: (*call).listUsers, needs: access, encrypted: responseBody, loads: users | keys},
 		"PUT set-user-status": {serve: (*call).setUserStatus, needs: access, parameters: "accessKey status", event: user, what: "set user"},
-		"DELETE remove-user":  {serve: (*call).removeUser, needs: access, parameters: "accessKey", event: user, what: "delete user"},
+		"DELETE remove-user": {
+			serve: (*call).removeUser, needs: access,
+			parameters: "accessKey", event: user, what: "delete user", loads: users | items | metadata.AllSettings,
+		},
 
 		"PUT update-group-members": {serve: (*call).updateGroup, needs: access, event: user, what: "update group"},
-		"GET group":                {serve: (*call).groupInfo, needs: access, parameters: "group"},
-		"GET groups":               {serve: (*call).listGroups, needs: access},
+		"GET group":                {serve: (*call).groupInfo, needs: access, parameters: "group", loads: users},
+		"GET groups":               {serve: (*call).listGroups, needs: access, loads: items},
 		"PUT set-group-status":     {serve: (*call).setGroupStatus, needs: access, parameters: "group status", event: user, what: "set group"},
 
 		"PUT add-canned-policy":       {serve: (*call).addPolicy, needs: access, parameters: "name", event: user, what: "put policy"},
-		"GET info-canned-policy":      {serve: (*call).policyInfo, needs: access, parameters: "name v"},
-		"GET list-canned-policies":    {serve: (*call).listPolicies, needs: access},
+		"GET info-canned-policy":      {serve: (*call).policyInfo, needs: access, parameters: "name v", loads: users | items},
+		"GET list-canned-policies":    {serve: (*call).listPolicies, needs: access, loads: items},
 		"DELETE remove-canned-policy": {serve: (*call).removePolicy, needs: access, parameters: "name", event: user, what: "delete policy"},
 
-		"POST idp/builtin/policy/attach":  {serve: (*call).attach, needs: access, encrypted: both, event: user, what: "attach policy"},
-		"POST idp/builtin/policy/detach":  {serve: (*call).detach, needs: access, encrypted: both, event: user, what: "detach policy"},
-		"PUT set-user-or-group-policy":    {serve: (*call).setPolicies, needs: access, parameters: "policyName userOrGroup isGroup", event: user, what: "set policies"},
-		"GET idp/builtin/policy-entities": {serve: (*call).policyEntities, needs: access, parameters: "user... group... policy...", encrypted: responseBody},
+		"POST idp/builtin/policy/attach": {serve: (*call).attach, needs: access, encrypted: both, event: user, what: "attach policy"},
+		"POST idp/builtin/policy/detach": {serve: (*call).detach, needs: access, encrypted: both, event: user, what: "detach policy"},
+		"PUT set-user-or-group-policy":   {serve: (*call).setPolicies, needs: access, parameters: "policyName userOrGroup isGroup", event: user, what: "set policies"},
+		"GET idp/builtin/policy-entities": {
+			serve: (*call).policyEntities, needs: access,
+			parameters: "user... group... policy...", encrypted: responseBody, loads: users | items,
+		},
 
 		"PUT add-service-account":       {serve: (*call).addKey, needs: ownKeys, encrypted: both, event: key, what: "create key"},
 		"POST update-service-account":   {serve: (*call).updateKey, needs: ownKeys, parameters: "accessKey", encrypted: requestBody, noContent: true, event: key, what: "set key"},
@@ -64,26 +72,13 @@ func routes() map[string]route {
 		"GET info-service-account":      {serve: (*call).keyInfo, needs: ownKeys, parameters: "accessKey", encrypted: responseBody},
 		"GET info-access-key":           {serve: (*call).keyInfo, needs: ownKeys, parameters: "accessKey", encrypted: responseBody},
 		"GET list-service-accounts":     {serve: (*call).listKeys, needs: ownKeys, parameters: "user", encrypted: responseBody},
-		"GET list-access-keys-bulk":     {serve: (*call).listKeysOfUsers, needs: ownKeys, parameters: "users... all listType", encrypted: responseBody},
+		"GET list-access-keys-bulk": {
+			serve: (*call).listKeysOfUsers, needs: ownKeys,
+			parameters: "users... all listType", encrypted: responseBody, loads: users | keys,
+		},
 
 		"PUT set-bucket-quota": {serve: (*call).setQuota, needs: access, parameters: "bucket", event: settings, what: "set quota"},
 		"GET get-bucket-quota": {serve: (*call).quota, needs: access | policy.ViewCluster, parameters: "bucket"},
-		"GET info":             {serve: (*call).info, needs: policy.ViewCluster, parameters: "metrics"},
+		"GET info":             {serve: (*call).info, needs: policy.ViewCluster, parameters: "metrics", loads: buckets},
 	}
-	for name, tables := range map[string]metadata.Tables{
-		"GET list-users":                  metadata.AllUsers | metadata.AllKeys,
-		"GET list-access-keys-bulk":       metadata.AllUsers | metadata.AllKeys,
-		"DELETE remove-user":              metadata.AllUsers | metadata.AllItems | metadata.AllSettings,
-		"GET group":                       metadata.AllUsers,
-		"GET groups":                      metadata.AllItems,
-		"GET list-canned-policies":        metadata.AllItems,
-		"GET idp/builtin/policy-entities": metadata.AllUsers | metadata.AllItems,
-		"GET info-canned-policy":          metadata.AllUsers | metadata.AllItems,
-		"GET info":                        metadata.AllBuckets,
-	} {
-		r := all[name]
-		r.loads = tables
-		all[name] = r
-	}
-	return all
 }
