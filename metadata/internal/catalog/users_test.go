@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
@@ -114,4 +116,11 @@ func TestUsersKeysAndItemsAreLimitedFromVersion12On(t *testing.T) {
 	b.must(&access.DeleteKey{Request: testRequest(900), ID: "b"})
 	want("e", full, nil, full)
 	want("a", txn.ErrUserExists, txn.ErrKeyExists, txn.ErrUserGroupExists)
+
+	// A row that vanishes behind the machine's back shows whether a refusal counts the rows again.
+	want("f", full, full, full)
+	if err := b.DB.Delete(access.AccessKeyKey("a"), pebble.NoSync); err != nil {
+		t.Fatal(err)
+	}
+	want("f", full, full, full)
 }

@@ -12,9 +12,9 @@ type Machine struct {
 	*topology.Machine
 	MaxRows int // MaxOfAKind; only tests change it
 
-	// Counts has upper bounds of the numbers of rows, by the prefix of their keys. A bound that reaches MaxRows is replaced
-	// by a count, so no decision depends on when a node has counted. Clear it when a batch is abandoned.
-	Counts map[string]int
+	// Counts has the numbers of rows, by the prefix of their keys. Only an exact one refuses a row, so no decision depends
+	// on when a node has counted. Clear it when a batch is abandoned.
+	Counts map[string]RowCount
 }
 
 // Catalog proposes the commands and runs the queries of this package.

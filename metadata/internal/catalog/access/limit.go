@@ -11,6 +11,12 @@ import (
 // registry that has more keeps them.
 const MaxOfAKind = 100_000
 
+// RowCount is an upper bound of a number of rows. It is exact until Machine.AccessDeletes changes.
+type RowCount struct {
+	rows    int
+	deletes uint64 // Machine.AccessDeletes when the rows were counted
+}
+
 // putLimited writes a row, unless it is new and its kind, the first prefixBytes of its key, has reached the limit. It is
 // the only way to add such a row.
 func (m *Machine) putLimited(key []byte, prefixBytes int, code func(*codec.Coder)) (txn.Result, error) {
@@ -19,15 +25,17 @@ func (m *Machine) putLimited(key []byte, prefixBytes int, code func(*codec.Coder
 	}
 	prefix := string(key[:prefixBytes])
 	count, known := m.Counts[prefix]
-	if !known || count >= m.MaxRows {
-		count = 0
-		if err := txn.Scan(m.Batch, key[:prefixBytes], func(_, _ []byte) error { count++; return nil }); err != nil {
+	if !known || count.rows >= m.MaxRows && count.deletes != m.AccessDeletes {
+		count = RowCount{deletes: m.AccessDeletes}
+		if err := txn.Scan(m.Batch, key[:prefixBytes], func(_, _ []byte) error { count.rows++; return nil }); err != nil {
 			return txn.Result{}, err
 		}
+		m.Counts[prefix] = count
 	}
-	if count >= m.MaxRows {
+	if count.rows >= m.MaxRows {
 		return txn.Refuse(txn.ErrTooManyItems), nil
 	}
-	m.Counts[prefix] = count + 1
+	count.rows++
+	m.Counts[prefix] = count
 	return txn.Result{}, m.Put(key, code)
 }

@@ -54,7 +54,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	limited := &access.Machine{Machine: below, MaxRows: access.MaxOfAKind, Counts: map[string]int{}}
+	limited := &access.Machine{Machine: below, MaxRows: access.MaxOfAKind, Counts: map[string]access.RowCount{}}
 	m := &Machine{Machine: limited, Tallies: TallySet{}, IndexStepRows: IndexStepRows}
 	m.Index = m
 	m.IndexState, err = ReadIndexState(db)

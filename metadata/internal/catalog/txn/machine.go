@@ -61,6 +61,8 @@ type Machine struct {
 	Touched      [Tables]bool
 	FeedsTouched BucketSet // the buckets whose row, settings, feeds or consumers were written since the last Publish
 
+	AccessDeletes uint64 // counts the deletes of users, access keys and items since the machine was opened
+
 	encoder    codec.Coder         // reused by Put; the batch copies each value
 	decoder    codec.Coder         // reused by Get
 	absent     []byte              // a key that was just found to have no row; see noteAbsent

@@ -52,9 +52,15 @@ func (m *Machine) Delete(key []byte) error {
 			return err
 		}
 	}
-	m.touch(key)
+	m.touchDeleted(key)
 	m.hot.drop(key)
 	return m.Batch.Delete(key, nil)
+}
+
+func (m *Machine) touchDeleted(key []byte) {
+	if m.touch(key); key[0] == RowUser || key[0] == RowAccess || key[0] == RowItem {
+		m.AccessDeletes++
+	}
 }
 
 // DeleteKind deletes all rows of a kind. The kind must not be one of PrimaryKinds.
@@ -66,7 +72,7 @@ func (m *Machine) DeleteSpan(from, to []byte) error {
 	if Indexed(from) {
 		return fmt.Errorf("rows %q are indexed and must be deleted one by one", from[0])
 	}
-	m.touch(from)
+	m.touchDeleted(from)
 	if isHot(from) {
 		m.hot = hotRows{}
 	}
