@@ -15,10 +15,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-var (
-	errNotLeader = errors.New("not the leader")
-	errNoLeader  = errors.New("no leader known")
-)
+var errNotLeader = errors.New("not the leader")
+
+// ErrNoLeader comes with ErrUnavailable if this node knew no leader when it gave up.
+var ErrNoLeader = errors.New("no leader known")
 
 // leadership holds this node's state as a leader, and its knowledge of the current leader.
 type leadership struct {
@@ -207,7 +207,7 @@ func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc,
 	r.lead.mu.Unlock()
 	switch known.server {
 	case codec.Server{}:
-		return codec.Server{}, nil, nil, errNoLeader
+		return codec.Server{}, nil, nil, ErrNoLeader
 	case r.self:
 		return codec.Server{}, nil, nil, errNotLeader // this node has become the leader; the caller retries locally
 	}

@@ -123,7 +123,10 @@ var errorTable = []errorRow{
 	{metadata.ErrStub, 503, "service_unavailable", "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, "service_unavailable", "The bucket is being restored to an earlier time. Please try again later."},
 	{kms.ErrUnavailable, 503, "service_unavailable", "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
-	{metadata.ErrUnavailable, 503, "service_unavailable", "The service is temporarily unavailable. The cluster may have no quorum."},
+	{metadata.ErrNoLeader, 503, "service_unavailable", "This node knows no leader: it cannot reach a quorum of the cluster, " +
+		"or an election is running. Try again, or ask the operator to run partctl health."},
+	{metadata.ErrUnavailable, 503, "service_unavailable", "The metadata store is too slow, has lost its quorum, " +
+		"or is out of service on this node. Try again, or ask the operator to run partctl health."},
 	{metadata.ErrNotYet, 503, "service_unavailable", "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, "service_unavailable", "Other requests kept changing the object. Please try again."},
 	{metadata.ErrSlotsMoved, 503, "service_unavailable", "The data was assigned to other drives during the upload. Please try again."},

@@ -29,7 +29,7 @@ var (
 		kms.ErrUnavailable, metadata.ErrUnavailable, metadata.ErrOneCopy, metadata.ErrNotYet, metadata.ErrFeedFull,
 		metadata.ErrBucketIndexing, metadata.ErrBucketRestoring, metadata.ErrStub, metadata.ErrObjectChanged, metadata.ErrSlotsMoved,
 		metadata.ErrAttemptFenced, layout.ErrTooFewDrives, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, context.DeadlineExceeded,
-		context.Canceled,
+		context.Canceled, metadata.ErrNoLeader,
 	}
 	lastingErrors = []error{
 		// The request is wrong. A body that ends early has closed its connection, and clients retry that without a response.

@@ -177,7 +177,10 @@ var errorTable = []errorRow{
 	{metadata.ErrStub, 503, unavailable, "The object has not been migrated yet, and its source cannot be read. Try again later."},
 	{metadata.ErrBucketRestoring, 503, unavailable, "The bucket is being restored to an earlier time. Try again when the restore has finished."},
 	{kms.ErrUnavailable, 503, unavailable, "The KMS key cannot be decrypted, because the key service or a key-encryption key is unavailable. Ask the operator to run partctl health."},
-	{metadata.ErrUnavailable, 503, unavailable, "The service is temporarily unavailable. The cluster may have no quorum."},
+	{metadata.ErrNoLeader, 503, unavailable, "This node knows no leader: it cannot reach a quorum of the cluster, " +
+		"or an election is running. Try again, or ask the operator to run partctl health."},
+	{metadata.ErrUnavailable, 503, unavailable, "The metadata store is too slow, has lost its quorum, " +
+		"or is out of service on this node. Try again, or ask the operator to run partctl health."},
 	{metadata.ErrNotYet, 503, unavailable, "This feature is not available until every node is upgraded"},
 	{metadata.ErrObjectChanged, 503, unavailable, "Other requests kept changing the object. Please try again."},
 	{metadata.ErrSlotsMoved, 503, unavailable, "The data was assigned to other drives during the upload. Please try again."},
