@@ -98,6 +98,12 @@ func TestFeedRowsExistOnlyWithConsumers(t *testing.T) {
 		whole, err := w.WithRules(w.consumer(target).Consumer)
 		w.ok(err)
 		w.equal(consumers[i], whole)
+		rules, err := w.EpochRules(whole)
+		w.ok(err)
+		w.equal(rules, whole.Rules)
+		whole.Epoch--
+		_, err = w.EpochRules(whole)
+		w.is(err, txn.ErrConsumerChanged)
 	}
 	w.equal(consumers[0].Owner, "me")
 

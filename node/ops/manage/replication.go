@@ -52,8 +52,7 @@ func (o *Operator) Deliveries(ctx context.Context, bucket, kind string) ([]admin
 // confirmFeeds returns the consumers of a bucket, or all for "", and contacts the destinations of the wanted ones.
 func (o *Operator) confirmFeeds(ctx context.Context, bucket string, wanted func(admin.FeedConsumer) bool) (admin.FeedStatus, error) {
 	var behind error
-	rows, _ := o.consumerRows(bucket)                                                                      // feedStatus reports an error
-	if slices.ContainsFunc(rows, func(c metadata.ConsumerStatus) bool { return replicates(c.Consumer) }) { // else nothing needs confirming
+	if o.mayReplicate(bucket) { // else nothing needs confirming
 		ctx, cancel := context.WithTimeout(ctx, confirmSyncTimeout)
 		defer cancel()
 		behind = o.awaitCurrent(ctx)
@@ -76,6 +75,16 @@ func (o *Operator) confirmFeeds(ctx context.Context, bucket string, wanted func(
 		}
 	}
 	return s, errors.Join(err, g.Wait())
+}
+
+// mayReplicate reports whether a bucket, or any for "", may have a replication consumer.
+func (o *Operator) mayReplicate(bucket string) bool {
+	read := o.Registry.Consumers
+	if bucket != "" {
+		read = func() ([]metadata.Consumer, error) { return o.Registry.BucketConsumers(bucket) }
+	}
+	consumers, err := read()
+	return err != nil || slices.ContainsFunc(consumers, replicates)
 }
 
 func replicates(c metadata.Consumer) bool { return c.Kind == metadata.ConsumerReplication }

@@ -19,7 +19,7 @@ type consumer struct {
 	offered progress                     // of the last update; used only by offer
 	stop    context.CancelFunc
 
-	stored  metadata.Consumer // as the registry has it
+	stored  metadata.Consumer // as the registry has it, but with Rules only during work and while deliveries run
 	head    uint64            // the last entry that existed when stored was read
 	waiting bool              // for a migration or a bucket restore
 
@@ -100,6 +100,9 @@ func (c *consumer) run(ctx context.Context) {
 		if next := c.work(ctx); !next.IsZero() {
 			timer.Reset(time.Until(next))
 		}
+		if c.window.running() == 0 {
+			c.stored.Rules = nil // they can have 1 MiB, and most consumers are idle
+		}
 		c.loaded.Add(int64(c.window.size - counted))
 		counted = c.window.size
 		select {
@@ -151,6 +154,10 @@ func (c *consumer) work(ctx context.Context) (next time.Time) {
 		return time.Now().Add(c.Interval)
 	}
 	if !c.waiting {
+		if err := c.loadRules(); err != nil {
+			c.Logger.DebugContext(ctx, "cannot read the rules of a consumer", "bucket", c.stored.Bucket, "err", err)
+			return time.Now().Add(c.Interval) // unless the update with the new epoch comes first
+		}
 		next = earliest(c.stepScan(ctx), c.stepCheck(ctx))
 		next = earliest(next, c.startCalls(ctx))
 	}
@@ -162,6 +169,13 @@ func (c *consumer) work(ctx context.Context) (next time.Time) {
 		next = earliest(next, c.saveAt)
 	}
 	return next
+}
+
+func (c *consumer) loadRules() (err error) {
+	if c.stored.Rules == nil {
+		c.stored.Rules, err = c.Registry.EpochRules(c.stored)
+	}
+	return err
 }
 
 // startCalls returns when a call that must wait now may start.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/test/testsetting"
@@ -46,6 +47,7 @@ type fixture struct {
 	replica  map[string]int
 	compares int
 	events   []string
+	rules    []weak.Pointer[byte] // that the worker was given
 }
 
 func test(t *testing.T, limits Limits, body func(f *fixture)) {
@@ -167,6 +169,16 @@ func (f *fixture) BucketFeedStatus(bucket string) ([]metadata.ConsumerStatus, er
 	all, err := f.Registry.BucketFeedStatus(bucket)
 	f.reads.Add(1 + int64(len(all)))
 	return all, err
+}
+
+func (f *fixture) EpochRules(c metadata.Consumer) ([]byte, error) {
+	rules, err := f.Registry.EpochRules(c)
+	if err != nil {
+		return nil, err
+	}
+	rules = append(make([]byte, 0, 64), rules...) // a tiny object shares its memory with others
+	f.locked(func() { f.rules = append(f.rules, weak.Make(&rules[0])) })
+	return rules, nil
 }
 
 func (f *fixture) RecentTarget(_ context.Context, name string) (t metadata.Target, err error) {

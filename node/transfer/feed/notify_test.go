@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
@@ -216,6 +218,24 @@ func TestNewRulesApplyToTheNextWrite(t *testing.T) {
 			if f.pass(time.Second); len(slices.DeleteFunc(slices.Clone(f.got), func(e metadata.FeedEntry) bool { return e.Key != "wanted" })) != i+1 {
 				f.Fatalf("write %d was matched against the old rules", i)
 			}
+		}
+	})
+}
+
+func TestAnIdleConsumerHoldsNoRules(t *testing.T) {
+	test(t, largeLimits, func(f *fixture) {
+		f.subscribe(bucket, metadata.ConsumerNotification, hook)
+		f.put("key")
+		f.pass(5 * time.Second)
+		runtime.GC()
+		f.locked(func() {
+			held := slices.ContainsFunc(f.rules, func(p weak.Pointer[byte]) bool { return p.Value() != nil })
+			if len(f.got) != 1 || len(f.rules) == 0 || held {
+				f.Errorf("%d notifications, %d reads of the rules; still held: %t", len(f.got), len(f.rules), held)
+			}
+		})
+		if all, err := f.BucketFeedStatus(bucket); err != nil || all[0].Rules != nil {
+			f.Errorf("the roster gets %+v, %v", all, err)
 		}
 	})
 }

@@ -42,6 +42,7 @@ type Registry interface {
 	FeedSignal() <-chan struct{}
 	TakeChangedFeeds() (buckets []string)
 	BucketFeedStatus(bucket string) ([]metadata.ConsumerStatus, error)
+	EpochRules(c metadata.Consumer) ([]byte, error)
 	FeedEntries(ctx context.Context, id metadata.ConsumerID, after uint64, limit int) ([]metadata.FeedEntry, error)
 	Retries(id metadata.ConsumerID, after string, limit int) ([]metadata.Retry, error)
 	Advance(ctx context.Context, a metadata.Advance) error

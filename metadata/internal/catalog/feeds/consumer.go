@@ -132,6 +132,26 @@ func (r *Catalog) WithRules(c objects.Consumer) (objects.Consumer, error) {
 	return row.Consumer, err
 }
 
+// EpochRules returns the Rules that belong to the Epoch of c, or ErrConsumerChanged if that has ended.
+func (r *Catalog) EpochRules(c objects.Consumer) ([]byte, error) {
+	row := ConsumerRow{Consumer: c}
+	err := r.db.ReadLocal(func(rows pebble.Reader) error {
+		if err := row.readRules(rows); err != nil {
+			return err
+		}
+		var now ConsumerRow // read last, because epochs are never used again
+		found, err := txn.GetRow(rows, row.Key(txn.RowConsumer), now.Code)
+		if err == nil && (!found || now.Epoch != c.Epoch) {
+			return txn.ErrConsumerChanged
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return row.Rules, nil
+}
+
 // BucketConsumers returns the consumers of a bucket in this node's copy of the registry, which may lag. For a
 // bucket without consumers, it costs only one cache lookup.
 func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {

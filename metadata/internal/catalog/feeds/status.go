@@ -44,30 +44,30 @@ func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
 	return all, err
 }
 
-// BucketFeedStatus is FeedStatus with the Rules, for the buckets that have or had the given name, or for all if it is "".
+// BucketFeedStatus is FeedStatus for the buckets that have or had the given name, or for all if it is "".
 func (r *Catalog) BucketFeedStatus(bucket string) (all []ConsumerStatus, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
-		all, err = bucketFeedStatus(rows, bucket, true)
+		all, err = bucketFeedStatus(rows, bucket)
 		return err
 	})
 	return all, err
 }
 
 func FeedStatus(rows pebble.Reader) ([]ConsumerStatus, error) {
-	return bucketFeedStatus(rows, txn.AllBuckets, false)
+	return bucketFeedStatus(rows, txn.AllBuckets)
 }
 
-func bucketFeedStatus(rows pebble.Reader, bucket string, withRules bool) ([]ConsumerStatus, error) {
+func bucketFeedStatus(rows pebble.Reader, bucket string) ([]ConsumerStatus, error) {
 	consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))
 	all := make([]ConsumerStatus, len(consumers))
 	for i := 0; i < len(consumers) && err == nil; i++ {
-		all[i], err = consumers[i].status(rows, withRules)
+		all[i], err = consumers[i].status(rows)
 	}
 	return all, err
 }
 
-func (x *ConsumerRow) status(rows pebble.Reader, withRules bool) (ConsumerStatus, error) {
-	feed, err := x.complete(rows, withRules)
+func (x *ConsumerRow) status(rows pebble.Reader) (ConsumerStatus, error) {
+	feed, err := x.complete(rows, false)
 	if err != nil {
 		return ConsumerStatus{}, err
 	}
