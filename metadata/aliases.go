@@ -428,3 +428,16 @@ func PinBuckets(ctx context.Context, began time.Time) context.Context {
 func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	return objects.ReadBlockedEncryption(document)
 }
+
+// The types of a failure to copy a stub.
+type (
+	StubFailure  = objects.StubFailure
+	FailureCause = objects.FailureCause
+)
+
+// The values of FailureCause.
+const (
+	FailureUnclassified = objects.FailureUnclassified
+	FailureOther        = objects.FailureOther
+	FailureUnreadable   = objects.FailureUnreadable
+)

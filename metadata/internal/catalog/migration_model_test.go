@@ -146,7 +146,7 @@ func (m *migrationModel) work(v *importedVersion) {
 		_, err := m.DescribeStub(ctx, v.seen, transfer.Description{Tags: objects.Tags{"a": "1"}})
 		m.is(err, want)
 	case 1, 2:
-		if m.is(m.FailStub(ctx, v.seen, "down"), want); v.stub && !v.failed {
+		if m.is(m.FailStub(ctx, v.seen, objects.StubFailure{Failure: "down"}), want); v.stub && !v.failed {
 			v.failed = true
 			m.want.Failed++
 		}

@@ -36,7 +36,7 @@ func migrationSamples() []txn.Command {
 		&transfer.CancelMigration{Job: job},
 		&transfer.DescribeStub{Stub: stub, Description: d},
 		&transfer.FillStub{Request: testRequest(136), Stub: stub, Fill: transfer.Fill{Content: objects.Content{ID: testUpload(1), Part: part, DataKey: []byte{7, 8}}, Description: &d, SizeOnly: true}},
-		&transfer.FailStub{Stub: stub, Failure: "access denied"},
+		&transfer.FailStub{Stub: stub, StubFailure: objects.StubFailure{Failure: "access denied"}},
 		&transfer.DropStub{Stub: stub},
 		&objects.CreateHiddenUpload{Upload: objects.Upload{UploadRef: objects.HiddenUpload("photos", "ü", testUpload(1)), Created: at, Optional: objects.Optional{DataKey: []byte{7, 8}}}},
 	}
@@ -440,7 +440,7 @@ func TestMigrationSurvivesARegistryRestore(t *testing.T) {
 func TestMigrationRowEncodingIsStable(t *testing.T) {
 	w := newMigrating(t, lockedSource)
 	w.index(true, listedAtSource("a\x00", "new", 1, 1), listedAtSource("a\x00", "old", 2, 2))
-	w.ok(w.FailStub(t.Context(), w.version("m", "a\x00", "old"), "down"))
+	w.ok(w.FailStub(t.Context(), w.version("m", "a\x00", "old"), objects.StubFailure{Failure: "down"}))
 	rows, got := w.rows(), ""
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
 		value := strings.Replace(rows[key], string(w.job.ID[:]), "random ID", 1)

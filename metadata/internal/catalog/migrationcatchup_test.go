@@ -113,7 +113,7 @@ func TestLateVersionsTakeTheirPlaces(t *testing.T) {
 	stubs, err := w.Stubs(ctx, "m", transfer.StubQuery{Limit: 2})
 	w.ok(err)
 	w.ok(w.fill(stubs[0].Object))
-	w.ok(w.FailStub(ctx, stubs[1].Object, "down"))
+	w.ok(w.FailStub(ctx, stubs[1].Object, objects.StubFailure{Failure: "down"}))
 	var want []objects.VersionID
 	var above objects.VersionID
 	for i, s := range source {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/internal/minio/miniovolume"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/transfer/migrate"
 )
 
 // maxInRefusal limits the names in each part of a refusal.
@@ -66,9 +67,10 @@ func (s *survey) noteRead(ctx context.Context, key string, o original, errRead e
 	}
 	switch stub := found[0]; {
 	case errRead != nil && stub.Failure == "":
-		return s.registry.FailStub(ctx, stub.Object, fmt.Sprintf("%s: %v", miniovolume.CodeUnreadable, errRead))
-	case errRead == nil && strings.Contains(stub.Failure, miniovolume.CodeUnreadable):
-		return s.registry.FailStub(ctx, stub.Object, "")
+		text := fmt.Sprintf("%s: %v", miniovolume.CodeUnreadable, errRead)
+		return s.registry.FailStub(ctx, stub.Object, metadata.StubFailure{Failure: text, Cause: metadata.FailureUnreadable})
+	case errRead == nil && migrate.IsUnreadable(stub.StubFailure):
+		return s.registry.FailStub(ctx, stub.Object, metadata.StubFailure{})
 	}
 	return nil
 }

@@ -243,7 +243,7 @@ func (j *job) copy(ctx context.Context, stub metadata.Stub) error {
 		return nil
 	}
 	j.m.Logger.WarnContext(ctx, "cannot copy a version", "bucket", j.Bucket, "key", stub.Key, "version", stub.Version(), "err", err)
-	if err = j.m.Registry.FailStub(ctx, stub.Object, err.Error()); errors.Is(err, metadata.ErrStubGone) {
+	if err = j.m.Registry.FailStub(ctx, stub.Object, failureOf(err)); errors.Is(err, metadata.ErrStubGone) {
 		return nil
 	}
 	return err

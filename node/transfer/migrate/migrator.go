@@ -33,7 +33,7 @@ type Registry interface {
 	IndexStubs(ctx context.Context, j metadata.Migration, page []metadata.SourceVersion, next metadata.ListPosition, done bool) (metadata.Migration, error)
 	Stubs(ctx context.Context, bucket string, q metadata.StubQuery) ([]metadata.Stub, error)
 	FillStub(ctx context.Context, stub metadata.Object, f metadata.Fill) error
-	FailStub(ctx context.Context, stub metadata.Object, failure string) error
+	FailStub(ctx context.Context, stub metadata.Object, f metadata.StubFailure) error
 	DropStub(ctx context.Context, stub metadata.Object) error
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
 	Knows(v metadata.Version) bool

@@ -139,7 +139,9 @@ func (m *Migrator) Resume(ctx context.Context, row metadata.Migration) (err erro
 		return err
 	}
 	for q := (metadata.StubQuery{Failed: true, Limit: stubsPerPage}); ; {
-		page, err := m.forEach(ctx, row.Bucket, q, func(ctx context.Context, stub metadata.Object) error { return m.Registry.FailStub(ctx, stub, "") })
+		page, err := m.forEach(ctx, row.Bucket, q, func(ctx context.Context, stub metadata.Object) error {
+			return m.Registry.FailStub(ctx, stub, metadata.StubFailure{})
+		})
 		if err != nil || len(page) < q.Limit {
 			return err
 		}

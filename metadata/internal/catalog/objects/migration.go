@@ -216,18 +216,38 @@ func StubKey(o *Object) []byte {
 	return key
 }
 
-func CodeFailure(text *string) func(*codec.Coder) {
-	return func(c *codec.Coder) { c.String(text, MaxMigrationError) }
+// StubFailure is the value of a txn.RowStub. It is zero if no failure is recorded.
+type StubFailure struct {
+	Failure string // why the last try to copy the data failed
+	Cause   FailureCause
+}
+
+// FailureCause classifies a StubFailure. The values are stored.
+type FailureCause uint8
+
+// The values of FailureCause.
+const (
+	FailureUnclassified FailureCause = iota // it was recorded below cluster version 12
+	FailureOther
+	FailureUnreadable // the source is a MinIO volume, which has the version but cannot supply it
+)
+
+func (f *StubFailure) Code(c *codec.Coder) {
+	c.String(&f.Failure, MaxMigrationError)
+	txn.CodeEnd(c, &f.Cause, func(cause *FailureCause, c *codec.Coder) {
+		txn.Needs(c, txn.Version12)
+		codec.Uint(c, cause, FailureUnreadable)
+	})
 }
 
 // EndStub deletes the txn.RowStub of a stub. It subtracts the stub from j.Left and adds it to outcome, which is a
 // counter such as &j.Copied. It does nothing if the txn.RowStub does not exist. The caller must save j.
 func (m *Machine) EndStub(j *Migration, stub *Object, outcome *Amount) error {
-	var failure string
-	if found, err := m.Get(StubKey(stub), CodeFailure(&failure)); err != nil || !found {
+	var row StubFailure
+	if found, err := m.Get(StubKey(stub), row.Code); err != nil || !found {
 		return err
 	}
-	if failure != "" {
+	if row.Failure != "" {
 		j.Failed--
 	}
 	j.Left.Add(-1, stub.Size)

@@ -175,7 +175,7 @@ func renumber(b *objects.BucketState, v *objects.VersionRow, seq uint64) error {
 	if err != nil || v.Stub == objects.NoStub {
 		return err
 	}
-	failure := objects.CodeFailure(new(string))
+	failure := new(objects.StubFailure).Code
 	if err := txn.Find(b.M.Batch, objects.StubKey(&v.Object), failure, codec.ErrMalformed); err != nil {
 		return err
 	}
@@ -249,7 +249,7 @@ func insertImport(b *objects.BucketState, j *objects.Migration, o *objects.Objec
 	}
 	j.Total.Add(1, o.Size)
 	j.Left.Add(1, o.Size)
-	return errors.Join(err, b.M.Put(objects.StubKey(o), objects.CodeFailure(new(string))))
+	return errors.Join(err, b.M.Put(objects.StubKey(o), new(objects.StubFailure).Code))
 }
 
 // saveCatchUp stores the bucket's counters and the migration. It also advances Horizon, the earliest time to which

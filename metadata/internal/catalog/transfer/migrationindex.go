@@ -101,7 +101,7 @@ func (x *IndexStubs) Apply(m *objects.Machine) (txn.Result, error) {
 		}
 		j.Total.Add(1, v.Size)
 		j.Left.Add(1, v.Size)
-		err = errors.Join(err, m.Put(objects.StubKey(&v.Object), objects.CodeFailure(new(string))))
+		err = errors.Join(err, m.Put(objects.StubKey(&v.Object), new(objects.StubFailure).Code))
 	}
 	if j.Step, j.Partial, j.Error = j.Step+1, x.Next == nil, ""; x.Next != nil {
 		j.Position = *x.Next

@@ -191,14 +191,14 @@ func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func
 }
 
 type FailStub struct {
-	Stub    StubRef
-	Failure string
+	Stub StubRef
+	objects.StubFailure
 }
 
 func (*FailStub) CommandKind() txn.Kind { return txn.KindFailStub }
 func (x *FailStub) Code(c *codec.Coder) {
 	x.Stub.Code(c)
-	objects.CodeFailure(&x.Failure)(c)
+	x.StubFailure.Code(c)
 }
 
 func (x *FailStub) Apply(m *objects.Machine) (txn.Result, error) {
@@ -206,22 +206,25 @@ func (x *FailStub) Apply(m *objects.Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	var before string
-	if _, err := m.Get(objects.StubKey(&s.Object), objects.CodeFailure(&before)); err != nil {
+	var before objects.StubFailure
+	if _, err := m.Get(objects.StubKey(&s.Object), before.Code); err != nil {
 		return txn.Result{}, err
 	}
-	if before != "" {
+	if before.Failure != "" {
 		s.job.Failed--
 	}
 	if x.Failure != "" {
 		s.job.Failed++
 	}
-	return txn.Result{}, errors.Join(m.Put(objects.StubKey(&s.Object), objects.CodeFailure(&x.Failure)), m.Put(objects.MigrationKey(s.Bucket), s.job.Code))
+	return txn.Result{}, errors.Join(m.Put(objects.StubKey(&s.Object), x.StubFailure.Code), m.Put(objects.MigrationKey(s.Bucket), s.job.Code))
 }
 
-// FailStub records why the data of a stub could not be copied. An empty failure clears the record.
-func (r *Catalog) FailStub(ctx context.Context, stub objects.Object, failure string) error {
-	return r.db.Do(ctx, &FailStub{refOfStub(&stub), objects.Clip(failure, objects.MaxMigrationError)})
+// FailStub records why the data of a stub could not be copied. A zero failure clears the record.
+func (r *Catalog) FailStub(ctx context.Context, stub objects.Object, f objects.StubFailure) error {
+	if f.Failure = objects.Clip(f.Failure, objects.MaxMigrationError); !r.db.Replica.Knows(txn.Version12) {
+		f.Cause = objects.FailureUnclassified
+	}
+	return r.db.Do(ctx, &FailStub{refOfStub(&stub), f})
 }
 
 type DropStub struct{ Stub StubRef }
@@ -252,7 +255,7 @@ func (r *Catalog) DropStub(ctx context.Context, stub objects.Object) error {
 // Stub is a version that has not been copied yet.
 type Stub struct {
 	objects.Object
-	Failure string // why the last try to copy the data failed; "" if no failure is recorded
+	objects.StubFailure
 }
 
 // StubQuery asks for a page of the stubs of a bucket.
@@ -284,8 +287,8 @@ func listStubs(rows pebble.Reader, bucket string, q StubQuery) (page []Stub, err
 		if len(page) >= q.Limit {
 			return txn.ErrStop
 		}
-		var failure string
-		if err := codec.Decode(value, objects.CodeFailure(&failure)); err != nil || q.Failed && failure == "" {
+		var failure objects.StubFailure
+		if err := codec.Decode(value, failure.Code); err != nil || q.Failed && failure.Failure == "" {
 			return err
 		}
 		key, ok := objects.Unescape(row[len(prefix):])

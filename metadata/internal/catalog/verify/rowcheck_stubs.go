@@ -46,9 +46,9 @@ func (k *rowCheck) migration(key, value []byte) error {
 // stubRow records an entry in a migration's list of stubs. The entry's value is the error of the last attempt to
 // copy the stub, or empty.
 func (k *rowCheck) stubRow(key, value []byte) error {
-	var failure string
-	err := codec.Decode(value, objects.CodeFailure(&failure))
-	if bucket, _, _ := bytes.Cut(key, []byte{0}); failure != "" {
+	var row objects.StubFailure
+	err := codec.Decode(value, row.Code)
+	if bucket, _, _ := bytes.Cut(key, []byte{0}); row.Failure != "" {
 		k.stubs.failed[string(bucket)]++
 	}
 	k.stubs.rows.Add(key, objects.Tally{Count: -1})
@@ -110,7 +110,7 @@ func (k *rowCheck) finishStubs() {
 		if diff.Count < 0 {
 			k.problem("migration entry %q has no stub", entry)
 		} else {
-			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), objects.CodeFailure(new(string))}, "stub %q is unknown to its migration", entry)
+			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), new(objects.StubFailure).Code}, "stub %q is unknown to its migration", entry)
 		}
 	}
 	if n := k.stubs.rows.Unnamed(); n > 0 {
