@@ -323,6 +323,7 @@ var (
 	ErrKeyChanged        = txn.ErrKeyChanged
 	ErrKeyExists         = txn.ErrKeyExists
 	ErrKeyNotFound       = txn.ErrKeyNotFound
+	ErrTooManyUploads    = txn.ErrTooManyUploads
 	ErrLockNotEnabled    = txn.ErrLockNotEnabled
 	ErrMembersChanged    = txn.ErrMembersChanged
 	ErrMembersUnsafe     = txn.ErrMembersUnsafe

@@ -37,7 +37,7 @@ var (
 	// ErrTooManyBuckets reports that a user has reached Limits.Buckets.
 	ErrTooManyBuckets = errors.New("too many buckets")
 	// ErrTooManyUploads reports that a bucket has reached Limits.OpenUploads.
-	ErrTooManyUploads = errors.New("too many open uploads")
+	ErrTooManyUploads = metadata.ErrTooManyUploads
 	// ErrNoSealingKey reports that SSE-S3 is required, but this node has no key-encryption key.
 	ErrNoSealingKey = errors.New("cannot encrypt data keys: sealing_keys is not set on this node")
 )

@@ -29,11 +29,6 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 	if err := s.admitCustomerKey(ctx, d.Bucket, encryption != nil); err != nil {
 		return metadata.Upload{}, err
 	}
-	done, err := s.admitUpload(ctx, d.Bucket)
-	if err != nil {
-		return metadata.Upload{}, err
-	}
-	defer done()
 	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key}); err != nil {
 		return metadata.Upload{}, err
 	}
@@ -48,10 +43,11 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 		Headers:   metadata.Headers(d.Attributes),
 		Optional:  d.Optional,
 	}
+	var err error
 	if _, u.DataKey, err = s.keyForWrite(ctx, d.Bucket, u.ID, requestedSSE(d.SSE, d.Encrypt), encryption); err != nil {
 		return u, err
 	}
-	return u, s.cfg.Registry.CreateUpload(ctx, u)
+	return u, s.openUpload(ctx, u)
 }
 
 // admitUploadCondition refuses a condition that the cluster cannot store yet, or that is false before any part is sent.

@@ -32,6 +32,7 @@ type Registry interface {
 	UnbindDomain(ctx context.Context, bucket, name string) error
 
 	CreateUpload(ctx context.Context, u metadata.Upload) error
+	CreateUploadWithin(ctx context.Context, u metadata.Upload, limit int) error
 	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
 	FindHiddenUpload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
 	Upload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)

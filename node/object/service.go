@@ -21,7 +21,6 @@ import (
 type Service struct {
 	cfg            Config
 	adjusted       atomic.Pointer[adjustable] // nil until Adjust is called
-	creations      uploadCreations
 	policies       policyCache[policy.Policy]
 	cors           policyCache[CORS]
 	lifecycles     policyCache[[]LifecycleRule] // the key of a large document is its SHA-256

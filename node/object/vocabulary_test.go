@@ -53,7 +53,7 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot
 		ErrNotReplica ErrOtherSource ErrReplicaDiverged ErrReplicated ErrHistoryDiverged
 		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists ErrKMSKeyExists
-		ErrPrecondition`) // only the QingStor API has domains, and ErrPrecondition is in refusals
+		ErrPrecondition ErrTooManyUploads`) // only the QingStor API has domains, and the last two are in refusals
 	source, err := os.ReadFile("vocabulary.go")
 	if err != nil {
 		t.Fatal(err)

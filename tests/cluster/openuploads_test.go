@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/partstore/partstore/cmd/partload/load/qsclient"
@@ -78,5 +80,23 @@ func TestLimitsRefuseOnlyWhileTheyAreReached(t *testing.T) {
 		})
 		want(204, askS3("DELETE", "/"+bucket+"/other"), i+1)
 		want(204, api.abort(uploadIDInAnswer.FindStringSubmatch(want(200, api.create, i))[1]), i+2)
+	}
+}
+
+func TestABurstOnAllNodesFillsTheUploadLimitExactly(t *testing.T) {
+	testtier.Gate(t)
+	const limit = 8
+	c := startWithBucket(t, 3, twoPlusOne, func(cfg *node.Config) { cfg.MaxOpenUploads = limit })
+	var opened atomic.Int64
+	var all sync.WaitGroup
+	for i := range 6 * limit {
+		all.Go(func() {
+			if answer, err := uploadAPIs[i%2].create(c, i%3+1); err == nil && strings.HasPrefix(answer, "status 200") {
+				opened.Add(1)
+			}
+		})
+	}
+	if all.Wait(); opened.Load() != limit {
+		t.Errorf("%d uploads were opened", opened.Load())
 	}
 }

@@ -168,6 +168,8 @@ var kinds = [256]struct {
 	txn.KindEncryptUpload: {empty: func() txn.Command { return &objects.EncryptUpload{} }, since: txn.Version12, grows: true},
 	txn.KindReplacePart:   {empty: func() txn.Command { return &objects.ReplacePart{} }, since: txn.Version12, grows: true},
 
+	txn.KindCreateUploadWithin: {empty: func() txn.Command { return &objects.CreateUploadWithin{} }, since: txn.Version12, grows: true},
+
 	txn.KindRestorePart:  {empty: func() txn.Command { return &maintenance.RestorePart{} }, since: txn.Version10, grows: true},
 	txn.KindRecordBackup: {empty: func() txn.Command { return &maintenance.RecordBackup{} }, since: txn.Version10, allowOneCopy: true},
 

@@ -293,6 +293,7 @@ func (w *twice) againstLock(o objects.Object) []txn.Command {
 	w.ok(err)
 	unlocked := objects.Bucket{Name: o.Bucket, Owner: lockBucket.Owner, Versioning: objects.VersioningSuspended}
 	restore := transfer.RestorePosition{Bucket: o.Bucket, ID: testRequest(501)}
+	another := objects.UploadRef{Bucket: o.Bucket, Key: o.Key, ID: testUpload(502)}
 	return []txn.Command{
 		change(txn.Retention{}),
 		change(w.retain(txn.Governance, 2*oneYear).Retention),
@@ -318,6 +319,7 @@ func (w *twice) againstLock(o objects.Object) []txn.Command {
 		commitOf(ref, w.part(1)),
 		&objects.EncryptUpload{Ref: ref, DataKey: []byte{1, 2}},
 		&objects.ReplacePart{Commit: *commitOf(ref, w.part(1))},
+		&objects.CreateUploadWithin{Limit: 1, Create: objects.CreateUpload{Upload: objects.Upload{UploadRef: another}}},
 		&objects.AbortUpload{Ref: ref},
 		&objects.ConfigureBucket{Request: id(), BucketChange: objects.BucketChange{Bucket: o.Bucket, Versioning: objects.VersioningSuspended}},
 		&objects.ConfigureBucket{Request: id(), BucketChange: objects.BucketChange{Bucket: o.Bucket, DefaultRetention: &objects.DefaultRetention{}}},

@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -123,11 +124,13 @@ func (x *CreateUpload) Code(c *codec.Coder) {
 	x.Upload.Optional.CodeAlone(c)
 }
 
-func (x *CreateUpload) Apply(m *Machine) (txn.Result, error) {
-	return m.Firmly(txn.RefusalKey(x.Upload.ID), func() (txn.Result, error) { return x.create(m) })
+func (x *CreateUpload) Apply(m *Machine) (txn.Result, error) { return x.applyWithin(m, math.MaxInt64) }
+
+func (x *CreateUpload) applyWithin(m *Machine, limit int64) (txn.Result, error) {
+	return m.Firmly(txn.RefusalKey(x.Upload.ID), func() (txn.Result, error) { return x.create(m, limit) })
 }
 
-func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
+func (x *CreateUpload) create(m *Machine, limit int64) (txn.Result, error) {
 	id := x.Upload.ID
 	if x.Upload.Key == "" {
 		return txn.Refuse(txn.ErrInvalid), nil
@@ -155,6 +158,9 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	// refused.
 	if why := b.ReadOnly(); why != nil {
 		return txn.Refuse(why), nil
+	}
+	if b.Uploads >= limit {
+		return txn.Refuse(txn.ErrTooManyUploads), nil
 	}
 	row := UploadRow{Upload: x.Upload}
 	// The requested object lock is validated here, and not again when the upload is completed. The object

@@ -164,6 +164,8 @@ const (
 	KindEncryptUpload Kind = 232
 	KindReplacePart   Kind = 233
 
+	KindCreateUploadWithin Kind = 234
+
 	KindAddDrive Kind = 186
 
 	KindDeleteKMSKey Kind = 195

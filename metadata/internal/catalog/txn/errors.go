@@ -72,6 +72,7 @@ var (
 	ErrVersionNotFound  = errors.New("version not found")
 	ErrInvalidVersionID = errors.New("invalid version ID")       // malformed, or the bucket was never versioned
 	ErrObjectLocked     = errors.New("object version is locked") // see LockedError
+	ErrTooManyUploads   = errors.New("too many open uploads")
 	ErrLockNotEnabled   = errors.New("object lock is not enabled on the bucket")
 	ErrBucketState      = errors.New("object lock requires versioning to be enabled")
 	ErrVersioned        = errors.New("cannot append to an object in a versioned bucket")

@@ -87,6 +87,7 @@ var resultErrors = []struct {
 	{76, ErrRoleWithKeys},
 	{77, ErrRestrictedFixed},
 	{78, ErrTooManyItems},
+	{79, ErrTooManyUploads},
 	{130, ErrTargetNotFound},
 	{131, ErrTargetExists},
 	{170, ErrKMSKeyNotFound},
