@@ -223,8 +223,8 @@ func (m *settingsMerge) planDocument(ctx context.Context, setting metadata.Setti
 		m.lose("it stays private, because MinIO's new policy would publish objects that MinIO has deleted; delete them here, and set the policy yourself")
 	case outcome == threeway.Take:
 		m.write(setting, there.Stored)
-		for _, text := range there.Warnings {
-			m.warn("%s: %.200s", setting, text)
+		for _, w := range there.Warnings {
+			m.warn("%s: %.200s", setting, w.Text)
 		}
 	case setting == metadata.SettingPolicy:
 		narrowed, err := bucketsettings.NarrowPolicy(here, there.Stored)
@@ -281,12 +281,13 @@ func (m *settingsMerge) listPolicyLosses(there bucketsettings.Converted, copied 
 		return
 	}
 	m.Done[policyOriginal] = threeway.Entry{Digest: there.Digest}
-	for _, text := range there.Warnings {
-		if bucketsettings.LosesAccess(text) {
-			m.lose("its policy allows less than in MinIO: %.300s", text)
+	for _, w := range there.Warnings {
+		if w.LosesAccess {
+			m.lose("its policy allows less than in MinIO: %.300s", w.Text)
 		}
 	}
-	lostAtStart := migrate.Digests(m.row) == nil || slices.ContainsFunc(migrate.Warnings(m.row), bucketsettings.LosesAccess)
+	digests := migrate.Digests(m.row)
+	lostAtStart := digests == nil || bucketsettings.LostAccess(digests, migrate.Warnings(m.row))
 	if !recorded && !copied && there.Stored != nil && lostAtStart {
 		m.lose("its policy was not copied completely; set it yourself")
 	}

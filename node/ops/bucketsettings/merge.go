@@ -17,7 +17,7 @@ import (
 // Converted is one setting of the source, whatever the destination has.
 type Converted struct {
 	Stored   []byte // nil if the source has none, or if nothing of it is left
-	Warnings []string
+	Warnings []Warning
 	Digest   string // as in Plan.Digests
 }
 
@@ -36,12 +36,6 @@ func Convert(ctx context.Context, from source.Bucket, to Destination, setting me
 		return c, err
 	}
 	return c, fmt.Errorf("the setting %q cannot be converted", setting)
-}
-
-// LosesAccess reports whether a warning says that a policy allows less than it does in MinIO.
-func LosesAccess(warning string) bool {
-	leftOut := strings.Contains(warning, "statement ") && strings.Contains(warning, statementLeftOut)
-	return strings.Contains(warning, madePrivate) || leftOut && !strings.HasSuffix(warning, errNamesUsers.Error())
 }
 
 // Stored lifecycle rules were written by encoding/xml, so their text has no other spelling.

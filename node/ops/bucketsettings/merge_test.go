@@ -59,6 +59,6 @@ func TestAMinIOPolicyMayRequireAKMSKey(t *testing.T) {
 	stored, warnings, err := policyConverter{bucket: "b", minio: true}.convert([]byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow",` + put +
 		`},{"Effect":"Deny",` + put + `,"Condition":{"StringNotEquals":{"s3:x-amz-server-side-encryption-aws-kms-key-id":"main"}}}]}`))
 	if err != nil || len(warnings) > 0 || !allowsAnyone(stored) || !strings.Contains(string(stored), `"main"`) {
-		t.Errorf("%q, %q, %v", stored, warnings, err)
+		t.Errorf("%q, %v, %v", stored, warnings, err)
 	}
 }

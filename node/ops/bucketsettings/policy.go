@@ -60,12 +60,6 @@ var alsoDenied = append([][2]string{
 	{"s3:GetObject", "s3:GetObjectAttributes"}, {"s3:GetObject", "s3:GetObjectVersionAttributes"},
 }, versionForms...)
 
-// The parts of warnings that LosesAccess looks for. Migrations store their warnings.
-const (
-	madePrivate      = "the bucket is private here: "
-	statementLeftOut = " is left out: "
-)
-
 var errNamesUsers = errors.New("it names users of the source")
 
 type policyConverter struct {
@@ -75,15 +69,15 @@ type policyConverter struct {
 }
 
 // convert returns the stored form of a bucket policy, or nil if nothing of it is left.
-func (c policyConverter) convert(document []byte) (stored []byte, warnings []string, err error) {
+func (c policyConverter) convert(document []byte) (stored []byte, warnings []Warning, err error) {
 	stored, warnings, err = c.rewrite(document)
 	if err != nil && c.minio { // without a policy, all anonymous requests are denied
-		return nil, []string{madePrivate + err.Error()}, nil
+		return nil, []Warning{{Text: "the bucket is private here: " + err.Error(), LosesAccess: true}}, nil
 	}
 	return stored, warnings, err
 }
 
-func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []string, err error) {
+func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []Warning, err error) {
 	var in policyDocument[json.RawMessage]
 	if err := json.Unmarshal(document, &in); err != nil {
 		return nil, nil, err
@@ -94,7 +88,8 @@ func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []str
 		case err == nil:
 			out.Statement = append(out.Statement, s)
 		case s.allows(), c.minio && errors.Is(err, errNamesUsers):
-			warnings = append(warnings, fmt.Sprintf("statement %d%s%v", i+1, statementLeftOut, err))
+			text := fmt.Sprintf("statement %d is left out: %v", i+1, err)
+			warnings = append(warnings, Warning{Text: text, LosesAccess: !errors.Is(err, errNamesUsers)})
 		default:
 			return nil, nil, fmt.Errorf("the Deny in statement %d cannot be copied: %w", i+1, err)
 		}
@@ -113,13 +108,13 @@ func (c policyConverter) rewrite(document []byte) (stored []byte, warnings []str
 			}
 		}
 	} else if c.minio && slices.ContainsFunc(out.Statement, statement.writes) {
-		warnings = append(warnings, "it lets anyone write; unlike in MinIO, that includes requests that a read-only user signs")
+		warnings = append(warnings, Warning{Text: "it lets anyone write; unlike in MinIO, that includes requests that a read-only user signs"})
 	}
 	if stored, err = c.encode(out); err != nil {
 		return nil, nil, err
 	}
 	if bytes.Contains(bytes.ToLower(stored), []byte("aws:sourceip")) {
-		warnings = append(warnings, "it tests aws:SourceIp; behind a proxy, set trusted_proxies")
+		warnings = append(warnings, Warning{Text: "it tests aws:SourceIp; behind a proxy, set trusted_proxies"})
 	}
 	return stored, warnings, nil
 }

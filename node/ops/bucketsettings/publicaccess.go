@@ -33,7 +33,7 @@ var (
 )
 
 // convertUnlessBlocked converts the policy of a store other than MinIO, without its Allows if they have no effect there.
-func (c policyConverter) convertUnlessBlocked(ctx context.Context, from source.Bucket, document []byte) ([]byte, []string, error) {
+func (c policyConverter) convertUnlessBlocked(ctx context.Context, from source.Bucket, document []byte) ([]byte, []Warning, error) {
 	_, block, err := from.Document(ctx, "publicAccessBlock")
 	if err != nil {
 		return nil, nil, err
@@ -46,7 +46,7 @@ func (c policyConverter) convertUnlessBlocked(ctx context.Context, from source.B
 		return stored, warnings, err
 	}
 	// A policy for fixed addresses is not public, and is never blocked, unless a statement that was left out is public.
-	if parsed, err := (s3.Settings{}).Policy(stored); err != nil || !parsed.Public() && !slices.ContainsFunc(warnings, LosesAccess) {
+	if parsed, err := (s3.Settings{}).Policy(stored); err != nil || !parsed.Public() && !losesAccess(warnings) {
 		return stored, warnings, err
 	}
 	vendor, err := from.Vendor(ctx)

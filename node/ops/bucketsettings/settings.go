@@ -39,7 +39,7 @@ type Plan struct {
 	Documents map[metadata.Setting][]byte // stored forms that the bucket lacks
 	Copied    []string                    // named as in source.Bucket.Uncopied
 	Warnings  []string
-	Digests   []string // of the source's settings, for Changed
+	Digests   []string // of the source's settings, for Changed and LostAccess
 }
 
 var settings = []struct {
@@ -55,7 +55,7 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 	if err := checkPolicyFormat(ctx, from, to.Bucket); err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Documents: map[metadata.Setting][]byte{}}
+	p, access := Plan{Documents: map[metadata.Setting][]byte{}}, accessKept
 	for _, s := range settings {
 		name, document, err := from.Document(ctx, s.subresource)
 		if s.setting == metadata.SettingWebsite && (err != nil || !to.Websites) {
@@ -69,9 +69,12 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 			return Plan{}, err
 		}
 		stored, warnings, err := to.convert(ctx, from, s.setting, document, current)
+		if s.setting == metadata.SettingPolicy && losesAccess(warnings) {
+			access = accessLost
+		}
 		if err == nil && len(current) > 0 && !same(s.setting, stored, current) {
 			err = to.mayKeep(s.setting, stored, current)
-			stored, warnings = nil, slices.Insert(warnings, 0, "the bucket here keeps its own setting")
+			stored, warnings = nil, slices.Insert(warnings, 0, Warning{Text: "the bucket here keeps its own setting"})
 		}
 		if err != nil {
 			return Plan{}, fmt.Errorf("%s: %w", name, err)
@@ -84,12 +87,13 @@ func Read(ctx context.Context, from source.Bucket, to Destination) (Plan, error)
 			p.Copied = append(p.Copied, name)
 		}
 		if more := len(warnings) - maxWarnings; more > 0 {
-			warnings = append(warnings[:maxWarnings], fmt.Sprintf("%d more changes; compare the setting with the source's", more))
+			warnings = append(warnings[:maxWarnings], Warning{Text: fmt.Sprintf("%d more changes; compare the setting with the source's", more)})
 		}
-		for _, text := range warnings {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %.200s", name, text))
+		for _, w := range warnings {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %.200s", name, w.Text))
 		}
 	}
+	p.Digests = append(p.Digests, access)
 	return p, nil
 }
 
@@ -122,10 +126,13 @@ func checkPolicyFormat(ctx context.Context, from source.Bucket, bucket string) e
 	return fmt.Errorf("the bucket policy has the format %.20q, so a copy could grant more", format)
 }
 
-func (to Destination) convert(ctx context.Context, from source.Bucket, setting metadata.Setting, document, current []byte) (stored []byte, warnings []string, err error) {
+func (to Destination) convert(
+	ctx context.Context, from source.Bucket, setting metadata.Setting, document, current []byte,
+) (stored []byte, _ []Warning, err error) {
 	if document == nil {
 		return nil, nil, nil
 	}
+	var warnings []string
 	switch setting {
 	case metadata.SettingPolicy:
 		minio, err := from.IsMinIO(ctx)
@@ -138,7 +145,8 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		}
 		return c.convert(document)
 	case metadata.SettingEncryption:
-		return to.convertEncryption(ctx, document, current)
+		stored, warnings, err = to.convertEncryption(ctx, document, current)
+		return stored, plainWarnings(warnings...), err
 	case metadata.SettingLifecycle:
 		stored, warnings, err = s3.MigratedLifecycle(document, current, to.Locked, to.Now)
 	case metadata.SettingTags:
@@ -149,9 +157,9 @@ func (to Destination) convert(ctx context.Context, from source.Bucket, setting m
 		stored, err = s3.MigratedWebsite(document)
 	}
 	if err != nil { // these four protect nothing
-		return nil, []string{err.Error()}, nil
+		return nil, plainWarnings(err.Error()), nil
 	}
-	return stored, warnings, nil
+	return stored, plainWarnings(warnings...), nil
 }
 
 func (to Destination) convertEncryption(ctx context.Context, document, current []byte) (stored []byte, warnings []string, err error) {
