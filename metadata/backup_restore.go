@@ -39,7 +39,12 @@ import (
 //
 // The keys and users in amended replace those of the backup.
 func RestoreBackup(r io.Reader, cfg Config, amended Credentials, progress func(rows int)) (BackupReport, error) {
-	return restore(r, cfg, progress, amended.store)
+	return restore(r, cfg, progress, func(s *snapshot.State) error {
+		if err := catalog.ForgetBackups(s.DB()); err != nil {
+			return err
+		}
+		return amended.store(s)
+	})
 }
 
 // RestoreBackupElsewhere is like RestoreBackup, for machines that have none of the old drives. The registry has no

@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata/internal/catalog/access"
 	"github.com/partstore/partstore/metadata/internal/catalog/feeds"
+	"github.com/partstore/partstore/metadata/internal/catalog/maintenance"
 	"github.com/partstore/partstore/metadata/internal/catalog/topology"
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
@@ -62,6 +63,19 @@ func LeaveMachines(db *pebble.DB) error {
 	err = errors.Join(m.raiseVersion(txn.Version10), topology.ForgetMachines(m.Machine.Machine.Machine), m.DeleteKind(txn.RowLastBackup))
 	err = errors.Join(err, m.DeleteKind(txn.RowBackupSchedule), m.DeleteKind(txn.RowBackupRuns)) // its timer stays behind
 	if err != nil {
+		return errors.Join(err, m.Abandon())
+	}
+	return m.Commit(m.Meta.Index, m.Meta.Term)
+}
+
+// ForgetBackups prepares a database that was restored from a backup; see maintenance.ForgetBackups.
+func ForgetBackups(db *pebble.DB) error {
+	m, err := OpenMachine(db)
+	if err != nil {
+		return err
+	}
+	m.Begin()
+	if err := maintenance.ForgetBackups(m.Machine); err != nil {
 		return errors.Join(err, m.Abandon())
 	}
 	return m.Commit(m.Meta.Index, m.Meta.Term)

@@ -165,17 +165,28 @@ func beginInterval(m *objects.Machine, s BackupSchedule, runs BackupRuns, now ti
 	if err := m.Put(backupScheduleKey(), s.Code); err != nil {
 		return err
 	}
-	runs.Alive, runs.Vanished, runs.WithoutCopy = time.Time{}, time.Time{}, time.Time{}
+	runs.forgetFailures()
 	return m.Put(backupRunsKey(), runs.Code)
+}
+
+// forgetFailures forgets the runs that did not count, including one that has not ended.
+func (r *BackupRuns) forgetFailures() {
+	r.Alive, r.Vanished, r.WithoutCopy = time.Time{}, time.Time{}, time.Time{}
 }
 
 // forgetRuns keeps only the last off-site copy. The next run reports any damage again.
 func forgetRuns(m *objects.Machine) error {
+	return changeRuns(m, func(r *BackupRuns) { *r = BackupRuns{Copy: r.Copy} })
+}
+
+// changeRuns changes the row, if there is one.
+func changeRuns(m *objects.Machine, change func(*BackupRuns)) error {
 	var runs BackupRuns
 	if found, err := m.Get(backupRunsKey(), runs.Code); err != nil || !found {
 		return err
 	}
-	return m.Put(backupRunsKey(), (&BackupRuns{Copy: runs.Copy}).Code)
+	change(&runs)
+	return m.Put(backupRunsKey(), runs.Code)
 }
 
 // ReportBackupRun records a report. It truncates the directory and the list of damaged backups, and needs cluster version 12.

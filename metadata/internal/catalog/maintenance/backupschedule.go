@@ -62,6 +62,9 @@ func (x *ExpectBackups) Apply(m *objects.Machine) (txn.Result, error) {
 		if found && last.Since.Before(next.Since) {
 			next.Since = last.Since
 		}
+		if found && last.Directory != next.Directory && m.Meta.Version() >= txn.Version12 {
+			return txn.Result{}, errors.Join(m.Put(backupScheduleKey(), next.Code), changeRuns(m, (*BackupRuns).forgetFailures))
+		}
 		if next.Failure == "" {
 			next.Failure = last.Failure
 		}
@@ -86,8 +89,8 @@ func satisfySchedule(m *objects.Machine, directory string, now time.Time) error 
 	return m.Put(backupScheduleKey(), s.Code)
 }
 
-// ExpectBackups records the schedule, or removes it if s.Every is 0. It neither advances Since nor clears a failure;
-// only a successful run does. Long texts are truncated. ExpectBackups needs cluster version 11.
+// ExpectBackups records the schedule, or removes it if s.Every is 0. Only a successful run advances Since. That, or
+// another directory, also clears a failure. Long texts are truncated. ExpectBackups needs cluster version 11.
 func (r *Catalog) ExpectBackups(ctx context.Context, s BackupSchedule) error {
 	s.Machine = txn.TruncateText(s.Machine, txn.MaxNameSize)
 	s.Directory = txn.TruncateText(s.Directory, maxBackupDirectory)
