@@ -108,7 +108,7 @@ func TestTransferCommandsAskOnATerminal(t *testing.T) {
 	n.must("migrate start --from copy --bucket first --wait 1m")
 	n.wantQuestion("migrate finish --bucket first --skip-check", "does not compare", 3, shows("migrate status", "unchecked"))
 	n.must("migrate start --from slow --bucket second --wait 1m --for indexed")
-	n.wantQuestion("migrate cancel --bucket second", "only the source has", 0, shows("migrate status", "canceled"))
+	n.wantQuestion("migrate cancel --bucket second", "legal hold from the source", 0, shows("migrate status", "canceled"))
 
 	// Without DeleteReplication, the replica keeps a version that is deleted by its ID.
 	n.must("bucket create source --versioning")

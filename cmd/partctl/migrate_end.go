@@ -32,6 +32,7 @@ restores then work in the bucket.
 If they differ, the differences are listed and the migration stays open. Resolve
 them with "partctl migrate catch-up". On the MinIO volume that the node runs on,
 --drop-failed also works before the copy has ended; the migration stays open.
+It also removes versions that have a retention or legal hold at the source.
 
 A MinIO server can hide objects from its listing, so its own object count must
 match too. The command waits up to 75 seconds for MinIO's scanner.
@@ -88,11 +89,13 @@ only if every bucket that the source has now is finished.`,
 	})
 }
 
+const dropsLocked = "\nA retention or legal hold from the source does not keep a version here."
+
 // dropFailedEarly leaves the migration open. On a full MinIO volume, the copy cannot end before the volume is freed,
 // and the failed versions prevent that.
 func (e *env) dropFailedEarly(ctx context.Context, c *admin.Client, m admin.Migration, yes bool) error {
 	will := fmt.Sprintf("This removes from %s %s that could not be copied.", terminal.Word(m.Bucket), words.Count(m.Failed, "version"))
-	err := e.askFirst(ctx, yes, will)
+	err := e.askFirst(ctx, yes, will+dropsLocked)
 	for m.Failed > 0 && err == nil {
 		m, err = c.DropFailed(ctx, m.Bucket)
 	}
@@ -111,7 +114,7 @@ func (e *env) dropFailedEarly(ctx context.Context, c *admin.Client, m admin.Migr
 func (e *env) askToFinish(ctx context.Context, m admin.Migration, skipCheck, yes bool) error {
 	will := fmt.Sprintf("This ends the migration of %s.", terminal.Word(m.Bucket))
 	if m.Failed > 0 {
-		will += fmt.Sprintf("\nIt removes from the bucket %s that could not be copied.", volume(m.Left))
+		will += fmt.Sprintf("\nIt removes from the bucket %s that could not be copied.", volume(m.Left)) + dropsLocked
 	}
 	if skipCheck {
 		will += "\nIt does not compare the bucket with its source, so objects may be missing here."
@@ -188,7 +191,7 @@ until that version is copied or its lock is gone.` + asksOrPreviews,
 			return fmt.Errorf("%w: the migration of %q has ended", admin.ErrRefused, bucket)
 		}
 		will := fmt.Sprintf("This ends the migration of %s, and removes from the bucket %s that only the source has.", terminal.Word(bucket), volume(m.Left))
-		if *yes, err = e.approved(ctx, *yes, will); err != nil {
+		if *yes, err = e.approved(ctx, *yes, will+dropsLocked); err != nil {
 			return err
 		}
 		if !*yes {

@@ -43,13 +43,15 @@ func (m *Migrator) Drop(ctx context.Context, bucket string, all bool) error {
 }
 
 func (m *Migrator) drop(ctx context.Context, row metadata.Migration, stub metadata.Object) error {
+	locked := stub.Lock.Hold == metadata.HoldOn || stub.Lock.Until.After(time.Now())
 	// The registry knows who set a lock only in a tracked migration.
-	if l := stub.Lock; !row.Tracked && (l.Hold == metadata.HoldOn || l.Until.After(time.Now())) && !m.lockedAtSource(ctx, row, stub) {
+	if !row.Tracked && locked && !m.lockedAtSource(ctx, row, stub) {
 		return metadata.ErrObjectLocked
 	}
 	err := m.Registry.DropStub(ctx, stub)
 	if err == nil {
-		m.Logger.WarnContext(ctx, "dropped a version that was not copied", "bucket", row.Bucket, "key", stub.Key, "version", stub.Version())
+		m.Logger.WarnContext(ctx, "dropped a version that was not copied",
+			"bucket", row.Bucket, "key", stub.Key, "version", stub.Version(), "locked", locked)
 	}
 	return err
 }
