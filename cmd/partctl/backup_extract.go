@@ -119,12 +119,12 @@ func (e *env) extractFiles(ctx context.Context, c *nodebackup.Contents, q *backu
 	}
 	if r.Skipped > 0 {
 		fmt.Fprintf(e.out, "The result is INCOMPLETE: it lacks %s.\n", words.Count(r.Skipped, "object"))
-		writeExtractAdvice(e.out, reasons)
+		writeExtractAdvice(e.out, reasons, r.DamageRecorded)
 	}
 	return degradedIf(r.Skipped > 0, nil)
 }
 
-func writeExtractAdvice(w io.Writer, reasons map[nodebackup.SkipReason]bool) {
+func writeExtractAdvice(w io.Writer, reasons map[nodebackup.SkipReason]bool, recorded bool) {
 	if reasons[nodebackup.SkipExists] {
 		fmt.Fprintln(w, "If a path is taken, extract that key or folder into another directory.")
 	}
@@ -139,6 +139,10 @@ func writeExtractAdvice(w io.Writer, reasons map[nodebackup.SkipReason]bool) {
 	}
 	if reasons[nodebackup.SkipDamaged] {
 		fmt.Fprintln(w, "Check the backup drive and try again. For damaged data, try another backup or backup directory.")
-		fmt.Fprintln(w, `Run "partctl backup verify DIR" to record the damage. The next backup then copies again what the cluster still has.`)
+		if recorded {
+			fmt.Fprintln(w, `The next backup copies again what the cluster still has. To look for more damage, run "partctl backup verify DIR".`)
+		} else {
+			fmt.Fprintln(w, `Run "partctl backup verify DIR" to record the damage. The next backup then copies again what the cluster still has.`)
+		}
 	}
 }

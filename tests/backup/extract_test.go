@@ -43,6 +43,9 @@ func TestObjectsAreExtractedWithoutANode(t *testing.T) {
 				s.partctl(1, nil, "backup", "extract", dir, "odd", "d/large", "--to", "-")
 			}
 			s.checkExtractedFiles(dir, files, skipped)
+			if out, err := s.command("backup", "list", dir).CombinedOutput(); shape.nodes > 1 && !bytes.Contains(out, []byte("has damaged data")) {
+				t.Errorf("the extraction has not recorded the damage: %s, %v", out, err)
+			}
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/backup/filetree"
 )
@@ -29,6 +30,9 @@ type Extracted struct {
 	Bytes     int64 `json:"written_bytes"`
 	Unchanged int   `json:"unchanged"` // their files were already there, with the same content
 	Skipped   int   `json:"not_written"`
+
+	// DamageRecorded says that the next backup knows of the damage that the extraction has found.
+	DamageRecorded bool `json:"-"`
 }
 
 // SkippedObject is an object that was not written.
@@ -80,13 +84,14 @@ type extraction struct {
 	records partRecords
 	status  Status
 	result  Extracted
+	damaged map[layout.UploadID]bool
 }
 
 // Extract verifies, decrypts and writes the selected objects. In a directory, it continues after an object that cannot
 // be written.
 func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, err error) {
 	defer c.pinFor(o)()
-	x := &extraction{Contents: c, options: o, status: Status{Stage: "Extracting"}}
+	x := &extraction{Contents: c, options: o, status: Status{Stage: "Extracting"}, damaged: map[layout.UploadID]bool{}}
 	if err := c.List(ctx, o.Selection, x.measure); err != nil {
 		return x.result, err
 	}
@@ -108,6 +113,9 @@ func (c *Contents) Extract(ctx context.Context, o ExtractOptions) (_ Extracted, 
 	err = c.walk(ctx, o.Selection, func(o metadata.Object, _ bool) error { return x.add(ctx, o) })
 	if err != nil {
 		err = cmp.Or(c.dir.checkNotPruned(c.Backup.Number), err)
+	}
+	if len(x.damaged) > 0 && ctx.Err() == nil {
+		x.result.DamageRecorded = c.recordDamage(ctx, x.damaged, o.Progress) == nil
 	}
 	return x.result, err
 }
@@ -151,6 +159,9 @@ func (x *extraction) add(ctx context.Context, object metadata.Object) (err error
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if errors.Is(err, errBadData) {
+		x.damaged[o.upload] = true
 	}
 	if reason := skipReason(err); reason != "" && x.tree != nil {
 		x.result.Skipped++
