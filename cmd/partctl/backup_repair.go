@@ -111,6 +111,10 @@ func writeRepaired(w io.Writer, r repairReport) {
 	if !r.DryRun {
 		fmt.Fprintf(w, "Stored %s (%s).\n", words.Count(r.StoredParts, "part"), size(r.StoredBytes))
 	}
+	if r.UnneededParts > 0 {
+		fmt.Fprintf(w, "That omits %s that an interrupted request had already stored, or that no longer needed data.\n",
+			words.Count(r.UnneededParts, "part"))
+	}
 	if r.MissingParts > 0 {
 		writeMissingObjects(w, r.Missing)
 	}

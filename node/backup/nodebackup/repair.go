@@ -36,6 +36,8 @@ type Repaired struct {
 	NeededBytes int64 `json:"needed_bytes"`
 	StoredParts int64 `json:"stored_parts"` // that the cluster has confirmed to this run
 	StoredBytes int64 `json:"stored_bytes"`
+	// UnneededParts no longer needed data when they were sent. A request whose response was lost may have stored them.
+	UnneededParts int64 `json:"unneeded_parts,omitempty"`
 
 	// Complete says that the last check found no part that needs data.
 	Complete bool `json:"complete"`

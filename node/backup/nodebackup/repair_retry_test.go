@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/partstore/partstore/internal/backup/backuppart"
 	"github.com/partstore/partstore/node/admin"
 )
 
@@ -22,5 +23,13 @@ func TestARepairSaysWhyItWaits(t *testing.T) {
 	})
 	if err != nil || !strings.Contains(shown, "no quorum") {
 		t.Errorf("it showed %q, and ended with %v", shown, err)
+	}
+}
+
+func TestARepairCountsPartsWhoseResponseWasLost(t *testing.T) {
+	r := &repairRun{RepairOptions: RepairOptions{Progress: func(Status) {}}}
+	_, err := r.settle(t.Context(), make([]backuppart.Ref, 2), []admin.PartResult{{Outcome: admin.PartUnneeded}, {Outcome: admin.PartStored}})
+	if err != nil || r.result.StoredParts != 1 || r.result.UnneededParts != 1 {
+		t.Errorf("%+v, %v", r.result, err)
 	}
 }

@@ -130,6 +130,7 @@ func (r *repairRun) settle(ctx context.Context, refs []backuppart.Ref, results [
 			r.result.StoredParts++
 			r.result.StoredBytes += ref.Size
 		case admin.PartUnneeded:
+			r.result.UnneededParts++
 		case admin.PartRejected:
 			var err error
 			if repeat, err = r.source.reject(ctx, ref); err != nil {
