@@ -20,8 +20,9 @@ const keyCreateHelp = `Create an access key and print its secret. Save the secre
 encrypted and cannot be shown again. The key works on every node immediately.
 
 With --bucket, the key can list, download, upload and delete objects in that
-bucket. It cannot change the bucket's settings or use other buckets. It belongs
-to the bucket's owner, unless you name a USER. Repeat --bucket for several
+bucket. It cannot change the bucket's settings or use other buckets. It cannot
+delete versions either, so that a versioned bucket survives a stolen key. It
+belongs to the bucket's owner, unless you name a USER. Repeat --bucket for several
 buckets. For other limits, write a policy and pass it with --scope. A scope never
 adds to the permissions of the user.
 
