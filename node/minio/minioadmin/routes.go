@@ -60,7 +60,9 @@ func routes() map[string]route {
 
 		"POST idp/builtin/policy/attach": {serve: (*call).attach, needs: access, encrypted: both, event: user, what: "attach policy"},
 		"POST idp/builtin/policy/detach": {serve: (*call).detach, needs: access, encrypted: both, event: user, what: "detach policy"},
-		"PUT set-user-or-group-policy":   {serve: (*call).setPolicies, needs: access, parameters: "policyName userOrGroup isGroup", event: user, what: "set policies"},
+		"PUT set-user-or-group-policy": {
+			serve: (*call).setPolicies, needs: access, parameters: "policyName userOrGroup isGroup", event: user, what: "set policies",
+		},
 		"GET idp/builtin/policy-entities": {
 			serve: (*call).policyEntities, needs: access,
 			parameters: "user... group... policy...", encrypted: responseBody, loads: users | items,

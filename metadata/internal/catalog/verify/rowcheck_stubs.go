@@ -110,7 +110,8 @@ func (k *rowCheck) finishStubs() {
 		if diff.Count < 0 {
 			k.problem("migration entry %q has no stub", entry)
 		} else {
-			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), new(objects.StubFailure).Code}, "stub %q is unknown to its migration", entry)
+			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), new(objects.StubFailure).Code},
+				"stub %q is unknown to its migration", entry)
 		}
 	}
 	if n := k.stubs.rows.Unnamed(); n > 0 {
