@@ -395,6 +395,8 @@ func TestDamageInABackupIsReportedAndRepaired(t *testing.T) {
 	m.ctl(0, words("backup", "create", dir), "cannot be restored", "Backup 3 is complete and verified")
 	m.ctl(0, words("backup", "create", dir))
 	flip(t, filepath.Join(dir, "4.json"), "sealing_keys")
+	m.ctl(3, words("backup", "verify", dir), "4.json is damaged, but its copy is intact")
+	flip(t, filepath.Join(dir, "4.json.copy"), "sealing_keys")
 	m.ctl(1, words("backup", "verify", dir), "4.json", "--backup")
 	if out := m.ctl(1, words("backup", "list", dir), "4.json"); strings.Count(out, "DAMAGED") != 3 {
 		t.Errorf("backups 1, 2 and 4 are not all listed as damaged:\n%s", out)
