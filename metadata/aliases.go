@@ -323,6 +323,7 @@ var (
 	ErrKeyChanged        = txn.ErrKeyChanged
 	ErrKeyExists         = txn.ErrKeyExists
 	ErrKeyNotFound       = txn.ErrKeyNotFound
+	ErrTooManyUploads    = txn.ErrTooManyUploads
 	ErrLockNotEnabled    = txn.ErrLockNotEnabled
 	ErrMembersChanged    = txn.ErrMembersChanged
 	ErrMembersUnsafe     = txn.ErrMembersUnsafe
@@ -428,3 +429,16 @@ func PinBuckets(ctx context.Context, began time.Time) context.Context {
 func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	return objects.ReadBlockedEncryption(document)
 }
+
+// The types of a failure to copy a stub.
+type (
+	StubFailure  = objects.StubFailure
+	FailureCause = objects.FailureCause
+)
+
+// The values of FailureCause.
+const (
+	FailureUnclassified = objects.FailureUnclassified
+	FailureOther        = objects.FailureOther
+	FailureUnreadable   = objects.FailureUnreadable
+)
